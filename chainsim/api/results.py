@@ -237,8 +237,11 @@ class Variation(Outcome):
         """``values`` maps the ``PATH=VALUE`` texts in ``rows`` to the caller's Python values.
         With ``ranking``, the worst runs come first, each with the ``command`` that repeats it."""
 
+        paths = {setting.partition("=")[0]: None for row in rows for setting in row.point}
+
         def settings(point: Point) -> dict[str, object]:
-            return {it.partition("=")[0]: values.get(it, it.partition("=")[2]) for it in point}
+            own = {it.partition("=")[0]: values.get(it, it.partition("=")[2]) for it in point}
+            return paths | own
 
         rows, further = rank_cells(ranking, command) if ranking else (rows, [{}] * len(rows))
         self.rows: Final = tuple(rows)

@@ -23,7 +23,7 @@ from chainsim.stress_testing.findings.analysis import Analysis
 from chainsim.stress_testing.findings.wording import wordings
 from chainsim.stress_testing.journal import Journal
 from chainsim.stress_testing.outages.grid import Load, OutageGrid
-from chainsim.stress_testing.outages.points import path_of
+from chainsim.stress_testing.outages.planned import path_of
 from chainsim.stress_testing.outages.variants import Variants, Varied
 from chainsim.stress_testing.page.sheets import stress_page
 from chainsim.stress_testing.ranking import Ranking
@@ -62,11 +62,11 @@ class StressJob:
         *,
         say: Callable[[str], None] = lambda _text: None,
         progress: Progress = lambda _done, _total: None,
-        preview: Callable[[Analysis], None] | None = None,
+        preview: Callable[[Analysis, Path], None] | None = None,
         program: str = "chainsim",
     ) -> None:
         """``load`` applies overrides to the user's scenario, and ``program`` starts chainsim.
-        ``preview`` receives the analysis of the screened rows, before any is confirmed."""
+        ``preview`` receives the analysis of the screened rows and their provisional page."""
         _check(options)
         self._options: Final = options
         self._say: Final = say
@@ -81,10 +81,10 @@ class StressJob:
         )
         self.gaps: Final = list(dict.fromkeys(grid.gaps))
         self._fixed: Final = (*options.overrides, *grid.overrides)
-        outages = plural(len(grid.points) * options.seeds, "outage")
+        outages = plural(len(grid.outages) * options.seeds, "outage")
         say(
-            f"Testing {outages} of {long_duration(options.length_us)} in place of the scenario's "
-            "faults and expect.sometimes."
+            f"Testing {outages} of {long_duration(options.length_us)}, and the worst starts "
+            "between them, in place of the scenario's faults and expect.sometimes."
         )
         for note in dict.fromkeys(grid.notes):
             say(note)
@@ -92,26 +92,28 @@ class StressJob:
             lambda point: load((*self._fixed, *point)),
             (),
             options.rank,
-            outages=grid.points,
+            outages=grid.outages,
             reloads=False,
             progress=progress,
         )
-        name = self.variants.scenarios[grid.points[0]].name
+        name = self.variants.scenarios[self.variants.points[0]].name
         self.folder = out / f"{name}-stress-{sha256(msgspec.json.encode(options)).hexdigest()[:8]}"
-        self.runs = Runs(self.variants, options.seeds, say)
+        self.runs = Runs(self.variants, options.seeds, say, grid=grid)
         if not options.full:
             self.runs = ScreenedRuns(
                 self.variants,
                 options.seeds,
                 say,
+                grid=grid,
                 confirms=[quoted_rows],
                 falls_back=True,
                 preview=self._on_screened,
             )
 
     def _on_screened(self, ranking: Ranking) -> None:
+        analysis = self._write(ranking)
         if self._preview:
-            self._preview(Analysis(ranking, self.variants.scenarios))
+            self._preview(analysis, self.folder / PAGE)
 
     def run(self, jobs: int, where: str, progress: Progress | None, *, resume: bool) -> None:
         """Run the outages, as ``Runs.run`` does, and keep each row in the folder's journal."""
@@ -123,10 +125,13 @@ class StressJob:
 
     def save(self) -> Analysis:
         """Analyse the finished rows, of which there must be one, and write them and the page."""
-        analysis = Analysis(self.runs.ranking(asks_screening=True), self.variants.scenarios)
+        return self._write(self.runs.ranking(asks_screening=True))
+
+    def _write(self, ranking: Ranking) -> Analysis:
+        analysis = Analysis(ranking, self.variants.scenarios)
         rows, further = rank_cells(analysis.ranking, self.command)
         write_or_refuse(self.folder / ROWS, as_csv(rows, None, further))
-        gaps = self.gaps if self.runs.is_complete else [RESUME, *self.gaps]
+        gaps = self.gaps if ranking.is_complete else [RESUME, *self.gaps]
         write_or_refuse(self.folder / PAGE, stress_page(analysis, self.command, gaps))
         return analysis
 

@@ -26,8 +26,11 @@ def csv_lines(rows: Sequence[Row]) -> list[dict[str, object]]:
     valued = dict.fromkeys(asset for row in rows for asset in row.money.assets)
     has_urgent = any(harm.urgent for row in rows for harm in row.money.total_harm)
     names = [name for name in MONEY_FIGURES if has_urgent or name not in URGENT_FIGURES]
+    # A pair of targets has another setting than a single one, but all lines need the same columns.
+    paths = {setting.partition("=")[0]: None for row in rows for setting in row.point}
+    paths.pop("seed", None)
     return [
-        dict((*cells(row), *_money_cells(row, assets), *_figure_cells(row, names, valued)))
+        paths | dict((*cells(row), *_money_cells(row, assets), *_figure_cells(row, names, valued)))
         for row in rows
     ]
 

@@ -32,8 +32,12 @@ def ranking_view(
         yield Text("To repeat a row", "bold")
         for rank, row in enumerate(worst.rows, 1):
             yield Text(f"{rank:2} {command(row)}", no_wrap=True, overflow="ignore")
-    if remarks := list(notes(ranking)):
+    remarks = list(notes(ranking))
+    anyway = StressTables(ranking, ranking.assets[0]).anyway() if ranking.is_money else []
+    if remarks or anyway:
         yield Text()
+    if anyway:
+        yield Text(" ".join(anyway), STYLES["warning"])
     for note in remarks:
         yield Text(note.text, STYLES[note.tone])
         if note.example:

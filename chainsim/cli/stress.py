@@ -2,15 +2,23 @@
 
 from __future__ import annotations
 
+import csv
 import os
+from collections.abc import Iterator
+from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import rich_click as click
+from click.exceptions import Exit
 
 from chainsim.cli import options, output
 from chainsim.cli.scenario_argument import complete, load
-from chainsim.exit_codes import Refused
+from chainsim.exit_codes import DISK_FULL, ExitCode, Refused
+
+if TYPE_CHECKING:
+    from chainsim.api.stress import StressJob
 
 
 @click.command("stress")
@@ -35,8 +43,8 @@ from chainsim.exit_codes import Refused
     "--targets",
     metavar="A,B,C",
     default="",
-    help="What to take down: each party, city, validator or owner, or single targets such as "
-    "bank-a and city:karachi.  [default: city,party]",
+    help="What to take down: each party, city, validator or owner; pairs of the five most "
+    "critical institutions; or single targets by id or name.  [default: city,party]",
 )
 @click.option("--full", is_flag=True, help="Simulate consensus in every outage, which is slower.")
 @options.overrides("Override a scenario value, such as calendar.extension=1h. Repeatable.")
@@ -113,7 +121,7 @@ def command(
             scenario=scenario,
             overrides=overrides,
             varied=varying.parsed(vary),
-            targets=tuple(varying.values_of(targets)),
+            targets=_targets(targets),
             length_us=length_us,
             step_us=step_us,
             seeds=seeds,
@@ -136,11 +144,12 @@ def command(
             warning := job.variants.long_run_warning(seeds, jobs, may_screen=False)
         ):
             output.note(f"warning: {warning}")
-        with watching("runs") as show:
+        with _resumable(job), watching("runs") as show:
             stop_code = until_stopped(partial(job.run, jobs, where, show, resume=resume), jobs)
 
         if job.runs.rows:
-            analysis = job.save()
+            with _resumable(job):
+                analysis = job.save()
             rows, further = rank_cells(analysis.ranking, job.command)
             if as_csv:
                 output.write(variation_export.as_csv(rows, None, further))
@@ -161,3 +170,28 @@ def command(
         if not job.runs.is_complete:
             output.note(RESUME)
         return code
+
+
+def _targets(text: str) -> tuple[str, ...]:
+    """The words of ``--targets``. A name may have an apostrophe or, in double quotes, a comma."""
+    words = next(csv.reader([" ".join(text.split())], skipinitialspace=True))
+    return tuple(word.strip() for word in words if word.strip())
+
+
+@contextmanager
+def _resumable(job: StressJob) -> Iterator[None]:
+    """Say how to go on if the disk fills up. Without ``--resume``, the finished runs are lost."""
+    from chainsim.api.stress import RESUME
+
+    try:
+        yield
+    except Refused as refusal:
+        if not isinstance(refusal.__context__, OSError):
+            raise
+        raise Refused(f"{refusal} {RESUME}") from None
+    except OSError as error:
+        if error.errno not in DISK_FULL:
+            raise
+        output.note(f"Error: no space is left on the disk for {job.folder}. Free some space.")
+        output.note(RESUME)
+        raise Exit(ExitCode.INTERNAL) from None

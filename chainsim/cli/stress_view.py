@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from io import StringIO
+from pathlib import Path
 from typing import Final
 
 from rich.console import Console
@@ -16,7 +17,7 @@ from chainsim.planning.variation import Row
 from chainsim.stress_testing.findings import opening
 from chainsim.stress_testing.findings.analysis import Analysis
 from chainsim.stress_testing.findings.notes import notes
-from chainsim.stress_testing.findings.remedies import losses_without_outage
+from chainsim.stress_testing.findings.verdicts import losses_without_outage
 from chainsim.stress_testing.findings.wording import Wording, wordings
 
 TARGETS: Final = 5
@@ -56,8 +57,9 @@ def show_findings(
             console.print(f"   {command(note.example)}", soft_wrap=True)
 
 
-def show_provisional(analysis: Analysis) -> None:
+def show_provisional(analysis: Analysis, page: Path) -> None:
     """Print the worst targets by their screened amounts, on standard error."""
+    output.note(f"A provisional page is {page}")
     first = wordings(analysis)[0]
     if not first.section.worst:
         return
@@ -95,5 +97,8 @@ def _show_remedies(console: Console, analysis: Analysis, wording: Wording) -> No
 def _show_targets(console: Console, wording: Wording) -> None:
     headings, lines = wording.targets(TARGETS)
     names, *columns = zip(headings, *lines, strict=True)
+    # The first heading has the unit of all amounts, so it is never cut.
     room = console.width - sum(width_of(column) + 1 for column in columns)
-    console.print(table_of([*shortened([names], max(room, 12)), *columns], left=(0, 1)))
+    console.print(
+        table_of([*shortened([names], max(room, len(names[0]), 12)), *columns], left=(0, 1))
+    )

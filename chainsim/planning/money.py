@@ -10,8 +10,8 @@ import msgspec
 from chainsim.results import verdict
 from chainsim.results.measured import Measured
 from chainsim.results.money.figures import money_figure, valued_assets
-from chainsim.results.money.held_up import Backlogs, backlogs, waits_of
 from chainsim.results.money.overrun import Overrun, overruns
+from chainsim.results.money.queued import Queued, queued
 from chainsim.results.money.rows.attempts import QUEUEING
 from chainsim.results.money.summary import wording
 from chainsim.results.money.summary.obligations import Obligations
@@ -88,14 +88,16 @@ class Money(msgspec.Struct, frozen=True, kw_only=True):
     """The same for the run without faults; empty if that is unknown."""
     hold_ups: tuple[HoldUp, ...] = ()
     """The hold-up in each asset, the home currency first; empty if that is unknown."""
-    backlogs: Backlogs | msgspec.UnsetType = msgspec.UNSET
-    """The hold-ups by minute, from which a stress test chooses starts; JSON leaves them out."""
+    backlogs: dict[str, dict[int, int]] | msgspec.UnsetType = msgspec.UNSET
+    """The hold-ups by minute. Only the journals of release 0.8.0 have them."""
     has_queue: bool = False
     """Whether the plan has payments or trades that wait in the queue if cash is short."""
     overruns: tuple[Overrun, ...] = ()
     """The value that the faults delayed until after a close."""
     screening_path: ScreeningPath | msgspec.UnsetType = msgspec.UNSET
     """Set in the estimate of a screened run."""
+    baseline_queued: tuple[Queued, ...] = ()
+    """The value that waits for cash in the run without faults."""
 
     @property
     def settlements(self) -> Settlements:
@@ -175,7 +177,7 @@ def money_of(result: RunResult, valuation: Valuation) -> Money:
     story: Story | msgspec.UnsetType = msgspec.UNSET
     if (scenario := result.scenario) and scenario.faults:
         story = story_of(summarise(scenario, result, 0), scenario)
-    table = result.measures.tables.settlements
+    table, baseline = result.measures.tables.settlements, result.measures.tables.baseline
     return Money(
         harms=tuple(dict.fromkeys(_HARMS[it] for it in concerns if it in _HARMS)),
         text="; ".join(verdict.money(result)),
@@ -185,8 +187,8 @@ def money_of(result: RunResult, valuation: Valuation) -> Money:
         impacts=found.impacts,
         total_harm=found.total_harm,
         baseline_harm=found.baseline_harm,
+        baseline_queued=queued(baseline.settlements, valuation) if baseline else (),
         hold_ups=found.hold_ups,
-        backlogs=backlogs(waits_of(table, valuation), found.hold_ups, valuation),
         queue_overflow=found.queue_overflow,
         story=story,
         overruns=overruns(table, valuation),

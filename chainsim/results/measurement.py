@@ -30,6 +30,7 @@ from chainsim.results.money.impact import impacts
 from chainsim.results.money.summary.value_date import value_date
 from chainsim.results.money.table import SettlementLog, SettlementTable
 from chainsim.results.money.total_harm import total_harm
+from chainsim.results.money.turns import turns_of
 from chainsim.results.money.valuation import Valuation
 from chainsim.results.observers import Watchers
 from chainsim.results.reference import Reference
@@ -272,11 +273,12 @@ class Measurement:
         if baseline is None:
             return table
         undisturbed = baseline.tables.settlements
+        turns = turns_of(tables.requests, self._world.settings.patience_us, table.tolerance_us)
         table = replace(
             table,
             impacts=impacts(table, tables.requests, self._scenario, valuation),
             baseline_harm=undisturbed.total_harm,
-            hold_ups=hold_ups(table, DayValues(undisturbed, valuation), valuation),
+            hold_ups=hold_ups(table, DayValues(undisturbed, valuation), valuation, turns),
         )
         clock = clock_of(self._scenario)
         return replace(table, curves=tuple(curves(table, undisturbed, valuation, clock)))

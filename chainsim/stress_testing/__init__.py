@@ -1,6 +1,6 @@
 """Stress tests: one outage for every target and start, ranked and explained.
 
-    outages ──> screening ──> confirmation ──> findings ──> page
+    outages ──> search ──> screening ──> confirmation ──> findings ──> page
 
 README.md describes each stage. ``chainsim stress`` and ``run --vary`` share all of them.
 """

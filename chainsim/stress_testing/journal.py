@@ -15,12 +15,26 @@ from chainsim.exit_codes import writing
 from chainsim.explore.sweep.journal import program_digest
 from chainsim.explore.sweep.journal_file import NAME, JournalFile
 from chainsim.planning.variation import Point, Row
-from chainsim.stress_testing.outages.points import roles_of
+from chainsim.stress_testing.outages.planned import Target
 from chainsim.stress_testing.outages.variants import Variants
 from chainsim.text.quantities import plural
 from scenarios.loader import resolved_toml
 
 FORMAT: Final = 1
+STARTS: Final = "starts.jsonl"
+"""The file beside the journal that keeps the results of the search."""
+
+
+class Searched(msgspec.Struct, frozen=True):
+    """The result of the search among some targets of one market."""
+
+    settings: Point
+    seed: int
+    targets: tuple[Target, ...]
+    picks: tuple[tuple[Target, int], ...]
+    """The worst starts, each with its target."""
+    sketched: int
+    """The number of starts that were tried."""
 
 
 class _Header(msgspec.Struct, frozen=True):
@@ -42,9 +56,11 @@ class Journal:
         """If ``folder`` has a test of other inputs, the journal takes a numbered one beside it."""
         header = _Header(FORMAT, __version__, _digest(variants))
         self._rows: Final[dict[tuple[Point, int, bool], Row]] = {}
+        self._searches: Final[list[Searched]] = []
         with writing(folder):
             self.folder: Final = _own_folder(folder, header)
             self._file: Final = JournalFile(self.folder)
+            self._starts: Final = JournalFile(self.folder, STARTS)
             is_begun = self._file.header(_Header) == header
             if resume and is_begun:
                 for row in self._file.entries(Row):
@@ -52,6 +68,11 @@ class Journal:
                 self._file.resume()
             else:
                 self._file.restart(header)
+            if resume and is_begun and self._starts.header(_Header) == header:
+                self._searches.extend(self._starts.entries(Searched))
+                self._starts.resume()
+            else:
+                self._starts.restart(header)
         self.note = ""
         """A sentence on any earlier test with the same options."""
         if self.folder != folder and not is_begun:
@@ -73,8 +94,21 @@ class Journal:
     def add(self, row: Row) -> None:
         self._file.append(row)
 
+    def searched(self, settings: Point, seed: int, targets: tuple[Target, ...]) -> Searched | None:
+        """The search of an earlier attempt, if there is one."""
+        for search in self._searches:
+            if (search.settings, search.seed, search.targets) == (settings, seed, targets):
+                return search
+        return None
+
+    def add_search(self, search: Searched) -> None:
+        self._starts.append(search)
+
     def close(self) -> None:
-        self._file.close()
+        try:
+            self._file.close()
+        finally:
+            self._starts.close()
 
 
 def _own_folder(first: Path, header: _Header) -> Path:
@@ -89,9 +123,8 @@ def _own_folder(first: Path, header: _Header) -> Path:
 def _digest(variants: Variants) -> str:
     """A hash of one scenario for each setting. A resolved scenario contains its data files."""
     markets = {}
-    for point, scenario in variants.scenarios.items():
-        roles = roles_of(point)
-        markets[roles.day + roles.remedy] = scenario
+    for point, outage in variants.outages.items():
+        markets[outage.settings] = variants.scenarios[point]
     digest = sha256()
     for scenario in markets.values():
         digest.update(resolved_toml(scenario).encode())

@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 
 from chainsim.planning.variation import Point, Row
 from chainsim.results.story.settings import Settings
+from chainsim.stress_testing.outages.planned import PlannedOutage, read_outage
 from chainsim.stress_testing.outages.untried import Gap
 from chainsim.text.names import shown_node
 from scenarios.metrics import METRICS
@@ -39,6 +40,19 @@ class Place(NamedTuple):
     row: Row
 
 
+class Background(NamedTuple):
+    """The facts about a test that its rows don't show."""
+
+    sketched: int = 0
+    """The number of starts that the search tried under the first setting."""
+    has_equal_seeds: bool = False
+    """Whether several seeds all replay the same business, as they do with a log."""
+    dishonest: Mapping[Point, int] = {}
+    """The number of dishonest validators that the ledger tolerates, by remedy."""
+    is_provisional: bool = False
+    """Whether all rows are screened, and full runs are about to confirm the worst."""
+
+
 class Ranking:
     """The runs in the order of a figure.
 
@@ -55,7 +69,8 @@ class Ranking:
         asks_screening: bool = False,
         settings: Settings | None = None,
         untried: Mapping[Gap, datetime] | None = None,
-        peaks: Collection[Point] = (),
+        outages: Mapping[Point, PlannedOutage] | None = None,
+        background: Background | None = None,
     ) -> None:
         self.figure: Final = figure
         self.rows: Final = rows
@@ -66,8 +81,8 @@ class Ranking:
         """The wording of the varied settings."""
         self.untried: Final = untried or {}
         """The costly starts that none of the runs has."""
-        self.peaks: Final = peaks
-        """The outages that were added to the grid for single targets and settings."""
+        self._outages: Final = outages or {}
+        self.background: Final = background or Background()
         self.node_label: Callable[[str], str] = shown_node
         self.is_screened: Final = any(it.is_screened or it.estimate is not None for it in rows)
         self.asks_screening: Final = asks_screening or self.is_screened
@@ -93,6 +108,10 @@ class Ranking:
         named = copy(self)
         named.node_label = label
         return named
+
+    def outage(self, row: Row) -> PlannedOutage:
+        """The target, the start and the settings of a run."""
+        return self._outages.get(row.point) or read_outage(row.point)
 
     def value(self, row: Row, asset: str) -> int | None:
         """A run's figure; None if it is unknown."""

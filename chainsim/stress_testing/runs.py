@@ -5,8 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import Executor, Future
 from contextlib import suppress
-from functools import partial
-from itertools import chain
+from functools import cached_property, partial
 from queue import Empty, SimpleQueue
 from typing import Final, TypeVar
 
@@ -20,15 +19,22 @@ from chainsim.results.story.settings import Settings
 from chainsim.runs.baseline import SHARED
 from chainsim.stopping import POLL_S, checkpoint
 from chainsim.stress_testing.journal import Journal
-from chainsim.stress_testing.outages.peaks import ROUNDS, PeakSearch
-from chainsim.stress_testing.outages.variants import Variants, market_settings
-from chainsim.stress_testing.ranking import Ranking
+from chainsim.stress_testing.outages.grid import OutageGrid
+from chainsim.stress_testing.outages.planned import PlannedOutage, read_outage
+from chainsim.stress_testing.outages.variants import Variants, business_of, market_settings
+from chainsim.stress_testing.ranking import Background, Ranking
+from chainsim.stress_testing.screening.rows import Screenings
+from chainsim.stress_testing.search.added import OutageSearch
+from chainsim.stress_testing.selection import critical_institutions
+from consensus.types import max_byzantine
 from scenarios.notation import written
-from scenarios.schema import Scenario
+from scenarios.schema import Scenario, declared, seats
 
 T = TypeVar("T")
 Progress = Callable[[int, int], None]
 """Receives the numbers of finished runs and of all runs."""
+Market = tuple[Point, int]
+"""The settings and the seed of the runs that share a run without faults."""
 
 MAX_SEED: Final = 2**63 - 1
 
@@ -48,25 +54,28 @@ class Runs:
         variants: Variants,
         seeds: int,
         say: Callable[[str], None] = lambda _text: None,
+        *,
+        grid: OutageGrid | None = None,
     ) -> None:
+        """The ``grid`` of ``chainsim stress`` gains the worst starts, and any pairs."""
         require_small_grid((len(variants.points), seeds))
         self._variants: Final = variants
+        self._seeds: Final = seeds
         self._say: Final = say
+        self._grid: Final = grid
         self._journal: Journal | None = None
-        self._tasks: Final = [
-            (each, point)
-            for point in variants.points
-            for each in seeded(variants.scenarios[point], seeds)
-        ]
+        self._tasks: Final[list[tuple[Scenario, Point]]] = []
         self._finished: Final[dict[int, Row]] = {}
         self._progress: Progress = lambda _done, _total: None
-        self._markets: Final = self._by_baseline()
-        self._peaks: Final = set[Point]()
-        self._lacking_peaks = len(self._markets) if variants.is_grid else 0
-        """The number of markets whose search for peaks has not ended."""
+        self._screenings: Final = Screenings()
+        self._search: OutageSearch | None = None
+        self._has_all_tasks = grid is None
         self._done = 0
-        self._planned = self.total
-        """The number of runs that are known to be needed; a confirmed row takes two."""
+        self._planned = 0
+        """The number of runs that are known to be needed. A confirmed row takes two, and the search
+        of a target counts as one."""
+        for point in variants.points:
+            self._add(point)
 
     @property
     def total(self) -> int:
@@ -81,22 +90,41 @@ class Runs:
     @property
     def is_complete(self) -> bool:
         """Whether no run is missing."""
-        return len(self._finished) == self.total and not self._lacking_peaks
+        return len(self._finished) == self.total and self._has_all_tasks
 
-    def ranking(self, *, asks_screening: bool) -> Ranking:
+    def ranking(self, *, asks_screening: bool, is_provisional: bool = False) -> Ranking:
         """The finished runs, of which there must be one, in the order of the test's figure."""
         variants = self._variants
         assert variants.figure is not None
+        dishonest = {}
+        for point, scenario in variants.scenarios.items():
+            remedy = (variants.outages.get(point) or read_outage(point)).remedy
+            if remedy not in dishonest:
+                bound = declared(scenario).fault_bound
+                dishonest[remedy] = max_byzantine(len(seats(scenario)), bound)
+        sketched = self._search.sketched if self._search else 0
         return Ranking(
             variants.figure,
             self.rows,
             variants.fixed_faults,
-            is_complete=self.is_complete,
+            is_complete=is_provisional or self.is_complete,
             asks_screening=asks_screening,
             untried=variants.untried,
-            peaks=self._peaks,
+            outages=variants.outages,
+            background=Background(sketched, self._has_equal_seeds, dishonest, is_provisional),
             settings=Settings(written(self._tasks[0][0])),
         )
+
+    @cached_property
+    def _has_equal_seeds(self) -> bool:
+        if self._seeds == 1 or self._grid is None:
+            return False
+        days = {outage.day: point for point, outage in self._variants.outages.items()}
+        for point in days.values():
+            first, second = seeded(self._variants.scenarios[point], 2)
+            if business_of(first) != business_of(second):
+                return False
+        return True
 
     def run(
         self,
@@ -109,49 +137,70 @@ class Runs:
         deadline, and ``BrokenExecutor`` if a worker is lost."""
         self._journal = journal
         self._progress = progress or self._progress
+        if self._grid:
+            self._search = OutageSearch(
+                self._grid, self._variants, self._screenings, journal, jobs, self._on_searched
+            )
         try:
             self._work(jobs, where)
         finally:
+            self._screenings.close()
             SHARED.forget()
 
     def _work(self, jobs: int, where: str) -> None:
         if jobs == 1 and where == LOCAL:  # this process can't be polled, so each run reports
-            for market in self._markets:
-                for index in chain.from_iterable(self._rounds([market], is_screened=False)):
-                    self._save(index, measure(*self._tasks[index], progress=self._report))
+            for indexes in self._rounds():
+                for market in self._by_market(indexes):
+                    for index in self._restore(market, is_screened=False):
+                        self._save(index, measure(*self._tasks[index], progress=self._report))
         else:
             with workers(jobs, where, say=self._say) as (executor, _):
-                for indexes in self._rounds(self._markets, is_screened=False):
-                    self._run_on(executor, indexes)
+                for indexes in self._rounds():
+                    for_workers = [index for own in self._by_market(indexes) for index in own]
+                    self._run_on(executor, self._restore(for_workers, is_screened=False))
 
-    def _rounds(self, markets: Sequence[list[int]], *, is_screened: bool) -> Iterator[list[int]]:
-        """Yield the missing tasks of these markets and, once those have run, of their peaks."""
-        if missing := self._restore(chain(*markets), is_screened=is_screened):
-            yield missing
-        if not self._variants.is_grid:
+    def _rounds(self) -> Iterator[Sequence[int]]:
+        """Yield the tasks in groups. The caller finishes each group before it takes the next."""
+        if self._grid is None:
+            yield range(self.total)
             return
-        searches = [PeakSearch(self._rows_of(own), self._variants.scenarios) for own in markets]
-        for choices in ROUNDS:
-            added: list[int] = []
-            for market, search in zip(markets, searches, strict=True):
-                added += self._add_peaks(market, search.outages(choices, self._rows_of(market)))
-            if missing := self._restore(added, is_screened=is_screened):
-                yield missing
-        self._lacking_peaks -= len(markets)
+        yield from self._with_worst_starts(range(self.total))
+        if self._grid.has_pairs:
+            assert self._variants.figure is not None
+            singles = Ranking(self._variants.figure, self.rows, outages=self._variants.outages)
+            first = self.total
+            for outage in self._grid.pairs(critical_institutions(singles)):
+                self._add(self._variants.add(outage))
+            yield from self._with_worst_starts(range(first, self.total))
+        self._has_all_tasks = True
 
-    def _rows_of(self, market: Sequence[int]) -> list[Row]:
-        return [self._finished[index] for index in market]
+    def _with_worst_starts(self, indexes: Sequence[int]) -> Iterator[list[int]]:
+        """Yield the tasks of each day and seed, with those that the search adds to them."""
+        assert self._search is not None
+        samples: dict[tuple[Point, int], dict[int, PlannedOutage]] = {}
+        targets = set()
+        for index in indexes:
+            scenario, point = self._tasks[index]
+            outage = self._variants.outages[point]
+            samples.setdefault((outage.day, scenario.seed), {})[index] = outage
+            targets.add((outage.settings, scenario.seed, outage.target))
+        self._planned += len(targets)
+        for (_, seed), outages in samples.items():
+            first = self.total
+            for outage in self._search.added(list(outages.values()), seed):
+                self._add(self._variants.add(outage), seed)
+            yield [*outages, *range(first, self.total)]
 
-    def _add_peaks(self, market: list[int], outages: Mapping[Point, Scenario]) -> range:
-        seed = self._finished[market[0]].seed
-        added = range(self.total, self.total + len(outages))
-        for point, scenario in outages.items():
-            self._tasks.append((replace(scenario, seed=seed), point))
-        market.extend(added)
-        self._variants.scenarios.update(outages)
-        self._peaks.update(outages)
-        self._planned += len(added)
-        return added
+    def _add(self, point: Point, seed: int | None = None) -> None:
+        """Add the tasks of a combination: with one ``seed``, or else with all."""
+        scenario = self._variants.scenarios[point]
+        copies = seeded(scenario, self._seeds) if seed is None else [replace(scenario, seed=seed)]
+        self._tasks.extend((copy, point) for copy in copies)
+        self._planned += len(copies)
+
+    def _on_searched(self, targets: int) -> None:
+        self._done += targets
+        self._report()
 
     def _run_on(self, executor: Executor, indexes: Iterable[int]) -> None:
         self._collect(
@@ -202,9 +251,13 @@ class Runs:
         checkpoint()
         self._progress(self._done, self._planned)
 
-    def _by_baseline(self) -> list[list[int]]:
-        """The indexes of the tasks, in groups that share the run without faults."""
-        groups: dict[tuple[int, Point], list[int]] = {}
-        for index, (scenario, point) in enumerate(self._tasks):
-            groups.setdefault((scenario.seed, market_settings(point)), []).append(index)
+    def _market_of(self, index: int) -> Market:
+        scenario, point = self._tasks[index]
+        return market_settings(point), scenario.seed
+
+    def _by_market(self, indexes: Iterable[int]) -> list[list[int]]:
+        """The indexes of tasks, in groups that share the run without faults."""
+        groups: dict[Market, list[int]] = {}
+        for index in indexes:
+            groups.setdefault(self._market_of(index), []).append(index)
         return list(groups.values())

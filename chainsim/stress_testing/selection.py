@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 from chainsim.planning.variation import Point, Row
 from chainsim.results.money.summary.obligations import business_minutes
 from chainsim.results.money.summary.row_wording import FULL_DAY_US
-from chainsim.stress_testing.outages.points import is_city, roles_of
+from chainsim.stress_testing.outages.planned import Target
 from chainsim.stress_testing.outages.variants import MINUTE_US, market_settings
 from chainsim.stress_testing.ranking import HELD_UP, MAX_ASSETS, Ranking
 
@@ -30,7 +30,7 @@ class Quoted(NamedTuple):
     overrun: Row | None
     """The run in which most value settles after the close."""
     institution: Row | None
-    """The largest hold-up that is not that of a whole city."""
+    """The largest hold-up of a single institution, unlike a city or a pair."""
 
 
 def by_setting(ranking: Ranking) -> list[list[Row]]:
@@ -39,24 +39,25 @@ def by_setting(ranking: Ranking) -> list[list[Row]]:
     has_money = any(row.money.totals for row in ranking.rows)
     groups: dict[Point, list[Row]] = {}
     for row in ranking.rows:
-        groups.setdefault(roles_of(row.point).remedy if has_money else (), []).append(row)
+        groups.setdefault(ranking.outage(row).remedy if has_money else (), []).append(row)
     return list(groups.values())
 
 
-def by_sample(rows: Sequence[Row]) -> list[list[Row]]:
-    """The runs of each day and seed."""
+def by_sample(ranking: Ranking, rows: Sequence[Row]) -> list[list[Row]]:
+    """The runs of each day and seed. Seeds that replay the same business are one sample."""
     groups: dict[tuple[Point, int], list[Row]] = {}
     for row in rows:
-        groups.setdefault((roles_of(row.point).day, row.seed), []).append(row)
+        seed = 0 if ranking.background.has_equal_seeds else row.seed
+        groups.setdefault((ranking.outage(row).day, seed), []).append(row)
     return list(groups.values())
 
 
 def quoted(ranking: Ranking, rows: Sequence[Row], asset: str) -> Quoted:
     """The runs among ``rows`` that the findings quote."""
-    # The first of equal runs is chosen. If a city costs no more than one bank in it, that bank
-    # is the better explanation.
-    rows = sorted(rows, key=lambda row: is_city(row.point))
-    institutions = [row for row in rows if not is_city(row.point)]
+    # The first of equal runs is chosen. If a city or a pair costs no more than one bank in it,
+    # that bank is the better explanation.
+    rows = sorted(rows, key=lambda row: not ranking.outage(row).is_institution)
+    institutions = [row for row in rows if ranking.outage(row).is_institution]
     by_hold_up = Ranking(HELD_UP, ())
 
     def hold_up(row: Row) -> tuple[int, ...]:
@@ -87,6 +88,13 @@ def _latest_finish(rows: Sequence[Row], asset: str) -> Row | None:
         return (whole_minutes(overrun.late_us), overrun.value) if overrun else (0,)
 
     return _largest(rows, finish)
+
+
+def critical_institutions(ranking: Ranking) -> list[Target]:
+    """The single institutions under the first setting, the most critical first."""
+    first = {row.point for row in by_setting(ranking)[0]}
+    outages = (ranking.outage(row) for _, _, row in ranking.places() if row.point in first)
+    return list(dict.fromkeys(outage.target for outage in outages if outage.is_institution))
 
 
 def whole_minutes(us: int) -> int:

@@ -63,8 +63,14 @@ def can_branch(scenario: Scenario) -> bool:
 class SharedRun:
     """The full runs of one market and seed. Call ``close`` to end its processes."""
 
-    def __init__(self, tasks: Mapping[int, tuple[Scenario, Point]], forks: Forks[Row]) -> None:
-        """Begin the run as one of the jobs of ``forks``. All ``tasks`` must be able to branch."""
+    def __init__(
+        self,
+        tasks: Mapping[int, tuple[Scenario, Point]],
+        forks: Forks[Row],
+        likely: Iterable[int] = (),
+    ) -> None:
+        """Begin the run as one of the jobs of ``forks``. All ``tasks`` must be able to branch.
+        The snapshots are taken for the ``likely`` ones, or else for all."""
         self._tasks: Final = tasks
         self._forks: Final = forks
         first, _ = next(iter(tasks.values()))
@@ -75,7 +81,9 @@ class SharedRun:
         """The main process's connection to each snapshot, by its start."""
         self._inboxes: Final[dict[int, socket.socket]] = {}
         """The other ends. Each stays open only in its snapshot, so a lost one is noticed."""
-        for at_us in _spread(start_us(scenario) for scenario, _ in tasks.values()):
+        starts_us = {index: start_us(scenario) for index, (scenario, _) in tasks.items()}
+        wanted_us = [starts_us[index] for index in likely or tasks]
+        for at_us in _spread([min(starts_us.values()), *wanted_us]):
             self._requests[at_us], self._inboxes[at_us] = socket.socketpair()
         self._outcome, self._outcome_writer = Pipe(duplex=False)
         self._children.fork(partial(send_result, self._begin, self._outcome_writer), is_parent=True)

@@ -105,10 +105,16 @@ class PlainPayments(Generic[Order]):
         rules.add(payment, free)
         return False
 
+    def book(self, holding: Holding, change: int) -> None:
+        """Change a balance for other business. The next ``settle`` retries what this may fund."""
+        self.free[holding] += change
+        self._rules.fund(holding, self.free[holding])
+
     def settle(self, time_us: int) -> tuple[list[Order], list[Order]]:
         """End a block; return the payments that expire, and those that settle."""
         rules = self._rules
-        expired = list(map(self._finish, rules.overdue(time_us)))
+        overdue = rules.overdue(time_us)
+        expired = list(map(self._finish, overdue)) if overdue else []
         if not rules.woken:
             return expired, []
         free = self.free

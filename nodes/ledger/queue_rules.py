@@ -30,6 +30,8 @@ class QueueRules(PaymentLines):
     def __init__(self) -> None:
         super().__init__()
         self._deadlines: Final[SortedList[tuple[int, str, Payment]]] = SortedList()
+        self._first_deadline_us: int | None = None
+        """A copy of the earliest deadline. Each block asks for it, and few change it."""
 
     @staticmethod
     def check_deadline(deadline_us: int | None, time_us: int) -> None:
@@ -57,14 +59,18 @@ class QueueRules(PaymentLines):
         super().add(payment, free)
         if (deadline_us := payment.clock_us) is not None:
             self._deadlines.add((deadline_us, payment.id, payment))
+            self._first_deadline_us = self._deadlines[0][0]
 
     def remove(self, payment: Payment) -> None:
         super().remove(payment)
         if (deadline_us := payment.clock_us) is not None:
             self._deadlines.remove((deadline_us, payment.id, payment))
+            self._first_deadline_us = self._deadlines[0][0] if self._deadlines else None
 
     def overdue(self, clock_us: int) -> list[Payment]:
         """The payments that expire now, in order of arrival."""
+        if self._first_deadline_us is None or clock_us < self._first_deadline_us:
+            return []
         payments = []
         for _, _, payment in self._deadlines:
             if not self.is_overdue(payment, clock_us):

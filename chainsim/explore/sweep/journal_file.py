@@ -23,9 +23,9 @@ NAME: Final = "journal.jsonl"
 class JournalFile:
     """The journal in a folder. Its methods raise ``OSError``."""
 
-    def __init__(self, folder: Path) -> None:
+    def __init__(self, folder: Path, name: str = NAME) -> None:
         folder.mkdir(parents=True, exist_ok=True)
-        self.path: Final = folder / NAME
+        self.path: Final = folder / name
         self._file: BinaryIO | None = None
 
     def header(self, kind: type[T]) -> T | None:

@@ -3,7 +3,8 @@
 Value is held up from when it settles without the faults until it settles with them, or for ever.
 No deadline enters this rule, so an outage counts whether or not it touches the close. A wait
 begins to count once it exceeds the threshold for "delayed". A payment that arrives while a backlog
-drains within seconds therefore doesn't add to that backlog's peak.
+drains within seconds therefore doesn't add to that backlog's peak. Nor does a wait count that only
+the simulator's order of steps causes (``turns``).
 
 Each business is compared by itself. A bid that takes the place of another therefore makes up for
 it, but a payment that settles early doesn't make up for another one that waits.
@@ -13,17 +14,17 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Sequence
-from itertools import count
+from itertools import chain, count
 from math import lcm
 from typing import Final, NamedTuple
 
 from chainsim.results.money.harm import business_of
 from chainsim.results.money.summary.values import HoldUp
 from chainsim.results.money.table import SettlementTable
+from chainsim.results.money.turns import Turns
 from chainsim.results.money.valuation import Valuation
 from chainsim.results.spans import NEVER_US
 
-_MINUTE_US: Final = 60_000_000
 _Flow = list[tuple[int, int]]
 """(time, amount) of each settlement of one business in one asset."""
 
@@ -35,12 +36,6 @@ class Wait(NamedTuple):
     until_us: int
     asset: str
     minor: int
-
-
-Waits = dict[str, list[Wait]]
-"""The waits in each unit of valuation."""
-Backlogs = dict[str, dict[int, int]]
-"""The held-up value in each unit of valuation, by the minute of the run from which it waited."""
 
 
 class DayValues:
@@ -71,40 +66,32 @@ class DayValues:
 
 
 def hold_ups(
-    table: SettlementTable, days: DayValues, valuation: Valuation, waits: Waits | None = None
+    table: SettlementTable,
+    days: DayValues,
+    valuation: Valuation,
+    turns: Turns,
+    more: Iterable[Wait] = (),
 ) -> tuple[HoldUp, ...]:
     """The hold-up in the home currency, and in each other affected asset that has no rate to it.
-    ``table`` is joined with that of the run without faults, which has these ``days``."""
-    waits = waits or waits_of(table, valuation)
+    ``table`` is joined with that of the run without faults, which has these ``days``. ``more``
+    has the waits of payments that the table lacks."""
+    waits = defaultdict[str, list[Wait]](list, {valuation.home: []})
+    for wait in chain(more, _waits_in(table, valuation)):
+        if not turns.explain(wait.from_us, wait.until_us):
+            waits[valuation.unit_of(wait.asset)].append(wait)
     return tuple(
         _hold_up(unit, waits[unit], days, valuation, table.tolerance_us)
         for unit in valuation.ordered(waits)
     )
 
 
-def backlogs(waits: Waits, peaks: Iterable[HoldUp], valuation: Valuation) -> Backlogs:
-    """Split the value that waits at each peak by the minute in which it was to settle."""
-    values: Backlogs = {}
-    for peak in peaks:
-        minutes = defaultdict[int, list[Wait]](list)
-        for wait in waits.get(peak.asset, ()):
-            if wait.from_us <= (peak.peak_us or 0) < wait.until_us:
-                minutes[wait.from_us // _MINUTE_US].append(wait)
-        values[peak.asset] = {minute: _value(own, valuation) for minute, own in minutes.items()}
-    return values
-
-
-def waits_of(table: SettlementTable, valuation: Valuation, more: Iterable[Wait] = ()) -> Waits:
-    """The waits above the threshold. ``more`` has those of payments that the table lacks."""
-    waits = defaultdict[str, list[Wait]](list, {valuation.home: []})
-    for wait in more:
-        waits[valuation.unit_of(wait.asset)].append(wait)
+def _waits_in(table: SettlementTable, valuation: Valuation) -> Iterator[Wait]:
+    """Yield the waits of a table's rows that exceed the threshold."""
     expected, actual = _flows(table, valuation)
     for (business, asset), flow in expected.items():
         for wait in _waits(asset, flow, actual.get((business, asset), [])):
             if wait.until_us - wait.from_us > table.tolerance_us:
-                waits[valuation.unit_of(asset)].append(wait)
-    return waits
+                yield wait
 
 
 def _flows(

@@ -7,10 +7,16 @@ from datetime import datetime
 from typing import Final
 
 from chainsim.planning.variation import Point, Row
+from chainsim.results.money.queued import mean_queued
 from chainsim.results.money.summary.obligations import FAILURES
 from chainsim.results.money.summary.setback_values import Setback
 from chainsim.stress_testing.findings.labels import cases
-from chainsim.stress_testing.findings.remedies import HALT_US, compare_settings, without_outage
+from chainsim.stress_testing.findings.remedies import (
+    HALT_US,
+    baselines,
+    compare_settings,
+    without_outage,
+)
 from chainsim.stress_testing.findings.values import (
     Findings,
     LargestFailure,
@@ -23,7 +29,6 @@ from chainsim.stress_testing.findings.values import (
     Section,
 )
 from chainsim.stress_testing.outages.key_times import auction_times
-from chainsim.stress_testing.outages.points import is_city, roles_of
 from chainsim.stress_testing.outages.variants import MINUTE_US, market_settings
 from chainsim.stress_testing.ranking import HELD_UP, MAX_ASSETS, Ranking
 from chainsim.stress_testing.selection import by_sample, by_setting, quoted, whole_minutes
@@ -47,8 +52,9 @@ class Analysis:
         self._settings: Final = by_setting(ranking)
         self.rows: Final = self._settings[0]
         """The runs that the findings describe: those of the first setting."""
-        self._has_seeds: Final = len({row.seed for row in self.rows}) > 1
-        self._names_remedy: Final = len({roles_of(row.point).remedy for row in self.rows}) > 1
+        has_seeds = len({row.seed for row in self.rows}) > 1
+        self._has_seeds: Final = has_seeds and not ranking.background.has_equal_seeds
+        self._names_remedy: Final = len({ranking.outage(row).remedy for row in self.rows}) > 1
         self._scope: Final = self._scope_of(self.rows)
         halts = sorted(self.rows, key=lambda row: -whole_minutes(row.halt_us))
         halting = (self._target(row) for row in halts if row.halt_us >= HALT_US)
@@ -57,11 +63,14 @@ class Analysis:
             ranked_by=ranking.figure,
             is_complete=ranking.is_complete,
             scope=self._scope,
-            without_outage=without_outage(self.rows) if has_money else (),
+            without_outage=without_outage(ranking, self.rows) if has_money else (),
             halted_by=tuple(dict.fromkeys(halting)),
             longest_halt_us=max(row.halt_us for row in self.rows),
             sections=tuple(map(self._section, ranking.assets[:MAX_ASSETS])),
             remedies=tuple(self._remedies()),
+            queued_without_outage=mean_queued(
+                [row.money.baseline_queued for row in baselines(ranking, self.rows)]
+            ),
         )
 
     def row(self, outage: Outage) -> Row:
@@ -91,7 +100,7 @@ class Analysis:
             when = f"{when} ({self._sample(row)})"
         return Outage(
             target=self._target(row),
-            is_city=is_city(row.point),
+            is_city=self.ranking.outage(row).is_city,
             start=start,
             when=when,
             point=row.point,
@@ -132,10 +141,13 @@ class Analysis:
         return ", ".join(filter(None, (self._cases[row.point].day, seed)))
 
     def _scope_of(self, rows: Sequence[Row]) -> Scope:
-        grid = [row for row in rows if row.point not in self.ranking.peaks]
-        samples = by_sample(grid)
-        targets = {roles_of(row.point).target for row in rows}
-        cities = sum(map(is_city, targets))
+        ranking = self.ranking
+        grid = [row for row in rows if not ranking.outage(row).is_added]
+        # An interruption may have left nothing but added outages.
+        samples = by_sample(ranking, grid or rows)
+        targets = {ranking.outage(row).target: ranking.outage(row) for row in rows}
+        cities = sum(outage.is_city for outage in targets.values())
+        pairs = sum(len(target) == 2 and not own.is_city for target, own in targets.items())
         faults = [self._fault(row) for row in rows]
         lengths_us = {fault.for_ if isinstance(fault, Crash) else None for fault in faults}
         is_uniform = len(lengths_us) == 1 and all(targets) and not self._names_remedy
@@ -144,14 +156,17 @@ class Analysis:
             outages=len(rows),
             peaks=len(rows) - len(grid),
             cities=cities,
-            institutions=len(targets) - cities,
+            institutions=len(targets) - cities - pairs,
             starts=len(set(map(self.start_us, samples[0]))),
             days=len({start.date() for row in samples[0] if (start := self._start(row))}),
             samples=len(samples),
             length_us=lengths_us.pop() if is_uniform else None,
-            moves_outage=all(targets) or bool(roles_of(rows[0].point).start),
+            moves_outage=all(targets) or bool(ranking.outage(rows[0]).starts),
             hours=str(hours) if hours else None,
             has_real_days=self.clock(rows[0].point).is_real,
+            pairs=pairs,
+            starts_tried=ranking.background.sketched,
+            has_equal_seeds=ranking.background.has_equal_seeds,
         )
 
     def _section(self, asset: str) -> Section:
@@ -163,7 +178,7 @@ class Analysis:
         for row in filter(None, (own.worst, *order)):
             worst_runs.setdefault(self._target(row), row)
         critical: dict[str, str | None] = {}
-        for rows in by_sample(self.rows) if self._scope.samples > 1 else ():
+        for rows in by_sample(self.ranking, self.rows) if self._scope.samples > 1 else ():
             worst = quoted(self.ranking, rows, asset).worst
             critical[self._sample(rows[0])] = self._target(worst) if worst else None
         return Section(
@@ -193,12 +208,14 @@ class Analysis:
             if 100 * (other.money.amount(asset, HELD_UP) or 0) >= 99 * largest:
                 equals[self._target(other)] = other
         del equals[self._target(row)]
+        if self.ranking.outage(row).is_institution:
+            institution = None
         return LargestHoldUp(
             equals=tuple(equals),
             outage=self.outage(row, asset),
             quorum=Quorum(len(validators), needed, len(lost)),
             setbacks=_setbacks(row, asset),
-            institution=self._optional(institution, asset) if is_city(row.point) else None,
+            institution=self._optional(institution, asset),
         )
 
     def _failure(self, row: Row, asset: str) -> LargestFailure:

@@ -11,7 +11,7 @@ from chainsim.planning import setting_labels
 from chainsim.planning.variation import Point, Row
 from chainsim.results.story.names import city_name
 from chainsim.results.story.settings import Settings, noun
-from chainsim.stress_testing.outages.points import DAY_PATH, path_of
+from chainsim.stress_testing.outages.planned import DAY_PATH, path_of
 from chainsim.stress_testing.outages.ranges import START_PATH, TARGET_PATH
 from chainsim.stress_testing.ranking import Ranking
 from scenarios.syntax.overrides import parse_value

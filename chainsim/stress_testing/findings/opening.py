@@ -5,8 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from chainsim.planning.money import Money
-from chainsim.stress_testing.findings.remedies import Setting, rank_of_gain, verdict_on
+from chainsim.results.money.remedy import Harm
+from chainsim.stress_testing.findings.remedies import Setting
 from chainsim.stress_testing.findings.values import Findings
+from chainsim.stress_testing.findings.verdicts import rank_of_gain, verdict_on
 from chainsim.text.prose import first_few, listed, sentences
 from chainsim.text.quantities import long_duration, plural
 
@@ -21,6 +23,8 @@ def tested(findings: Findings) -> str:
         targets.append("1 city" if scope.cities == 1 else f"{scope.cities:,} cities")
     if scope.institutions:
         targets.append(plural(scope.institutions, "institution"))
+    if scope.pairs:
+        targets.append(plural(scope.pairs, "pair"))
     who = listed(targets)
     if scope.cities + scope.institutions > 1:
         who = f"each of {who}"
@@ -32,7 +36,9 @@ def tested(findings: Findings) -> str:
     length = long_duration(scope.length_us)
     outages = plural(scope.outages, "outage")
     if scope.peaks:
-        outages += f", including {scope.peaks:,} added at peak times"
+        outages += (
+            f", including {scope.peaks:,} at the worst of {scope.starts_tried:,} other starts"
+        )
     return sentences([f"{who} was taken down for {length}{when}: {outages}"])
 
 
@@ -49,23 +55,41 @@ def without_outage(findings: Findings, money: Money) -> str:
     return text.lstrip()
 
 
-def _settled_without_outage(findings: Findings, money: Money) -> str:
-    due, losses = [], []
-    for harm in findings.without_outage:
-        if harm.value_due:
-            due.append(money.spoken(harm.value_due, harm.asset))
+def waiting_for_cash(findings: Findings, money: Money) -> str:
+    """Say how much waits in the queue on a normal day, which shows how scarce cash is."""
+    waits = [
+        f"{money.spoken(part.value, part.asset)} waits for cash before it settles, for "
+        f"{long_duration(part.mean_wait_us)} on average"
+        for part in findings.queued_without_outage
+    ]
+    if waits:
+        return f"Even then, {listed(first_few(waits))}."
+    if money.has_queue and not any(harm.value_unsettled for harm in findings.without_outage):
+        return "Nothing then waits for cash."
+    return ""
+
+
+def losses_anyway(baseline: Harm, money: Money, *, is_mean: bool) -> str:
+    """A sentence on what fails or is late without any outage; empty if nothing does."""
+    losses = []
+    for harm in baseline:
+        due = money.spoken(harm.value_due, harm.asset)
         for value, fate in ((harm.value_unsettled, "fails"), (harm.value_settled_late, "is late")):
             if value:
-                losses.append(f"{money.spoken(value, harm.asset)} of {due[-1]} {fate}")
+                losses.append(f"{money.spoken(value, harm.asset)} of {due} {fate}")
+    if not losses:
+        return ""
+    return f"Even without an outage, {listed(first_few(losses))}{' on average' if is_mean else ''}."
+
+
+def _settled_without_outage(findings: Findings, money: Money) -> str:
+    baseline, is_mean = findings.without_outage, findings.scope.samples > 1
+    if losses := losses_anyway(baseline, money, is_mean=is_mean):
+        return f"{losses} The hold-up and the failure below count only what an outage adds."
+    due = [money.spoken(harm.value_due, harm.asset) for harm in baseline if harm.value_due]
     if not due:
         return ""
-    average = " on average" if findings.scope.samples > 1 else ""
-    total = listed(first_few(due)) + average
-    if losses:
-        return (
-            f"Even without an outage, {listed(first_few(losses))}{average}. "
-            "The hold-up and the failure below count only what an outage adds."
-        )
+    total = listed(first_few(due)) + (" on average" if is_mean else "")
     if any(harm.at_least for harm in findings.without_outage):
         return f"Without an outage, none of {total} is late, but some still waits at the end."
     return f"Without an outage, everything settles on time: {total}."

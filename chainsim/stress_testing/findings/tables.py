@@ -9,13 +9,11 @@ from chainsim.planning.money import HARM
 from chainsim.planning.variation import Row
 from chainsim.results.story.settings import noun
 from chainsim.stress_testing.findings.labels import Axes, cases, labels, other_settings
-from chainsim.stress_testing.findings.remedies import (
-    compare_settings,
-    losses_without_outage,
-    verdict_on,
-)
-from chainsim.stress_testing.outages.points import roles_of
+from chainsim.stress_testing.findings.opening import losses_anyway
+from chainsim.stress_testing.findings.remedies import compare_settings, without_outage
+from chainsim.stress_testing.findings.verdicts import losses_without_outage, verdict_on
 from chainsim.stress_testing.ranking import BY_MONEY, DELAY, HELD_UP, Ranking
+from chainsim.stress_testing.selection import by_sample
 from chainsim.text.names import fit_names
 from chainsim.text.quantities import plural
 from scenarios.metrics import METRICS, OVERNIGHT, URGENT_FIGURES
@@ -145,10 +143,19 @@ class StressTables:
             yield " ".join(verdict_on(setting, settings[0], money))
         yield from losses_without_outage(settings, money)
 
+    def anyway(self) -> list[str]:
+        """Sentences on what fails or is late without any outage, unless the verdicts have them."""
+        ranking, money = self._ranking, self._rows[0].money
+        if settings := compare_settings(ranking):
+            return [] if self.alternatives() else list(losses_without_outage(settings, money))
+        is_mean = len(by_sample(ranking, ranking.rows)) > 1
+        losses = losses_anyway(without_outage(ranking, ranking.rows), money, is_mean=is_mean)
+        return [losses] if losses else []
+
     def _mildest(self, groups: dict[str, list[Row]]) -> Iterator[str]:
         """Without money, yield a sentence on the settings whose worst case is certainly mildest."""
         ranking = self._ranking
-        if ranking.is_money or roles_of(ranking.rows[0].point).day:
+        if ranking.is_money or ranking.outage(ranking.rows[0]).day:
             return
         if not ranking.is_complete or not all(map(self._is_exact, ranking.rows)):
             return

@@ -10,6 +10,7 @@ from datetime import datetime
 import msgspec
 
 from chainsim.planning.variation import Point
+from chainsim.results.money.queued import Queued
 from chainsim.results.money.remedy import Harm
 from chainsim.results.money.summary.setback_values import Setback
 from chainsim.results.money.summary.values import HoldUp
@@ -55,7 +56,7 @@ class LargestHoldUp(msgspec.Struct, frozen=True, kw_only=True):
     equals: tuple[str, ...]
     """The other targets whose outage holds up as much, to within 1 %."""
     institution: Outage | None
-    """If the target is a city, the largest hold-up by a single institution."""
+    """If the target is a city or a pair, the largest hold-up by a single institution."""
 
 
 class LargestFailure(msgspec.Struct, frozen=True, kw_only=True):
@@ -112,7 +113,7 @@ class Scope(msgspec.Struct, frozen=True, kw_only=True):
 
     outages: int
     peaks: int
-    """The number of those outages that start between the common starts."""
+    """The number of those outages whose start the search has added to the common starts."""
     cities: int
     institutions: int
     starts: int
@@ -126,6 +127,12 @@ class Scope(msgspec.Struct, frozen=True, kw_only=True):
     """False if ``run --vary --rank`` varies neither a fault's target nor its start."""
     hours: str | None
     has_real_days: bool
+    pairs: int = 0
+    """The number of targets that are two institutions together."""
+    starts_tried: int = 0
+    """The number of starts among which the search has chosen the added ones."""
+    has_equal_seeds: bool = False
+    """Whether several seeds replay the same business, and so count as one sample."""
 
 
 class Findings(msgspec.Struct, frozen=True, kw_only=True):
@@ -143,3 +150,5 @@ class Findings(msgspec.Struct, frozen=True, kw_only=True):
     """One for the home currency and for each asset without a rate to it, if they come to harm."""
     remedies: tuple[Remedy, ...]
     """The compared settings, beginning with the reference; empty if there is only one."""
+    queued_without_outage: tuple[Queued, ...] = ()
+    """The value that waits for cash on a day without an outage, as the mean over the samples."""

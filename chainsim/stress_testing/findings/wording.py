@@ -25,6 +25,7 @@ from scenarios.metrics import METRICS
 
 MAX_REASONS: Final = 2
 """The number of ways of failing that the largest failure describes."""
+ESTIMATE: Final = "~"
 
 
 class Statement(NamedTuple):
@@ -75,13 +76,18 @@ class Wording:
             return sentences([f"{self._no_outage} causes any {self.figure_name}", *self._harms()])
         if not self._findings.scope.moves_outage:
             return f"The {self._extreme} {self.figure_name} is {self.figure(worst)}."
-        figure = f"{self.figure_name} is {self._extreme} in an outage of {worst.target}"
+        figure = f"{self.figure_name} is {self._extreme} in {self._outage_of(worst)}"
         return sentences([f"{figure}: {self.figure(worst)}"])
+
+    def _outage_of(self, outage: Outage) -> str:
+        length_us = self._findings.scope.length_us
+        length = f" that lasts {long_duration(length_us)}" if length_us else ""
+        return f"an outage of {outage.target}{length}"
 
     def _harms(self) -> Iterator[str]:
         largest = self.section.hold_up.outage if self.section.hold_up else None
         if largest and (held := largest.hold_up):
-            words = f"an outage of {largest.target} holds up {self._share(held)}"
+            words = f"{self._outage_of(largest)} holds up {self._share(held)}"
             if not held.never_settled:  # otherwise no one length describes it
                 words += f", for {long_duration(held.mean_wait_us)} on average"
             yield words
@@ -92,11 +98,13 @@ class Wording:
             yield f"{subject} makes {self.amount(failure.outage.value_failed)} fail to settle"
 
     def _share(self, held: HoldUp) -> str:
+        amount = self.amount(held.value_held_up)
         if not held.value_held_up <= held.day_value <= 100 * held.value_held_up:
-            return self.amount(held.value_held_up)
+            return amount
         day = "a" if self._findings.scope.days > 1 else "the"
         unit = f" in {held.asset}" if len(self._findings.without_outage) > 1 else ""
-        return f"{percent(held.value_held_up, held.day_value)} of {day} day's value{unit}"
+        share = percent(held.value_held_up, held.day_value)
+        return f"{amount}, {share} of {day} day's value{unit}"
 
     def statements(self) -> Iterator[Statement]:
         """Yield the findings, after the worst outage if another figure ranks the test."""
@@ -132,9 +140,7 @@ class Wording:
         (reason if has_others else context).append(self._other_halts(outage))
         if (single := finding.institution) and single.hold_up:
             amount = self.amount(single.hold_up.value_held_up)
-            context.append(
-                f"among institutions, {single.target} holds up most at the tested starts: {amount}"
-            )
+            context.append(f"among single institutions, {single.target} holds up most: {amount}")
         amount = self.amount(held.value_held_up)
         has_starts = self._findings.scope.starts > 1
         named = _named(outage, ", the worst of the tested starts" if has_starts else "")
@@ -218,7 +224,8 @@ class Wording:
         advice = ""
         if finding.outlasts_close:
             reason += ", because the outage ends too late"
-            advice = "a later start could finish later still"
+            if not self._findings.scope.starts_tried:  # a search tries the last instruction
+                advice = "a later start could finish later still"
         length = hours(finding.late_us // MINUTE_US)
         yield Statement(
             heading, f"{length} late", _named(finding.outage), sentences([reason, advice])
@@ -229,9 +236,10 @@ class Wording:
         hold_up = failure = "none" if remedy.setting.without_outage else "unknown"
         if (outage := remedy.hold_up) and (held := outage.hold_up):
             case = f"{outage.target}, {outage.when}; average wait: {mean_wait(outage)}"
-            hold_up = f"{self.amount(held.value_held_up)} ({case})"
+            hold_up = f"{marked(self.amount(held.value_held_up), outage)} ({case})"
         if outage := remedy.failure:
-            failure = f"{self.amount(outage.value_failed)} ({outage.target}, {outage.when})"
+            amount = marked(self.amount(outage.value_failed), outage)
+            failure = f"{amount} ({outage.target}, {outage.when})"
         return hold_up, failure
 
     def targets(self, limit: int | None = None) -> tuple[list[str], list[list[str]]]:
@@ -244,10 +252,12 @@ class Wording:
             if (failure.target, failure.value_failed) not in shown:
                 outages.append(failure)
         held = [outage.hold_up.value_held_up for outage in outages if outage.hold_up]
-        scale = self.money.scale(held, self.section.asset)
+        is_scaled = bool(held) and self._metric.unit == "money"
+        ranked = [outage.value or 0 for outage in outages if is_scaled]
+        scale = self.money.scale([*held, *ranked], self.section.asset)
 
-        def number(minor: int | None) -> str:
-            return scale.number(minor) if minor else "0"
+        def number(minor: int | None, outage: Outage) -> str:
+            return marked(scale.number(minor), outage) if minor else "0"
 
         has_own_figure = self._findings.ranked_by != HELD_UP
         headings = [f"Amounts in {scale.label}" if held else "Target", "worst start"]
@@ -258,16 +268,33 @@ class Wording:
         lines = []
         for outage in outages:
             line = [outage.target, outage.when if outage.value or outage.value_failed else "-"]
-            if has_own_figure:
+            if has_own_figure and is_scaled and outage.value is not None and not outage.at_least:
+                line.append(number(outage.value, outage))
+            elif has_own_figure:
                 line.append(self.figure(outage))
             if own := outage.hold_up:
                 wait = mean_wait(outage)
-                line += [number(own.value_held_up), wait, number(outage.value_failed)]
+                line += [
+                    number(own.value_held_up, outage),
+                    wait,
+                    number(outage.value_failed, outage),
+                ]
             lines.append(line)
         return headings, lines
 
     def samples(self) -> str:
         """Say whether the days or seeds agree on the most critical target."""
+        return " ".join(filter(None, (self._agreement(), self._equal_seeds())))
+
+    def _equal_seeds(self) -> str:
+        if not self._findings.scope.has_equal_seeds:
+            return ""
+        return (
+            "All seeds replay the same business, so they count as one sample. To see whether the "
+            "findings hold on other days, test the logs of those days."
+        )
+
+    def _agreement(self) -> str:
         samples: dict[str | None, list[str]] = {}
         for sample, target in self.section.critical.items():
             samples.setdefault(target, []).append(sample)
@@ -287,6 +314,12 @@ def wordings(analysis: Analysis) -> list[Wording]:
     units = dict(ChainMap(*(row.money.units for row in analysis.ranking.rows)))
     money = replace(analysis.rows[0].money, units=units)
     return [Wording(analysis.findings, section, money) for section in analysis.findings.sections]
+
+
+def marked(amount: str, outage: Outage) -> str:
+    """A table's cell with an amount, which has a sign unless a full run has confirmed it."""
+    is_plain = outage.is_confirmed or amount.startswith("<")  # a bound needs no second sign
+    return amount if is_plain else ESTIMATE + amount
 
 
 def mean_wait(outage: Outage) -> str:

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from itertools import product
+from itertools import combinations, product
 from typing import Final
 
+from msgspec.structs import replace
+
 from chainsim.exit_codes import Refused
-from chainsim.planning.variation import Point, grid, require_small_grid
+from chainsim.planning.variation import MAX_GRID, Point, grid
 from chainsim.results.window import has_real_days
 from chainsim.runs.baseline import BESIDE
 from chainsim.stress_testing.outages.key_times import (
@@ -18,14 +20,14 @@ from chainsim.stress_testing.outages.key_times import (
     closes,
     with_covering_starts,
 )
-from chainsim.stress_testing.outages.points import DAY_PATH, roles_of
-from chainsim.stress_testing.outages.ranges import EVERY, TARGETS, as_value, starts_us
-from chainsim.stress_testing.outages.variants import MINUTE_US, WITHOUT_FAULTS, Varied
+from chainsim.stress_testing.outages.planned import CITY, DAY_PATH, PlannedOutage, Target
+from chainsim.stress_testing.outages.ranges import EVERY, open_periods, starts_us
+from chainsim.stress_testing.outages.targets import PAIRED, is_pairs, selectors_of
+from chainsim.stress_testing.outages.variants import MINUTE_US, WITHOUT_FAULTS, Varied, business_of
 from chainsim.text.moments import clock_of
 from chainsim.text.quantities import long_duration
-from scenarios.cities import node_cities, party_cities, stated_cities
+from scenarios.cities import stated_cities
 from scenarios.genesis import has_assets
-from scenarios.plan.submissions import plan_of
 from scenarios.schema import Scenario
 from scenarios.units import UnitError, show_duration
 
@@ -43,6 +45,15 @@ SEVERAL_DAYS: Final = (
     "calendar.start=2027-03-15,2027-03-16, and write the scenario's times as durations, "
     'like "20h".'
 )
+TOO_MANY: Final = (
+    f"this test would have more outages than the limit of {MAX_GRID:,}; raise --every, or choose "
+    "fewer --targets"
+)
+
+
+def latest_start_us(duration_us: int, length_us: int) -> int:
+    """The last start that leaves a run the time to recover."""
+    return duration_us - length_us - RECOVERY_US
 
 
 class OutageGrid:
@@ -52,7 +63,7 @@ class OutageGrid:
         self, load: Load, varied: Varied, targets: Sequence[str], length_us: int, step_us: int
     ) -> None:
         """``load`` applies overrides to the user's scenario. No ``targets`` means the default."""
-        self._length_us: Final = length_us
+        self.length_us: Final = length_us
         self.overrides: Point = (
             f'faults=[{{kind="crash",for="{show_duration(length_us)}"}}]',
             "expect.sometimes=[]",
@@ -63,40 +74,67 @@ class OutageGrid:
         """Sentences on the choices that were made for the user."""
         self.gaps: Final[list[str]] = []
         """Sentences on outages that were left out, which a reader of the findings must know."""
-        markets = {point: _market(load, point) for point in _combinations(varied)}
-
-        if step_us > length_us:
-            self.gaps.append(
-                "Times between the outages were not tested. "
-                f"To cover them, use --every {show_duration(length_us)}."
-            )
+        self.has_pairs = False
+        markets = {case: _market(load, case) for case in _combinations(varied)}
 
         days: dict[Point, list[Scenario]] = {}
-        for point, market in markets.items():
-            days.setdefault(roles_of(point).day, []).append(market)
+        for case, market in markets.items():
+            days.setdefault(case.day, []).append(market)
         starts = {day: self._shared_starts_us(own, step_us) for day, own in days.items()}
-        needed_us = max(map(max, starts.values())) + length_us + RECOVERY_US
-        markets = self._lengthened(load, markets, needed_us)
+        last_of_grid_us = max(map(max, starts.values()))
+        last_us = {case: self._last_business_us(market) for case, market in markets.items()}
+        self._markets: Final = (
+            self._lengthened(load, markets, max(last_of_grid_us, *last_us.values()))
+            or self._lengthened(load, markets, last_of_grid_us)
+            or markets
+        )
 
-        self.points: Final[list[Point]] = []
-        for point, market in markets.items():
-            nodes = self._targets(market, targets)
-            times = self._fitting(market, starts[roles_of(point).day])
-            outages = grid([("faults[0].node", nodes), ("faults[0].at", times)])
-            self.points.extend(outage + point for outage in outages)
-            require_small_grid([len(self.points)])
+        self.outages: Final[list[PlannedOutage]] = []
+        for case, market in self._markets.items():
+            selectors = self._selectors(market, targets)
+            times_us = self._fitting(market, starts[case.day], last_us[case])
+            if len(self.outages) + len(selectors) * len(times_us) > MAX_GRID:
+                raise Refused(TOO_MANY)
+            moments = list(filter(None, map(clock_of(market).moment, times_us)))
+            for selector, moment in product(selectors, moments):
+                self.outages.append(replace(case, target=(selector,), starts=(moment,)))
+
+    def moved(self, outage: PlannedOutage, start_us: int) -> PlannedOutage | None:
+        """An outage from another start; None if that is too late under the outage's settings."""
+        # Remedies must share their starts, so each start avoids the closes of them all.
+        rivals = [market for case, market in self._markets.items() if case.day == outage.day]
+        for market in rivals if rivals[1:] else ():
+            start_us = clear_of_close(market, start_us, self.length_us)
+        market = self._markets[PlannedOutage(day=outage.day, remedy=outage.remedy)]
+        moment = clock_of(market).moment(start_us)
+        if moment is None or start_us > latest_start_us(market.duration, self.length_us):
+            return None
+        return replace(outage, starts=(moment,))
+
+    def pairs(self, institutions: Sequence[Target]) -> list[PlannedOutage]:
+        """The grid of all pairs among the first few ``institutions``, the most critical first."""
+        known = set(self.outages)
+        outages = []
+        for one, other in combinations(institutions[:PAIRED], 2):
+            for outage in self.outages:
+                # A setting may lack one of the two.
+                if outage.target == one and replace(outage, target=other) in known:
+                    outages.append(replace(outage, target=one + other))
+        return outages
 
     def _starts_us(self, market: Scenario, step_us: int) -> list[int]:
         try:
             regular = starts_us(EVERY + show_duration(step_us), market)
         except UnitError:
             raise Refused(f"{market.name} ends before its market opens; raise duration") from None
+        except Refused:
+            raise Refused(TOO_MANY) from None
         times = [*auction_times(market), *closes(market)]
-        return with_covering_starts(regular, self._length_us, times)
+        return with_covering_starts(regular, self.length_us, times)
 
     def _shared_starts_us(self, markets: Sequence[Scenario], step_us: int) -> list[int]:
         """The starts of one day. Remedies share them, to be compared over the same outages."""
-        length_us = self._length_us
+        length_us = self.length_us
         starts_us = [at_us for market in markets for at_us in self._starts_us(market, step_us)]
         if len(markets) > 1:
             for market in markets:
@@ -107,57 +145,68 @@ class OutageGrid:
                 starts_us = [clear_of_close(market, at_us, length_us) for at_us in starts_us]
         return sorted(set(starts_us))
 
+    def _last_business_us(self, market: Scenario) -> int:
+        """The last start that the search may need; 0 if the run is long enough for any start."""
+        *_, (_, open_until_us) = open_periods(market, 0, market.duration)
+        if open_until_us <= latest_start_us(market.duration, self.length_us):
+            return 0
+        return min(open_until_us, max((at_us for at_us, _ in business_of(market)), default=0))
+
     def _lengthened(
-        self, load: Load, markets: dict[Point, Scenario], needed_us: int
-    ) -> dict[Point, Scenario]:
-        """Let the runs outlast their last outage, unless that would add business."""
+        self, load: Load, markets: Mapping[PlannedOutage, Scenario], last_start_us: int
+    ) -> Mapping[PlannedOutage, Scenario] | None:
+        """The markets with runs that outlast the last outage; None if that would add business."""
+        needed_us = last_start_us + self.length_us + RECOVERY_US
         durations_us = {market.duration for market in markets.values()}
         if len(durations_us) > 1 or min(durations_us) >= needed_us:
             return markets
         override = f"duration={show_duration(needed_us)}"
         with suppress(Refused):
-            longer = {point: _market(load, (override, *point)) for point in markets}
-            if all(_business(longer[point]) == _business(markets[point]) for point in markets):
+            longer = {case: _market(load, case, override) for case in markets}
+            if all(business_of(longer[case]) == business_of(markets[case]) for case in markets):
                 self.overrides += (override,)
                 extra = long_duration(needed_us - min(durations_us))
                 self.notes.append(
                     f"Each run lasts {extra} longer, so that the last outage can end."
                 )
                 return longer
-        return markets
+        return None
 
-    def _fitting(self, market: Scenario, times_us: Sequence[int]) -> list[str]:
-        """The starts whose outage ends in time, as a scenario writes them."""
+    def _fitting(self, market: Scenario, times_us: Sequence[int], last_us: int) -> list[int]:
+        """The starts whose outage ends in time. ``last_us`` is the last that the search needs."""
         clock = clock_of(market)
-        latest_us = market.duration - self._length_us - RECOVERY_US
+        latest_us = latest_start_us(market.duration, self.length_us)
         fitting = [at_us for at_us in times_us if at_us <= latest_us]
         if not fitting:
             raise Refused(
-                f"an outage of {long_duration(self._length_us)} would not end "
+                f"an outage of {long_duration(self.length_us)} would not end "
                 f"{long_duration(RECOVERY_US)} before the run does, at "
                 f"{clock.at(market.duration)}; "
                 "shorten --for, or raise the scenario's duration"
             )
-        if left_out := times_us[len(fitting) :]:
+        if max(last_us, *times_us) > latest_us:
             self.gaps.append(
-                f"Outages from {clock.at(left_out[0])} on were not tested, because the scenario "
-                "ends too soon after them."
+                f"Outages that start after {clock.at(latest_us)} were not tested, because the "
+                "scenario ends too soon after them."
             )
-        return [moment.isoformat() for at_us in fitting if (moment := clock.moment(at_us))]
+        return fitting
 
-    def _targets(self, market: Scenario, words: Sequence[str]) -> list[str]:
+    def _selectors(self, market: Scenario, words: Sequence[str]) -> list[str]:
         if not words and not stated_cities(market):
             self.notes.append("The scenario states no city, so only parties are tested.")
             words = ["party"]
-        selectors = []
-        for word in words or ("city", "party"):
-            selectors += _selectors(market, word)
-        return list(dict.fromkeys(map(as_value, selectors)))
+        selectors = selectors_of(market, words or ("city", "party"))
+        if any(is_pairs(market, word) for word in words):
+            self.has_pairs = True
+            # Only their own outages show which institutions are the most critical.
+            if sum(not selector.startswith(CITY) for selector in selectors) < 2:
+                selectors = selectors_of(market, [*words, "party"])
+        return selectors
 
 
-def _combinations(varied: Varied) -> Iterator[Point]:
-    """Yield every remedy on every day. A day may need several settings, such as its date and its
-    log, so these change together."""
+def _combinations(varied: Varied) -> Iterator[PlannedOutage]:
+    """Yield every remedy on every day, without target and start. A day may need several settings,
+    such as its date and its log, so these change together."""
     days = [(path, values) for path, values in varied if DAY_PATH.fullmatch(path)]
     remedies = [setting for setting in varied if setting not in days]
     if len({len(values) for _, values in days}) > 1:
@@ -165,41 +214,17 @@ def _combinations(varied: Varied) -> Iterator[Point]:
         raise Refused(f"--vary: {paths} choose the day together; give each one value for each day")
     columns = [[f"{path}={value}" for value in values] for path, values in days]
     for remedy, day in product(grid(remedies), list(zip(*columns, strict=True)) or [()]):
-        yield remedy + day
+        yield PlannedOutage(remedy=remedy, day=day)
 
 
-def _market(load: Load, point: Point) -> Scenario:
+def _market(load: Load, case: PlannedOutage, *overrides: str) -> Scenario:
     try:
-        market = load((*point, *WITHOUT_FAULTS))
+        market = load((*overrides, *case.settings, *WITHOUT_FAULTS))
     except Refused as error:
-        raise Refused(f"{error}\n{SEVERAL_DAYS}") if roles_of(point).day else error from None
+        raise Refused(f"{error}\n{SEVERAL_DAYS}") if case.day else error from None
     if not has_assets(market):
         raise Refused(f"{market.name} has no assets that an outage could hold up. {OTHER_TESTS}")
     if not has_real_days(market):
         problem = f'stress needs real days (calendar.day = "24h"), which {market.name} lacks'
         raise Refused(f"{problem}. {OTHER_TESTS}")
     return market
-
-
-def _business(market: Scenario) -> list[tuple[int, bytes]]:
-    """The planned steps, without the routine with which a further day begins."""
-    routine = ("DAY_OPEN", "FX_FIX")
-    return [(step.at_us, step.operation) for step in plan_of(market) if step.type not in routine]
-
-
-def _selectors(market: Scenario, word: str) -> list[str]:
-    """The targets of a kind, such as ``city``; any other word is one target."""
-    kind = word.removeprefix(EVERY)
-    if kind not in TARGETS:
-        return [word]
-    try:
-        selectors = TARGETS[kind](market)
-    except UnitError as error:
-        raise Refused(f"can't test cities, because {error}. Or use --targets party") from None
-    if kind == "city":
-        # Before schema 4, a party without a city has a default one, which is not worth a test.
-        placed = {*node_cities(market).values(), *party_cities(market).values()}
-        selectors = [name for name in selectors if name.removeprefix("city:") in placed]
-    if not selectors:
-        raise Refused(f"--targets {word}: {market.name} has no {kind}")
-    return selectors

@@ -109,7 +109,7 @@ def starts_us(value: str, scenario: Scenario) -> list[int]:
             raise UnitError("the period ends after the run; end it earlier, or raise duration")
     ranges = [
         range(from_us + (first_us - from_us) % step_us if period else from_us, until_us, step_us)
-        for from_us, until_us in _open_periods(scenario, first_us, last_us + 1)
+        for from_us, until_us in open_periods(scenario, first_us, last_us + 1)
     ]
     require_small_grid([sum(map(len, ranges))])
     if not any(ranges):
@@ -125,6 +125,7 @@ def _last_useful_us(scenario: Scenario) -> int:
     return min(last_us, max((step.at_us for step in plan_of(scenario)), default=last_us))
 
 
-def _open_periods(scenario: Scenario, from_us: int, until_us: int) -> Iterator[tuple[int, int]]:
+def open_periods(scenario: Scenario, from_us: int, until_us: int) -> Iterator[tuple[int, int]]:
+    """Yield the start and the end of each period between two times in which the market is open."""
     opened = hours_of(scenario) or real_weeks_of(scenario)
     return opened.periods(from_us, until_us) if opened else iter([(from_us, until_us)])

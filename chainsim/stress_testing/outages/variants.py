@@ -14,6 +14,7 @@ from chainsim.exit_codes import Refused
 from chainsim.external.commands import flag
 from chainsim.planning.variation import Point, Row, grid, require_small_grid
 from chainsim.runs.baseline import BESIDE, is_comparison
+from chainsim.stress_testing.outages.planned import PlannedOutage
 from chainsim.stress_testing.outages.ranges import expanded, is_range
 from chainsim.stress_testing.outages.untried import Gap, untried_starts
 from chainsim.stress_testing.ranking import BY_MONEY, BY_WAIT
@@ -55,7 +56,7 @@ class Variants:
         varied: Varied,
         rank: str | None = None,
         *,
-        outages: Sequence[Point] = (),
+        outages: Sequence[PlannedOutage] = (),
         reloads: bool = True,
         on_size: Callable[[Variants], None] = lambda _variants: None,
         progress: Callable[[int, int], None] = lambda _done, _total: None,
@@ -68,7 +69,11 @@ class Variants:
         self._has_ranges: Final = any(_has_range(*it) for it in varied)
         self.is_grid: Final = bool(outages)
         self.is_stress_test: Final = bool(outages) or self._has_ranges
-        points = list(outages or (_points(load, varied) if self._has_ranges else grid(varied)))
+        self._load: Final = load
+        self._reloads: Final = reloads
+        self.outages: Final = {outage.point(): outage for outage in outages}
+        """The outage of each combination, if they were given as such."""
+        points = list(self.outages or (_points(load, varied) if self._has_ranges else grid(varied)))
         first = self._first(load, points[0])
         if rank is not None:
             require_figure("--rank", rank, first)
@@ -83,15 +88,25 @@ class Variants:
         self.points: Final = points
         """The combinations in the user's order, in which one may occur twice."""
         on_size(self)
-        loaded = {} if reloads else {_loading_key(points[0]): first}
+        self._loaded: Final = {_loading_key(points[0]): first}
         for point in points[1:]:
             progress(len(self.scenarios), len(points))
-            settings = market_settings(point)
-            like = loaded.get(_loading_key(point))
-            moved = like and with_moved_outages(like, [it for it in point if it not in settings])
-            self.scenarios[point] = moved or load((*point, *self._implied))
-            if not reloads:
-                loaded.setdefault(_loading_key(point), self.scenarios[point])
+            self._build(point)
+
+    def add(self, outage: PlannedOutage) -> Point:
+        """Build the scenario of a further outage, and return its overrides."""
+        point = outage.point()
+        if point not in self.scenarios:
+            self.outages[point] = outage
+            self._build(point)
+        return point
+
+    def _build(self, point: Point) -> None:
+        settings = market_settings(point)
+        like = None if self._reloads else self._loaded.get(_loading_key(point))
+        moved = like and with_moved_outages(like, [it for it in point if it not in settings])
+        self.scenarios[point] = moved or self._load((*point, *self._implied))
+        self._loaded.setdefault(_loading_key(point), self.scenarios[point])
 
     def _first(self, load: Callable[[Point], Scenario], point: Point) -> Scenario:
         try:
@@ -144,6 +159,12 @@ class Variants:
         settings = (f"--set {shlex.quote(it)}" for it in (*fixed, *row.point, *self._implied))
         words = " ".join((start, *settings, *[f"--seed {row.seed}"] * seeded))
         return words + flag(self.scenarios[row.point].consensus.protocol)
+
+
+def business_of(market: Scenario) -> list[tuple[int, bytes]]:
+    """The times and transactions of the plan, without the routine with which a day begins."""
+    routine = ("DAY_OPEN", "FX_FIX")
+    return [(step.at_us, step.operation) for step in plan_of(market) if step.type not in routine]
 
 
 def market_settings(point: Point) -> Point:

@@ -6,10 +6,10 @@ from collections.abc import Sequence
 from math import ceil
 from typing import Final, NamedTuple
 
+from chainsim.planning.variation import Row
 from chainsim.stress_testing.findings.analysis import Analysis
 from chainsim.stress_testing.findings.values import Outage
-from chainsim.stress_testing.findings.wording import Wording, mean_wait
-from chainsim.stress_testing.outages.points import roles_of
+from chainsim.stress_testing.findings.wording import ESTIMATE, Wording, marked, mean_wait
 from chainsim.stress_testing.ranking import HELD_UP
 from chainsim.text.quantities import plural
 
@@ -41,7 +41,8 @@ class Grid:
     def __init__(self, analysis: Analysis, wording: Wording, max_lines: int) -> None:
         self._wording: Final = wording
         self._metric: Final = analysis.ranking.metric
-        self._peaks: Final = analysis.ranking.peaks
+        ranking = analysis.ranking
+        self._peaks: Final = {row.point for row in analysis.rows if ranking.outage(row).is_added}
         self.shows_waits: Final = analysis.ranking.figure == HELD_UP
         asset = wording.section.asset
         worst = wording.section.targets[0]
@@ -50,13 +51,15 @@ class Grid:
         if analysis.findings.scope.days > 1 and worst.start:
             self.day = f"{worst.start:%A} {worst.start.day} {worst.start:%B}"
         runs = [(row, analysis.outage(row, asset)) for row in analysis.rows]
-        runs = [(row, outage) for row, outage in runs if _day(outage) == _day(worst)]
+        worst_day = _day(analysis, analysis.row(worst), worst)
+        runs = [(row, outage) for row, outage in runs if _day(analysis, row, outage) == worst_day]
+        self._has_estimates: Final = any(row.is_screened for row, _ in runs)
 
         # More starts than a sheet has room for share their columns.
         starts_us = sorted(
             {analysis.start_us(row) for row, _ in runs if row.point not in self._peaks}
         )
-        width = ceil(len(starts_us) / MAX_COLUMNS)
+        width = ceil(len(starts_us) / MAX_COLUMNS) or 1
         self.headings: Final = list(map(analysis.clock(worst.point).time, starts_us[::width]))
         column_of = {at_us: place // width for place, at_us in enumerate(starts_us)}
         columns: dict[str, list[list[Outage]]] = {}
@@ -75,7 +78,7 @@ class Grid:
         self.lines: Final = [self._line(outages[name], columns[name]) for name in shown]
         peaks = [self._peak(outages[name]) for name in shown]
         if any(cell.number for cell in peaks):
-            self.headings.append("added start")
+            self.headings.append("searched start")
             for line, cell in zip(self.lines, peaks, strict=True):
                 line.cells.append(cell)
         self.rest: Final = self._rest([outages[name] for name in outages if name not in shown])
@@ -105,7 +108,7 @@ class Grid:
         if not peaks:
             return Cell("")
         worst = max(peaks, key=self._badness)
-        return self._cell([worst])._replace(start=f"{worst.start:%H:%M}")
+        return self._cell([worst])._replace(start=f"{worst.start:%H:%M:%S}".removesuffix(":00"))
 
     def _cell(self, outages: Sequence[Outage]) -> Cell:
         if not outages:
@@ -114,12 +117,13 @@ class Grid:
         shade = 100 * max(0, self._badness(worst)) // (self._range or 1)
         if self._metric.unit != "money" or worst.value is None:
             return Cell(self._wording.figure(worst), shade)
-        number = self._scale.number(worst.value) if worst.value else "0"
-        failed = _failed(outages)
+        number = marked(self._scale.number(worst.value) if worst.value else "0", worst)
+        failing = max(outages, key=lambda outage: outage.value_failed or 0)
+        failed = failing.value_failed
         return Cell(
             f"{number} or more" if worst.at_least else number,
             shade,
-            self._scale.number(failed) if failed else "",
+            marked(self._scale.number(failed), failing) if failed else "",
         )
 
     def _caption(self, width: int) -> str:
@@ -131,9 +135,12 @@ class Grid:
         words += ", by start of the outage"
         if self._wording.section.critical:
             words += ", in the worst sample"
-        return (
-            f"{words}. Each column shows the worst of {width} starts." if width > 1 else f"{words}."
-        )
+        words += "."
+        if width > 1:
+            words += f" Each column shows the worst of {width} starts."
+        if self._has_estimates:
+            words += f" The sign {ESTIMATE} marks an estimate."
+        return words
 
     def _rest(self, targets: Sequence[Sequence[Outage]]) -> str:
         others = [outage for own in targets for outage in own]
@@ -152,9 +159,9 @@ class Grid:
         )
 
 
-def _day(outage: Outage) -> object:
+def _day(analysis: Analysis, row: Row, outage: Outage) -> object:
     """Equal for the outages that start on one date of one sample."""
-    return roles_of(outage.point).day, outage.seed, outage.start and outage.start.date()
+    return analysis.ranking.outage(row).day, outage.seed, outage.start and outage.start.date()
 
 
 def _wait_us(outage: Outage) -> int:

@@ -12,7 +12,6 @@ from chainsim.results.story.names import city_name
 from chainsim.stress_testing.findings.analysis import Analysis
 from chainsim.stress_testing.findings.labels import Axes, cases, labels, other_settings
 from chainsim.stress_testing.outages.key_times import auction_times
-from chainsim.stress_testing.outages.points import is_city
 from chainsim.stress_testing.ranking import Ranking
 from chainsim.text.moments import clock_of
 from chainsim.text.prose import first_few, listed, sentences
@@ -34,13 +33,16 @@ def basis(analysis: Analysis) -> str:
     has_log = any(isinstance(workload, Log) for workload in analysis.scenario.workload)
     has_auction = any(auction_times(analysis.scenario))
     business = "a payment log" if has_log else "the scenario's business"
-    clauses = [
-        f"the test replays {business}",
-        "an untested start may be worse and, if cash is scarce, put another institution first",
-    ]
+    clauses = [f"the test replays {business}"]
+    if findings.scope.starts_tried:
+        clauses.append("the worst starts were searched for just before each target's instructions")
+    else:
+        clauses.append(
+            "an untested start may be worse and, if cash is scarce, put another institution first"
+        )
     if screened := sum(row.is_screened for row in analysis.rows):
         others = plural(screened, "outage")
-        if findings.is_complete:
+        if findings.is_complete and not analysis.ranking.background.is_provisional:
             others = "the findings come from full simulations, and most other amounts"
         clauses.append(f"{others} are estimates from a simpler simulation")
     if findings.scope.cities:
@@ -75,7 +77,7 @@ def _draws_credit(workload: Workload) -> bool:
 def assumed_cities(analysis: Analysis) -> list[str]:
     """The loader's doubts about who is in a tested city."""
     for row in analysis.rows:
-        if is_city(row.point):
+        if analysis.ranking.outage(row).is_city:
             return [sentences([text]) for text in city_warnings(analysis.scenarios[row.point])]
     return []
 
@@ -168,7 +170,7 @@ def assumptions(ranking: Ranking, scenarios: Mapping[Point, Scenario]) -> Iterat
     seeds = listed(first_few(str(row.seed) for row in ranking.rows))
     yield (
         f"Payments and balances are inputs; random ones are only a sample (seed {seeds}). "
-        "An outage at another time, of another length or of more targets may cost more."
+        "An outage of another length or of more targets may cost more."
     )
 
 

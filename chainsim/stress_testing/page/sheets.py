@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final, NamedTuple
 
@@ -15,6 +14,7 @@ from chainsim.report.curve import curve_figure
 from chainsim.report.templates import environment
 from chainsim.results.money import remedy
 from chainsim.results.story.facts import Story
+from chainsim.results.story.recovery import Recovery
 from chainsim.results.story.wording import sentences_of
 from chainsim.stress_testing.findings import opening
 from chainsim.stress_testing.findings.analysis import Analysis
@@ -24,6 +24,8 @@ from chainsim.stress_testing.findings.wording import Wording, wordings
 from chainsim.stress_testing.outages.variants import MINUTE_US
 from chainsim.stress_testing.page import method
 from chainsim.stress_testing.page.grid import Grid
+from chainsim.text.prose import sentences
+from chainsim.text.quantities import long_duration
 
 GRID_LINES: Final = 10
 GRID_LINES_BELOW_REMEDIES: Final = 4
@@ -62,6 +64,7 @@ def stress_page(
         sheets=sheets,
         tested=opening.tested(findings) or method.trial(ranking, analysis.scenarios),
         without_outage=opening.without_outage(findings, money),
+        waiting_for_cash=opening.waiting_for_cash(findings, money),
         verdicts=list(opening.verdicts(findings, money)),
         losses=lambda harm: remedy.losses(harm, money.spoken) or ("no harm" if harm else "unknown"),
         notes=list(notes(ranking)),
@@ -70,6 +73,7 @@ def stress_page(
         basis=method.basis(analysis),
         cases=list(_cases(analysis)),
         recoveries=_recoveries(analysis.rows),
+        time_to_recover=_time_to_recover,
         assumptions=list(method.assumptions(ranking, analysis.scenarios)),
         command=command,
         sentences_of=sentences_of,
@@ -112,10 +116,20 @@ def _cases(analysis: Analysis) -> Iterator[Case]:
             yield Case(analysis.outage(row, ""), row, story)
 
 
-def _recoveries(rows: Sequence[Row]) -> dict[str, Counter[bool | None]]:
-    """Count the full runs that met and missed each objective."""
-    counts = defaultdict[str, Counter[bool | None]](Counter)
-    for row in rows:
-        for objective in row.money.story.recovery.objectives if row.money.story else ():
-            counts[objective.name][objective.is_met] += 1
-    return counts
+def _recoveries(rows: Sequence[Row]) -> list[Recovery]:
+    """The recovery of each full run in which the ledger stopped."""
+    stories = [row.money.story for row in rows]
+    return [story.recovery for story in stories if story and story.recovery.objectives]
+
+
+def _time_to_recover(recoveries: Sequence[Recovery]) -> str:
+    """Sentences on the slowest of some recoveries. The objective of two hours is left out, because
+    the assumed length of the outage decides it."""
+    longest = max(recoveries, key=lambda recovery: (not recovery.is_over, recovery.longest_us))
+    slowest = max(recoveries, key=lambda recovery: recovery.after_fault_us or -1)
+    stop = "the longest stop" if recoveries[1:] else "the stop"
+    at_least = "" if longest.is_over else "at least "
+    recovery = slowest.after_fault
+    if recovery and recoveries[1:]:
+        recovery += " in the slowest case"
+    return sentences([f"{stop} lasted {at_least}{long_duration(longest.longest_us)}", recovery])

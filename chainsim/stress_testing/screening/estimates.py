@@ -16,14 +16,16 @@ from msgspec.structs import replace
 from chainsim.planning.money import Harm, Money, has_queue
 from chainsim.results.money.baseline import Join
 from chainsim.results.money.credit import spliced
-from chainsim.results.money.held_up import DayValues, backlogs, hold_ups, waits_of
+from chainsim.results.money.held_up import DayValues, hold_ups
 from chainsim.results.money.impact import impacts
 from chainsim.results.money.liquidity import Peaks
 from chainsim.results.money.movement import Movement
 from chainsim.results.money.overrun import overruns
+from chainsim.results.money.queued import queued
 from chainsim.results.money.summary.totals import condense
 from chainsim.results.money.table import SettlementTable
 from chainsim.results.money.total_harm import total_harm
+from chainsim.results.money.turns import Turns
 from chainsim.results.money.valuation import Valuation
 from chainsim.results.spans import NEVER_US, Spans
 from chainsim.runs.build import Simulation
@@ -32,9 +34,12 @@ from chainsim.stress_testing.screening.market import Market
 from chainsim.stress_testing.screening.punctual import Punctual
 from chainsim.stress_testing.screening.schedule import Pace, Schedule
 from chainsim.text.moments import clock_of
+from chainsim.trace.records import Executed
+from consensus.messages import Request
 from consensus.types import NodeId
 from nodes.ledger import kinds
 from nodes.ledger.market_records import Instruction
+from nodes.ledger.receipts import NETTING, Receipt
 
 LANDMARKS: Final = 100
 """The approximate number of landmarks, which are spread evenly over the steps of the plan."""
@@ -77,6 +82,9 @@ class Undisturbed:
         self._clock: Final = clock_of(setup.scenario)
         self.landmarks: Final[list[_Landmark]] = []
         market, stride = Market(setup, pace), len(setup.plan) // LANDMARKS + 1
+        self.other_receipts: Final[list[tuple[int, Receipt]]] = []
+        """The times and the receipts of all but queued payments that changed a balance."""
+        market.audit.followers.append(self._on_receipt)
         validators = market.ledger.configuration
         for at_us in sorted({0, *(step.at_us for step in setup.plan[::stride])}):
             checkpoint()
@@ -92,7 +100,12 @@ class Undisturbed:
         """The rows as a joined table has them if an outage doesn't change them."""
         self._valuation: Final = Valuation(setup.scenario, setup.genesis)
         self._harm: Final = total_harm(self.table, self._valuation)
+        self._queued: Final = queued(self.table, self._valuation)
         self._days: Final = DayValues(self.table, self._valuation)
+
+    def _on_receipt(self, record: Executed, receipt: Receipt, _request: Request | None) -> None:
+        if receipt.postings and receipt.type != NETTING:
+            self.other_receipts.append((record.at_us, receipt))
 
     def estimate(self, market: Market, schedule: Schedule) -> Money:
         """The cost of ``schedule`` to a market that has run without faults until its start."""
@@ -100,7 +113,8 @@ class Undisturbed:
         _, own = market.tables(window.may_change)
         twins = list(filter(window.may_change, self.table.rows))
         unchanged = (row for row in self.unchanged if not window.may_change(row))
-        return self.money(self.joined(own, twins, unchanged, window), schedule.away, Punctual())
+        table = self.joined(own, twins, unchanged, window)
+        return self.money(table, schedule.away, market.turns(), Punctual())
 
     def run_outage(self, market: Market, schedule: Schedule) -> Window:
         """Let a market follow ``schedule`` until it has recovered, or else to its end."""
@@ -126,7 +140,7 @@ class Undisturbed:
         )
 
     def money(
-        self, table: SettlementTable, away: Mapping[NodeId, Spans], punctual: Punctual
+        self, table: SettlementTable, away: Mapping[NodeId, Spans], turns: Turns, punctual: Punctual
     ) -> Money:
         """The figures of a joined table, and of the ``punctual`` payments that it lacks."""
         scenario = self._setup.scenario
@@ -138,8 +152,6 @@ class Undisturbed:
         harms: set[Harm] = {harm for harm in _HARMS if totals.count(harm)}
         if any(day.overnight for day in table.credit):
             harms.add("owed overnight")
-        waits = waits_of(table, self._valuation, punctual.waits)
-        held = hold_ups(table, self._days, self._valuation, waits)
         return Money(
             harms=tuple(harm for harm in get_args(Harm) if harm in harms),
             totals=tuple(lines),
@@ -151,17 +163,24 @@ class Undisturbed:
             has_queue=has_queue(requests),
             overruns=overruns(table, self._valuation),
             baseline_harm=self._harm,
-            hold_ups=held,
-            backlogs=backlogs(waits, held, self._valuation),
+            baseline_queued=self._queued,
+            hold_ups=hold_ups(table, self._days, self._valuation, turns, punctual.waits),
         )
 
     def _run_until_recovered(self, market: Market, served_us: int) -> int:
         """Return the time of the landmark at which the market stopped, or else ``NEVER_US``."""
-        for landmark in self.landmarks:
-            if landmark.at_us > max(served_us, market.now_us) and landmark.state is not None:
-                market.run(landmark.at_us)
-                if state_of(market) == landmark.state:
-                    return landmark.at_us
+        after_us = max(served_us, market.now_us)
+        later = [
+            mark for mark in self.landmarks if mark.at_us > after_us and mark.state is not None
+        ]
+        # A market recovers soon or never, and a comparison is slow. So the steps double.
+        number = 1
+        while number <= len(later):
+            landmark = later[number - 1]
+            market.run(landmark.at_us)
+            if state_of(market) == landmark.state:
+                return landmark.at_us
+            number *= 2
         market.run()
         return NEVER_US
 

@@ -15,6 +15,7 @@ from chainsim.planning.money import Money
 from chainsim.results.money.ending import Ending
 from chainsim.results.money.movement import Movement
 from chainsim.results.money.rows import deals
+from chainsim.results.money.turns import Turns
 from chainsim.results.request_log import Agreement, RequestRow
 from chainsim.results.spans import NEVER_US
 from chainsim.stopping import checkpoint
@@ -81,7 +82,8 @@ class FastEstimates:
         table = replace(
             baseline.table, rows=baseline.unchanged, baseline_liquidity=baseline.table.liquidity
         )
-        return self._money(market, Window(0, NEVER_US)) == baseline.money(table, {}, Punctual())
+        expected = baseline.money(table, {}, Turns(), Punctual())
+        return self._money(market, Window(0, NEVER_US)) == expected
 
     def estimate(self, market: FastMarket, schedule: Schedule) -> Money:
         """The cost of ``schedule`` to a market that has run without faults until its start."""
@@ -106,7 +108,7 @@ class FastEstimates:
         unchanged = [row for row in self._unchanged_others if not window.may_change(row)]
         unchanged += (row for step, row in self._unpunctual.items() if step not in listed)
         table = self._baseline.joined(own, twins, unchanged, window)
-        return self._baseline.money(table, requests.away, punctual)
+        return self._baseline.money(table, requests.away, market.turns(), punctual)
 
     def _sort(self, fates: Mapping[int, Fate], window: Window) -> tuple[Punctual, set[int]]:
         """The sums of the punctual payments, and the positions of those that need a new row."""

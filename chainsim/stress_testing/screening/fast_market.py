@@ -58,7 +58,7 @@ class FastMarket(Market):
         self._payments: Final = payments
         self._logged = [step for step in self._steps if step.index not in payments]
         self._queue: Final[PlainPayments[PlannedPayment]] = self.ledger.plain_payments()
-        self._debits: Final = NetDebits(self._audit, self._queue.free, payments.values())
+        self._debits: Final = NetDebits(self.audit, self._queue.free, payments.values())
         self._timetable: Final = clock_of(setup.scenario).timetable
         self._answer_us: Final = setup.world.settings.answer_us
         self._unawaited: Final = _unawaited(self._steps, payments, self._answer_us)
@@ -173,6 +173,8 @@ class FastMarket(Market):
             self._offered = payment
         if payment is None:
             super().note(record)
+        else:
+            self._note_hold(record)
 
     def _request(self, order: Submit, number: int) -> Request:
         if self._offered is None:

@@ -9,6 +9,7 @@ from itertools import chain, count
 from sys import maxsize
 from typing import Final, NamedTuple
 
+from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.checks import CheckSuite
@@ -17,10 +18,11 @@ from chainsim.results.history import History
 from chainsim.results.money.liquidity import Peaks
 from chainsim.results.money.movement import Movement
 from chainsim.results.money.table import SettlementLog, SettlementTable
+from chainsim.results.money.turns import Hold, Turns
 from chainsim.results.request_log import RequestLog, RequestRow
 from chainsim.results.requests import Requests, read_requests
 from chainsim.results.service.periods import Period, Service
-from chainsim.results.spans import NEVER_US
+from chainsim.results.spans import NEVER_US, Spans
 from chainsim.runs.bare_chain import BareChain
 from chainsim.runs.build import Simulation
 from chainsim.simulation.dispatch.driver import drive
@@ -65,14 +67,15 @@ class Market:
         self._log: Final = RequestLog(History(context.committee, context.protocol, context.honest))
         self._log.listen(self._recorder)
         suite, late_us = CheckSuite(context, ()), setup.measurement.service.late_us
-        self._audit: Final = Audit(context, setup.genesis, (), trusts_queue=True)
-        suite.audit = self._audit
+        self.audit: Final = Audit(context, setup.genesis, (), trusts_queue=True)
+        suite.audit = self.audit
         self.settlements: Final = SettlementLog(
             scenario, suite, setup.plan, self._log.planned_us, late_us
         )
         self._is_periodic: Final = setup.world.settings.has_frequent_empty_blocks
         self._block_room: Final = context.block_room or context.parameters.block_max_txs
         self._replaced_us = 0
+        self._holds: Final[list[Hold]] = []
         self._order: Final = count()
         self._events: Final[list[tuple[int, int, Event | Pace]]] = []
         self._waiting: Final[list[Waiting]] = []
@@ -92,6 +95,7 @@ class Market:
     def disturb(self, schedule: Schedule) -> None:
         """Follow ``schedule`` from now on; none of its changes may lie in the past."""
         self._schedule = schedule
+        self._holds.clear()
         for change in schedule.changes:
             self._post(change)
 
@@ -143,6 +147,17 @@ class Market:
             requests, is_idle=is_idle, wanted=wanted, ended=ended
         )
 
+    def turns(self) -> Turns:
+        """The periods in which a step has only waited for its turn."""
+        schedule = self._schedule
+        halts = schedule.halts
+        if self._replaced_us and schedule.dead_leader:
+            replacement = self._replaced_us - schedule.dead_leader.failover_us, self._replaced_us
+            halts |= Spans([replacement])
+        away = {node: spans for node, spans in schedule.away.items() if node in self._setup.clients}
+        patience_us = self._setup.world.settings.patience_us
+        return Turns(self._holds, away, halts, patience_us, self._setup.measurement.service.late_us)
+
     def set_alarm(self, alarm: Alarm) -> None:
         self._post(alarm)
 
@@ -150,7 +165,12 @@ class Market:
         """Do nothing, because only a full run counts what each fault has touched."""
 
     def note(self, record: Note) -> None:
+        self._note_hold(record)
         self._recorder.detail(record)
+
+    def _note_hold(self, record: Note) -> None:
+        if isinstance(record, records.Offered) and record.planned_us is not UNSET:
+            self._holds.append(Hold(record.node, record.planned_us, record.at_us))
 
     def submit(self, order: Submit, now_us: int, _event_id: int) -> None:
         client = order.client
@@ -228,7 +248,7 @@ class Market:
         record, results = self._chain.execute(batch, now_us)
         assert record.block is not None
         self._recorder.detail(record)
-        self._audit.on_block(record, record.block)
+        self.audit.on_block(record, record.block)
         for receipt, result in zip(record.block.receipts, results, strict=True):
             self._reply(receipt.client, receipt.number, receipt.code, result or b"")
         is_full = len(requests) == self._block_room

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
-from functools import partial
-from itertools import chain
-from typing import NamedTuple
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import closing
+from functools import cached_property, partial
+from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
@@ -22,7 +22,12 @@ from chainsim.stress_testing.screening.forks import Forks
 from chainsim.stress_testing.screening.market import Market
 from chainsim.stress_testing.screening.plain_plan import plain_payments
 from chainsim.stress_testing.screening.probe import Probe
-from chainsim.stress_testing.screening.refusals import NewValidators, light_pace
+from chainsim.stress_testing.screening.refusals import (
+    NewValidators,
+    NotScreenable,
+    light_pace,
+    obstacle_in,
+)
 from chainsim.stress_testing.screening.schedule import Pace, Schedule
 from scenarios.schema import Scenario
 
@@ -30,27 +35,8 @@ Tasks = Mapping[int, tuple[Scenario, Point]]
 """The scenario and the settings of each run, by its number."""
 Keep = Callable[[int, Row], None]
 
-
-def screen(rounds: Iterator[Tasks], forks: Forks[Row], keep: Keep) -> None:
-    """Finish each round before taking the next. Raises ``NotScreenable`` before the first run."""
-    tasks = next(rounds, None)
-    if not tasks:
-        return
-    first, _ = next(iter(tasks.values()))
-    with gc_disabled():
-        setup = build(undisturbed(first))
-        try:
-            _fork_each(setup, chain([tasks], rounds), forks, keep)
-        finally:
-            setup.discard()
-
-
-def screened(tasks: Tasks) -> dict[int, Row]:
-    """The rows of these runs, for a worker of a cluster."""
-    rows: dict[int, Row] = {}
-    with Forks[Row](1, checkpoint) as forks:
-        screen(iter([tasks]), forks, rows.__setitem__)
-    return rows
+MAX_KEPT: Final = 3
+"""The number of markets that stay in memory between their search and their rows."""
 
 
 class Route(NamedTuple):
@@ -59,6 +45,96 @@ class Route(NamedTuple):
     name: ScreeningPath
     advance: Callable[[int], None]
     estimate: Callable[[Schedule], Money]
+
+
+class Screening:
+    """The network and the undisturbed day of one market and seed. Call ``close`` to free them."""
+
+    def __init__(self, scenario: Scenario) -> None:
+        with gc_disabled():
+            self.setup: Final = build(undisturbed(scenario))
+            self.probe: Final = Probe(self.setup)
+            self._refusal: NotScreenable | None = None
+            try:
+                if obstacle := obstacle_in(scenario):
+                    raise NotScreenable(obstacle)
+                self._pace = light_pace(self.setup, self.probe.health())
+            except NotScreenable as refusal:
+                self._refusal = refusal
+                # The search only needs the order of the business, which any fast network gives.
+                links_us = dict.fromkeys(self.setup.clients, 1)
+                self._pace = Pace(at_us=0, interval_us=1, agreement_us=1, links_us=links_us)
+
+    @cached_property
+    def baseline(self) -> Undisturbed:
+        with gc_disabled():
+            return Undisturbed(self.setup, self._pace)
+
+    @property
+    def obstacle(self) -> NotScreenable | None:
+        """The reason why this market's rows can't be screened, if there is one."""
+        if self._refusal is None and self.baseline.changes_validators:
+            return NewValidators("the ledger changes its validators during the run")
+        return self._refusal
+
+    @cached_property
+    def _routes(self) -> Iterator[Route]:
+        return routes(self.setup, self._pace, self.baseline)
+
+    def screen(self, tasks: Tasks, forks: Forks[Row], keep: Keep) -> None:
+        """Screen these runs. Raises ``NotScreenable`` before the first."""
+        if obstacle := self.obstacle:
+            raise obstacle
+
+        def start_us(index: int) -> int:
+            return min((fault.at or 0 for fault in tasks[index][0].faults), default=0)
+
+        def estimate(index: int, schedule: Schedule) -> Row:
+            scenario, point = tasks[index]
+            halt_us = schedule.longest_halt_us(scenario.duration)
+            money = replace(path.estimate(schedule), screening_path=path.name)
+            return screened_row(point, scenario.seed, money, halt_us)
+
+        with gc_disabled():
+            path = next(self._routes)
+            # One market runs through the day without faults, and each outage branches off it.
+            for index in sorted(tasks, key=start_us):
+                path.advance(start_us(index))
+                schedule = self.probe.schedule(tasks[index][0].faults)
+                forks.start(partial(estimate, index, schedule), partial(keep, index))
+            forks.wait()
+
+    def close(self) -> None:
+        self.setup.discard()
+
+
+class Screenings:
+    """The latest markets of a test, so that a market's search and rows share their set-up."""
+
+    def __init__(self) -> None:
+        self._kept: Final[dict[tuple[Point, int], Screening]] = {}
+
+    def of(self, scenario: Scenario, settings: Point) -> Screening:
+        """The screening of a scenario's market, which its seed and these ``settings`` identify."""
+        key = settings, scenario.seed
+        if key not in self._kept:
+            if len(self._kept) == MAX_KEPT:
+                self._kept.pop(next(iter(self._kept))).close()
+            self._kept[key] = Screening(scenario)
+        return self._kept[key]
+
+    def close(self) -> None:
+        while self._kept:
+            self._kept.popitem()[1].close()
+
+
+def screened(tasks: Tasks) -> dict[int, Row]:
+    """The rows of these runs, for a worker of a cluster."""
+    rows: dict[int, Row] = {}
+    first, _ = next(iter(tasks.values()))
+    with closing(Screening(first)) as screening, Forks[Row](1, checkpoint) as forks:
+        screening.screen(tasks, forks, rows.__setitem__)
+    return rows
 
 
 def routes(setup: Simulation, pace: Pace, baseline: Undisturbed) -> Iterator[Route]:
@@ -75,31 +151,3 @@ def routes(setup: Simulation, pace: Pace, baseline: Undisturbed) -> Iterator[Rou
     while True:
         market = Market(setup, pace)
         yield Route(name, market.run, partial(baseline.estimate, market))
-
-
-def _fork_each(setup: Simulation, rounds: Iterable[Tasks], forks: Forks[Row], keep: Keep) -> None:
-    probe = Probe(setup)
-    pace = light_pace(setup, probe.health())
-    baseline = Undisturbed(setup, pace)
-    if baseline.changes_validators:
-        raise NewValidators("the ledger changes its validators during the run")
-    for tasks, path in zip(rounds, routes(setup, pace, baseline), strict=False):
-        _fork_round(tasks, path, probe, forks, keep)
-        forks.wait()
-
-
-def _fork_round(tasks: Tasks, path: Route, probe: Probe, forks: Forks[Row], keep: Keep) -> None:
-    def start_us(index: int) -> int:
-        return min((fault.at or 0 for fault in tasks[index][0].faults), default=0)
-
-    def estimate(index: int, schedule: Schedule) -> Row:
-        scenario, point = tasks[index]
-        halt_us = schedule.longest_halt_us(scenario.duration)
-        money = replace(path.estimate(schedule), screening_path=path.name)
-        return screened_row(point, scenario.seed, money, halt_us)
-
-    # One market runs through the day without faults, and each outage branches off at its start.
-    for index in sorted(tasks, key=start_us):
-        path.advance(start_us(index))
-        schedule = probe.schedule(tasks[index][0].faults)
-        forks.start(partial(estimate, index, schedule), partial(keep, index))

@@ -1,5 +1,7 @@
 """``chainsim stress``: its findings, its folder, resuming, and its refusals."""
 
+import csv
+import errno
 import json
 import re
 import shlex
@@ -10,6 +12,7 @@ from pathlib import Path
 import pytest
 
 import chainsim as api
+from chainsim.stress_testing.confirmation import ScreenedRuns
 from tests.sources import ROOT
 from tests.unit.cli.stress_market import MARKET, RATE
 
@@ -38,19 +41,20 @@ def test_the_findings_are_those_worked_out_by_hand_and_only_they_are_confirmed(c
     hold_up, finish = section["hold_up"], section["finish"]
     # From 15:00, North stops all three payments of the afternoon: 3,000 + 7,200 + 3,500 EUR.
     assert (hold_up["outage"]["target"], hold_up["outage"]["when"]) == ("North", "15:00")
-    assert hold_up["outage"]["value"] == finish["value"] == 13_700_00
+    assert hold_up["outage"]["value"] == section["overrun"]["value"] == 13_700_00
     assert hold_up["quorum"] == {"total": 4, "needed": 3, "lost": 2}
     assert (hold_up["institution"]["target"], hold_up["institution"]["value"]) == ("cedar", 7200_00)
-    assert (finish["late_us"], finish["finish"]) == (60 * MINUTE_US, "2027-03-11T17:00:00")
+    # The last payment is that of Birch at 15:30.
+    assert (finish["late_us"], finish["finish"]) == (90 * MINUTE_US, "2027-03-11T17:30:00")
     assert (section["failure"], result["findings"]["halted_by"]) == (None, ["North"])
     confirmed = [run for run in result["runs"] if run["screening"] == "confirmed"]
-    assert (len(result["runs"]), len(confirmed)) == (32, 2)
+    assert (len(result["runs"]), len(confirmed)) == (38, 3)
 
     words = shlex.split(confirmed[0]["command"])
     single = json.loads(chainsim(*words[words.index("run") :], "--json").stdout)
     assert single["settlements"]["hold_ups"] == confirmed[0]["money"]["hold_ups"]
     files = sorted(path.name for path in Path(result["page"]).parent.iterdir())
-    assert files == ["journal.jsonl", "rows.csv", "stress.html"]
+    assert files == ["journal.jsonl", "rows.csv", "starts.jsonl", "stress.html"]
 
 
 @pytest.mark.slow
@@ -58,7 +62,7 @@ def test_the_terminal_shows_the_findings_on_one_screen(chainsim, golden):
     done = chainsim(*SMALL)
     assert "in place of the scenario's faults and expect.sometimes" in done.stderr
     assert "North" in done.stderr.partition("Provisional ranking")[2]
-    assert len((done.stdout + done.stderr).splitlines()) < 24
+    assert len(done.stdout.splitlines()) < 20
     golden("stress.txt", done.stdout)
 
 
@@ -69,6 +73,7 @@ def test_a_test_that_was_killed_at_any_line_resumes_to_the_same_rows_and_page(ch
     page = Path(json.loads(whole)["page"])
     html, journal = page.read_bytes(), page.with_name("journal.jsonl")
     lines = journal.read_bytes().splitlines(keepends=True)
+    assert b"rovisional" not in html
     for kept in (3, len(lines) - 1, len(lines)):
         journal.write_bytes(b"".join(lines[:kept]) + lines[-1][:50])
         done = chainsim(*SMALL, *mode, "--json", "--resume")
@@ -81,13 +86,13 @@ def test_a_test_that_was_killed_at_any_line_resumes_to_the_same_rows_and_page(ch
 def test_a_changed_data_file_starts_the_test_again_and_keeps_the_earlier_page(chainsim):
     Path("market.toml").write_text(LOGGED)
     write_log("a.csv", "birch")
-    assert "birch holds up 100 %" in chainsim(*STRESS, "--targets", "birch").stdout
+    assert "holds up 700.00 EUR, 100 %" in chainsim(*STRESS, "--targets", "birch").stdout
     write_log("a.csv", "cedar")
     done = chainsim(*STRESS, "--targets", "birch", "--resume")
     assert "has changed, so the test starts again" in done.stderr
     assert done.stdout.startswith("No tested outage holds up any EUR.")
     first, second = sorted(Path("runs").iterdir())
-    assert "birch holds up 100 %" in (first / "stress.html").read_text("utf-8")
+    assert "holds up 700.00 EUR, 100 %" in (first / "stress.html").read_text("utf-8")
     first.rename("elsewhere")
     done = chainsim(*STRESS, "--targets", "birch", "--resume")
     assert ("resumes after" in done.stderr, second.name in done.stdout) == (True, True)
@@ -119,14 +124,14 @@ def test_an_expectation_fails_only_a_strict_test(chainsim):
     bound = ("--set", 'expect.metric=[{name="value_held_up",op="<=",value="9000.00 EUR"}]')
     assert chainsim(*SMALL, *bound).returncode == 0
     done = chainsim(*SMALL, *bound, "--strict", "--junit", "out.xml")
-    assert (done.returncode, "1 of 4 runs fail" in done.stderr) == (1, True)
-    assert 'tests="4" failures="1"' in Path("out.xml").read_text()
+    assert (done.returncode, "2 of 6 runs fail" in done.stderr) == (1, True)
+    assert 'tests="6" failures="2"' in Path("out.xml").read_text()
 
 
 @pytest.mark.slow
 def test_python_runs_in_full_what_it_cannot_screen_and_says_why(tmp_path):
     test = api.stress(MARKET, targets=["birch"], every="6h", rank="longest_wait", out=tmp_path)
-    assert test.table["screening"] == ["confirmed", "confirmed"]
+    assert test.table["screening"] == ["confirmed"] * 3
     assert "and not longest_wait" in test.notes[-1]
     assert "birch" in test.verdict
 
@@ -153,7 +158,7 @@ def test_the_page_needs_no_report_extra_and_keeps_markup_as_text(tmp_path):
         (("stress", "explore-protocol"), "no assets that an outage could hold up. Use run --vary"),
         (("stress", "quick"), "which quick lacks. Use run --vary"),
         ((*STRESS, "--for", "0s"), "--for: expected a time above zero"),
-        ((*STRESS, "--every", "1us"), "over the limit of 100,000"),
+        ((*STRESS, "--every", "1us"), "limit of 100,000; raise --every, or choose fewer --targets"),
         ((*STRESS, "--targets", "brich"), 'did you mean "birch"'),
         ((*STRESS, "--vary", "faults[0].for=1h,2h"), "Choose its outages with --for"),
         ((*STRESS, "--rank", "value_heldup"), 'did you mean "value_held_up"'),
@@ -164,3 +169,44 @@ def test_what_cannot_be_tested_is_refused_with_a_remedy(chainsim, arguments, mes
     assert (done.returncode, done.stdout) == (2, "")
     assert message in " ".join(done.stderr.split())
     assert not Path("runs").exists()
+
+
+@pytest.mark.slow
+def test_pairs_find_a_loss_that_neither_bank_causes_alone(chainsim):
+    # Birch's payment fails at 15:45 without Alder's money, unless Cedar's 3,000 EUR replace it.
+    steps = ["[3].body.amount=3000.00 EUR", "[4].body.deadline=2027-03-11T15:45:00"]
+    settings = [f"workload[1].steps{step}" for step in steps]
+    settings += ["genesis.accounts[2].balance[0]=9000.00 EUR"]
+    options = [word for setting in settings for word in ("--set", setting)]
+    targets = ("--targets", "alder.desk,cedar,pairs", "--every", "6h")
+    result = json.loads(chainsim(*STRESS, *options, *targets, "--json").stdout)
+    failure = result["findings"]["sections"][0]["failure"]["outage"]
+    assert (failure["value_failed"], failure["is_confirmed"]) == (3500_00, True)
+    assert sorted(failure["target"].split(" + ")) == ["alder's own system", "cedar"]
+    assert (result["findings"]["scope"]["institutions"], result["findings"]["scope"]["pairs"]) == (
+        2,
+        1,
+    )
+    with Path(result["page"]).with_name("rows.csv").open() as file:
+        rows = list(csv.DictReader(file))
+    assert all(bool(row["faults[0].node"]) != bool(row["faults[0].nodes"]) for row in rows)
+
+
+@pytest.mark.slow
+def test_a_provisional_page_stands_while_the_full_runs_go_on(chainsim, monkeypatch):
+    pages = []
+
+    def confirm(*_arguments):
+        pages.extend(path.read_text("utf-8") for path in Path("runs").glob("*/stress.html"))
+        raise OSError(errno.ENOSPC, "No space left on device")
+
+    monkeypatch.setattr(ScreenedRuns, "_run_here", confirm)
+    done = chainsim(*SMALL)
+    [page] = pages
+    assert "This page is provisional" in page
+    assert "holds up 13,700.00 EUR" in page
+    assert "was interrupted" not in page
+    assert "come from full simulations" not in page
+    # The full disk stands for any loss of the second half of a test.
+    assert done.returncode == 70
+    assert re.search(r"disk for runs/market-stress-\w+\..*with --resume", done.stderr, re.DOTALL)

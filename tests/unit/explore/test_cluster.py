@@ -282,4 +282,4 @@ def test_a_stress_test_on_two_workers_gives_the_rows_of_a_local_one(chainsim, tm
     with cluster(tmp_path) as (address, _, _):
         remote = chainsim(*asked, "--executor", f"dask:{address}")
     assert (remote.returncode, remote.stdout) == (0, local.stdout), remote.stderr
-    assert len(remote.stdout.splitlines()) == 1 + 8
+    assert len(remote.stdout.splitlines()) == 1 + 8 + 3  # the header, the grid and the worst starts

@@ -58,8 +58,8 @@ def test_an_extension_makes_nothing_late_but_does_not_hide_the_latest_finish(str
 
 def test_a_finish_on_the_next_day_names_that_day(stress):
     section, sheet = stress(for_="16h")
-    assert section.finish.finish.isoformat() == "2027-03-12T02:00:00"
-    assert "by about 02:00 on Friday 12 March" in sheet
+    assert section.finish.finish.isoformat() == "2027-03-12T07:00:00"
+    assert "by about 07:00 on Friday 12 March" in sheet
 
 
 def test_a_payment_that_is_as_late_without_the_outage_is_no_late_finish(stress):
@@ -72,9 +72,16 @@ def test_more_starts_than_columns_share_them_and_keep_the_worst(stress):
     assert re.search("worst of 2 starts.* 10:00 10:30 .*6,500.00", sheet)
 
 
-def test_seeds_get_no_winner(stress):
+def test_seeds_get_no_winner_and_are_one_sample_if_they_replay_the_same_business(stress):
     _, sheet = stress(seeds=2)
+    assert "All seeds replay the same business, so they count as one sample" in sheet
+    assert "seed 2" not in sheet
+    random = (
+        '[[workload]]\nkind = "transfers"\nrate = "1/h"\narrivals = "random"\nlargest = "9 EUR"'
+    )
+    _, sheet = stress(seeds=2, market=MARKET + random)
     assert "the same in all samples: alder's own system (seed 1; seed 2)" in sheet
+    assert "one sample" not in sheet
 
 
 def test_a_target_that_holds_up_as_much_is_named(stress):
@@ -87,9 +94,9 @@ def test_a_market_without_hours_or_business_days_still_finishes_after_midnight(t
     market = market.replace('[[workload]]\nkind = "days"\nstart = "0s"', "")
     options = {"targets": ["city:north"], "for_": "11h", "every": "14h", "out": tmp_path}
     test = chainsim.stress(market, **options)
-    assert test.findings.sections[0].finish.finish.isoformat() == "2027-03-12T01:00:00"
-    [late] = (row for row in test.rows if row.money.overruns)
-    assert late.money.story.recovery.completed is False
+    assert test.findings.sections[0].finish.finish.isoformat() == "2027-03-12T02:30:00"
+    late = [row for row in test.rows if row.money.overruns and not row.is_screened]
+    assert {row.money.story.recovery.completed for row in late} == {False}
 
 
 def test_the_objectives_count_a_late_halt_that_no_finding_quotes(tmp_path):
@@ -98,7 +105,7 @@ def test_the_objectives_count_a_late_halt_that_no_finding_quotes(tmp_path):
     morning += ["workload[1].steps[3].at=14h", "workload[1].steps[4].at=14h"]
     targets = ["alder.desk", "city:north"]
     test = chainsim.stress(MARKET, [RATE, *morning], out=tmp_path, targets=targets, every="6h")
-    assert "was met in 1 and missed in 1 of 2" in test.page.read_text("utf-8")
+    assert "was met in 1 and missed in 2 of 3" in test.page.read_text("utf-8")
 
 
 SPLIT_PEAK = ("workload[1].steps[0].at=710m", "workload[1].steps[2].at=730m")
@@ -109,9 +116,12 @@ SPLIT_PEAK = ("workload[1].steps[0].at=710m", "workload[1].steps[2].at=730m")
 def test_a_peak_that_the_grid_cuts_in_two_is_tested_whole_and_resumed(stress, options):
     section, sheet = stress(*SPLIT_PEAK, every="2h", **options)
     outage = section.hold_up.outage
-    assert (outage.value, outage.when, outage.is_confirmed) == (3300_00, "11:00", True)
-    assert "at 4 different times: 5 outages, including 1 added" in sheet
-    assert re.search(r"15:00 added start.* 300.00 3,000.00 0 0 3,300.00 \(11:00\)", sheet)
+    assert (outage.value, outage.when, outage.is_confirmed) == (3300_00, "11:49:59", True)
+    assert "at 4 different times: 5 outages, including 1 at the worst of 2 other starts" in sheet
+    assert re.search(
+        r"15:00 searched start.* ~?300.00 ~?3,000.00 ~?0 ~?0 3,300.00 \(11:49:59\)", sheet
+    )
+    assert ("~300.00" in sheet) == ("~ marks an estimate" in sheet) == ("full" not in options)
     assert stress(*SPLIT_PEAK, every="2h", resume=True, **options) == (section, sheet)
 
 
@@ -150,7 +160,11 @@ def test_the_latest_finish_survives_a_grid_that_ends_just_before_the_close(stres
     # Alder's last payment is due at 14:40, and the market closes at 16:00.
     section, _ = stress("workload[1].steps[2].at=880m", every=every)
     finish = section.finish
-    assert (finish.outage.when, finish.late_us, finish.value) == ("14:39", 39 * MINUTE_US, 6500_00)
+    assert (finish.outage.when, finish.late_us, finish.value) == (
+        "14:39:59",
+        40 * MINUTE_US,
+        6500_00,
+    )
 
 
 def test_a_small_last_payment_does_not_hide_how_much_can_miss_the_close(stress):
@@ -161,16 +175,16 @@ def test_a_small_last_payment_does_not_hide_how_much_can_miss_the_close(stress):
     section, sheet = stress(day, "genesis.cash_scale=100", every="2h", for_="119m")
     assert (section.finish.value, section.overrun.value) == (10_00, 5010_00)
     assert section.overrun.outage.is_confirmed
-    finding = "5,010.00 EUR alder's own system, from 14:06. It settles up to 5 min late."
+    finding = "5,010.00 EUR alder's own system, from 14:09:59. It settles up to 9 min late."
     assert f"Most after the close {finding} Latest finish" in sheet
 
 
-def test_neither_a_peak_nor_a_second_after_the_close_decides_a_verdict(tmp_path):
+def test_a_second_after_the_close_decides_no_verdict(tmp_path):
     # Cedar's payment of 14:30 would be late by a moment after an outage from 14:00.
     settings = [RATE, *SPLIT_PEAK, "workload[1].steps[3].at=870m"]
     options = {"targets": ["alder.desk", "cedar"], "vary": {"calendar.extension": ["0s", "10s"]}}
     remedy = chainsim.stress(MARKET, settings, out=tmp_path, **options).findings.remedies[1]
-    assert (remedy.setting.judgement.verdict, remedy.setting.outages) == ("no-difference", 8)
+    assert (remedy.setting.judgement.verdict, remedy.setting.outages) == ("no-difference", 10)
 
 
 @pytest.mark.filterwarnings("ignore:a fault selects a city")
@@ -179,7 +193,7 @@ def test_the_page_states_the_assumed_sites_and_one_lateness(tmp_path):
     test = chainsim.stress(market, [RATE], out=tmp_path, targets=["city:north"], for_="175m")
     page = test.page.read_text("utf-8")
     assert "assumed sites: 2 in North, 1 in South and 1 in Islamabad by default" in page
-    assert re.findall("([0-9]+) min late", page) == ["55", "55"]
+    assert re.findall("([0-9 h]+) min late", page.replace(">", " "))[:2] == [" 1 h 55", " 2 h 25"]
 
 
 @pytest.mark.parametrize("kind", ["PAYMENT_QUEUE", "TRANSFER"])

@@ -18,7 +18,7 @@ def grid_of(source=MARKET, varied=(), targets=(), length=120, step=120):
 
 
 def column(grid, place):
-    return list(dict.fromkeys(point[place].partition("=")[2] for point in grid.points))
+    return list(dict.fromkeys(outage.point()[place].partition("=")[2] for outage in grid.outages))
 
 
 def times(grid, day="2027-03-11"):
@@ -65,7 +65,9 @@ def test_a_default_city_is_not_tested_and_schema_4_asks_for_the_missing_one():
 
 def test_a_run_that_ends_at_the_close_is_lengthened():
     grid = grid_of(MARKET.replace("T20:00", "T16:00"))
-    assert load(MARKET, grid.overrides[-1:]).duration == (17 * 60 + 30) * MINUTE_US
+    assert (
+        load(MARKET, grid.overrides[-1:]).duration == 18 * 60 * MINUTE_US
+    )  # the last step is at 15:30
     assert (times(grid)[-1], grid.gaps) == ("15:00", [])
 
 
@@ -73,18 +75,38 @@ def test_late_starts_are_left_out_if_a_longer_run_would_have_more_business():
     steady = '[[workload]]\nkind = "transfers"\nrate = "20/h"\n'
     grid = grid_of(MARKET.replace("T20:00", "T15:40") + steady)
     assert times(grid) == ["10:00", "12:00"]
-    assert "from 2027-03-11 14:00 on were not tested" in grid.gaps[0]
+    assert "start after 2027-03-11 13:10 were not tested" in grid.gaps[0]
 
 
 def test_remedies_share_their_starts():
     grid = grid_of(varied=[("calendar.hours", ["10:00-16:00", "10:00-17:00"])], targets=["cb"])
     assert times(grid) == ["10:00", "12:00", "13:59", "14:59", "16:00"]
-    assert len(grid.points) == 10
+    assert len(grid.outages) == 10
 
 
-def test_outages_that_are_shorter_than_their_step_get_a_note_on_the_gaps():
-    assert "use --every 90m" in grid_of(length=90).gaps[0]
-    assert not grid_of().gaps
+def test_a_target_can_be_given_by_the_name_that_the_outputs_use():
+    named = MARKET.replace('"alder", role = "bank" }', '"alder", role = "bank", name = "A & Co" }')
+    assert column(grid_of(named, targets=["a & co", "North", "alder"]), 0) == [
+        "alder.desk",
+        "city:north",
+        "alder",
+    ]
+    twice = named.replace('{ id = "birch",', '{ id = "birch", name = "A & Co",')
+    with pytest.raises(Refused, match=r"is the name of alder\.desk and birch; give one id"):
+        grid_of(twice, targets=["A & Co"])
+
+
+def test_pairs_are_those_of_the_five_most_critical_institutions_at_all_starts():
+    grid = grid_of(targets=["validator", "party", "pairs"])
+    ranked = [(name,) for name in ("cedar", "birch", "v2", "cb", "v3", "v1")]
+    pairs = grid.pairs(ranked)
+    assert (len(pairs), len({outage.target for outage in pairs})) == (40, 10)
+    assert pairs[0].point() == (
+        'faults[0].nodes=["cedar", "birch"]',
+        "faults[0].at=2027-03-11T10:00:00",
+    )
+    assert not any("v1" in outage.target for outage in pairs)
+    assert column(grid_of(targets=["pairs"]), 0) == ["cb", "alder.desk", "birch", "cedar"]
 
 
 def test_no_outage_of_a_remedy_ends_exactly_at_an_extended_close_or_at_midnight():

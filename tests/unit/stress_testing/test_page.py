@@ -65,21 +65,22 @@ def test_page_has_the_remedy_the_findings_the_details_and_the_method_in_this_ord
         # 3,000 EUR wait for two hours, and 7,200 EUR a few seconds for the new leader.
         "After: West 5,000.00 EUR late",
         "10,200.00 EUR (North, 14:00; average wait: 35 min)",
-        "Failed and late value is highest in an outage of North: 13,700.00 EUR",
+        "Failed and late value is highest in an outage of North that lasts 3 h: 13,700.00 EUR",
         "Each of 1 city and 1 institution was taken down for 3 h",
         "10:00-16:00",
         "it needs 3 of its 4 servers, and 2 are in North",
         "not financial losses",
+        "Time of recovery: The stop lasted 3 h. Once the fault had ended, recovery took under a",
         "not on time, although everything settled in the end",
-        "Principle 17",
         "birch none 8,000.00",
-        "within two hours” was missed in 1 of 1.",
+        "Principle 17",
+        "was completed” was missed in 1 of 1.",
         "1 USD = 0.9 EUR",
     ):
         assert part in text
         text = text.partition(part)[2]
     whole = text_of(ranked(rows)).lower()
-    assert [word for word in ("screened", "on others") if word in whole] == []
+    assert [word for word in ("screened", "on others", "resumed within") if word in whole] == []
 
 
 @pytest.mark.slow
@@ -159,4 +160,4 @@ def test_a_violation_leads_the_page_and_an_unmet_expectation_is_only_a_note(rows
 
 def test_a_title_that_finds_nothing_late_still_tells_of_the_hold_up(rows):
     text = text_of(ranked([costing(rows[0])]))
-    assert "causes any failed and late value. An outage of North holds up 96 %" in text
+    assert "causes any failed and late value. An outage of North that lasts 3 h holds up" in text

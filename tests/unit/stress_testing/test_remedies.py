@@ -8,11 +8,8 @@ from chainsim.planning.money import Money
 from chainsim.planning.variation import screened_row
 from chainsim.results.money.summary.values import Line, TotalHarm
 from chainsim.stress_testing.findings.opening import best_remedy
-from chainsim.stress_testing.findings.remedies import (
-    compare_settings,
-    losses_without_outage,
-    verdict_on,
-)
+from chainsim.stress_testing.findings.remedies import compare_settings
+from chainsim.stress_testing.findings.verdicts import losses_without_outage, verdict_on
 from chainsim.stress_testing.ranking import Ranking
 from tests.unit.cli.stress_market import MARKET, RATE
 
@@ -141,3 +138,28 @@ def test_the_title_sizes_the_best_gain_whether_or_not_a_deadline_is_just_missed(
             "Changing the validators from 4 to 6 helped: money waits 22 % less on average. "
             "The gain is smaller with 5."
         )
+
+
+def test_a_gain_that_a_normal_day_has_too_is_no_gain_against_outages():
+    def with_baseline(row, delay_us):
+        baseline = TotalHarm(asset="EUR", mean_delay_us=delay_us)
+        return replace(row, money=replace(row.money, baseline_harm=(baseline,)))
+
+    before = with_baseline(outage(4, "north", delay_us=4 * HOUR_US), 3 * HOUR_US)
+    for delay_us, title, reason in (
+        (HOUR_US, "helped on a normal day, but not against outages", "adds the same harm"),
+        (HOUR_US // 2, "helped: money waits", "the mean delay fell from 1 h to 30 min"),
+    ):
+        after = outage(5, "north", delay_us=delay_us)
+        first, second = compare_settings(Ranking("mean_delay", [before, after]))
+        verdict, reasons = verdict_on(second, first, before.money)
+        assert title in verdict
+        assert reasons.startswith("On a day without an outage, the mean delay fell from 3 h to")
+        assert reason in reasons
+
+
+@pytest.mark.slow
+def test_a_protocol_that_tolerates_no_dishonest_validator_has_that_price_in_its_verdict(tmp_path):
+    vary = {"consensus.protocol": ["pbft", "raft"]}
+    test = chainsim.stress(MARKET, [RATE], targets=["cb"], every="6h", vary=vary, out=tmp_path)
+    assert "But the ledger then tolerates no dishonest validator instead of 1" in test.verdict

@@ -1,0 +1,93 @@
+"""Reads the words of ``--targets``: kinds such as ``city``, selectors, and the names of things."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Sequence
+from typing import Final
+
+from chainsim.exit_codes import Refused
+from chainsim.results.story.names import city_name
+from chainsim.stress_testing.outages.planned import CITY
+from chainsim.stress_testing.outages.ranges import EVERY, TARGETS
+from scenarios.cities import node_cities, party_cities
+from scenarios.errors import did_you_mean
+from scenarios.genesis_merge import merged
+from scenarios.plan.attackers import client_parties
+from scenarios.schema import Scenario, ledger_nodes, light_observers
+from scenarios.units import UnitError
+from scenarios.validation.placement import occupied_cities
+
+PAIRS: Final = "pairs"
+PAIRED: Final = 5
+"""The number of most critical institutions of which ``pairs`` takes down any two together."""
+_DRAWN: Final = "primary"
+"""The only selector without a prefix that is no id."""
+
+
+def selectors_of(market: Scenario, words: Sequence[str]) -> list[str]:
+    """The distinct targets that the words stand for, apart from pairs. Raises ``Refused``."""
+    selectors = []
+    for word in words:
+        if word.removeprefix(EVERY) in TARGETS:
+            selectors += _of_kind(market, word)
+        elif not is_pairs(market, word):
+            selectors.append(_named(market, word))
+    return list(dict.fromkeys(selectors))
+
+
+def is_pairs(market: Scenario, word: str) -> bool:
+    """Whether a word asks for pairs. A node with the id ``pairs`` keeps its meaning."""
+    return word == PAIRS and word not in _ids(market)
+
+
+def _of_kind(market: Scenario, word: str) -> list[str]:
+    kind = word.removeprefix(EVERY)
+    try:
+        selectors = TARGETS[kind](market)
+    except UnitError as error:
+        raise Refused(f"can't test cities, because {error}. Or use --targets party") from None
+    if kind == "city":
+        # Before schema 4, a party without a city has a default one, which is not worth a test.
+        placed = {*node_cities(market).values(), *party_cities(market).values()}
+        selectors = [name for name in selectors if name.removeprefix(CITY) in placed]
+    if not selectors:
+        raise Refused(f"--targets {word}: {market.name} has no {kind}")
+    return selectors
+
+
+def _ids(market: Scenario) -> Collection[str]:
+    nodes = (*ledger_nodes(market), *light_observers(market))
+    return {*(node.id for node in nodes), *client_parties(market)}
+
+
+def _named(market: Scenario, word: str) -> str:
+    """The selector of one target, given as a selector or by a name that the outputs use."""
+    ids = _ids(market)
+    if word in ids or word == _DRAWN:
+        return word
+    names = _names(market)
+    matches = names.get(word.casefold(), [])
+    if len(matches) > 1:
+        raise Refused(f'--targets: "{word}" is the name of {" and ".join(matches)}; give one id')
+    if matches:
+        return matches[0]
+    if ":" in word:  # the loader checks cities, owners and the other kinds of selector
+        return word
+    hint = did_you_mean(word, [*ids, *TARGETS, PAIRS]) or did_you_mean(word.casefold(), names)
+    raise Refused(f'--targets: {market.name} has no party, validator or city "{word}"{hint}')
+
+
+def _names(market: Scenario) -> dict[str, list[str]]:
+    """The selectors that each name stands for. An institution's name means its own system, if it
+    has one, and otherwise its validator."""
+    clients = {party: client for client, party in client_parties(market).items()}
+    names = defaultdict[str, list[str]](list)
+    institutions = {node.id: node.name for node in ledger_nodes(market) if node.name}
+    institutions |= {party.id: party.name for party in merged(market).parties if party.name}
+    for id_, name in institutions.items():
+        names[name.casefold()].append(clients.get(id_, id_))
+    for city in occupied_cities(market):
+        for name in {city.casefold(), city_name(city).casefold()}:
+            names[name].append(CITY + city)
+    return names

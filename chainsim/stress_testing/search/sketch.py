@@ -1,0 +1,268 @@
+"""Tries an outage on the ledger's payment queue alone, which is enough to compare its starts.
+
+Queued payments enter the queue at their planned times. All other business moves the balances that
+it moved without faults, unless an absent party has a part in it or its payer lacks the cash.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left, bisect_right
+from collections import Counter, defaultdict
+from collections.abc import Container, Iterable, Iterator, Sequence
+from operator import attrgetter
+from typing import Final, Literal
+
+import msgspec
+
+from chainsim.results.money.valuation import Valuation
+from chainsim.results.spans import NEVER_US
+from chainsim.stress_testing.screening.estimates import Undisturbed
+from nodes.ledger.codes import E_CAP, OK, Refused
+from nodes.ledger.genesis import Genesis
+from nodes.ledger.payment_lines import Holding
+from nodes.ledger.plain_payments import PlainPayment, PlainPayments
+from nodes.ledger.receipts import Receipt
+from nodes.ledger.state import State
+from nodes.ledger.transactions import PaymentQueue
+from scenarios.plan.order import body_of
+
+Measure = Literal["held up", "failed", "late", "failed or late", "finish"]
+Harm = dict[tuple[Measure, str], int]
+"""The size of each measure above zero, by unit of valuation; ``finish`` is a length of time."""
+
+CHECKPOINTS: Final = 200
+"""The number of undisturbed states that are kept. A try begins at the last one before its start."""
+MAX_STEPS: Final = 4_000
+"""What an outage makes fail can stop other payments hours later. A try follows that up to this
+number of steps, including those of the outage itself, since it takes long in a large market."""
+_CREDIT: Final = ("CREDIT_DRAW", "CREDIT_REPAY")
+"""The receipts that move cash, but settle no business."""
+
+
+class _Payment(PlainPayment, frozen=True, gc=False):
+    position: int
+    at_us: int
+    unit: str
+    value: int
+
+
+class _Move(msgspec.Struct, frozen=True, gc=False):
+    """The changes of free balances that one receipt of the undisturbed run made."""
+
+    position: int
+    at_us: int
+    unit: str
+    value: int
+    parties: tuple[str, ...]
+    """The parties without which it doesn't happen."""
+    changes: tuple[tuple[Holding, int], ...]
+
+
+_Step = _Payment | _Move
+
+
+class _Run:
+    """The queue and the balances, and when each step ended that did not settle at its own time."""
+
+    def __init__(self, balances: dict[Holding, int], waiting: Iterable[_Payment] = ()) -> None:
+        self.queue: Final = PlainPayments[_Payment](State())
+        self.queue.free.update(balances)
+        self.settled_us: Final[dict[int, int]] = {}
+        """By position; ``NEVER_US`` for a step that waits, or has failed."""
+        self.failed: Final = set[int]()
+        self.withheld: list[_Step] = []
+        for payment in waiting:
+            self.queue.enter(payment, 0, False)
+            self.settled_us[payment.position] = NEVER_US
+
+    def play(self, steps: Iterable[_Step], absent: Container[str] = (), from_us: int = 0) -> None:
+        """Carry out the steps, none before ``from_us``, and withhold those of absent parties."""
+        queue, settled_us = self.queue, self.settled_us
+        for step in steps:
+            now_us = step.at_us
+            if now_us < from_us:
+                now_us = settled_us[step.position] = from_us
+            if isinstance(step, _Move):
+                self._move(step, absent)
+            elif step.payer in absent:
+                self._withhold(step)
+                continue
+            else:
+                try:
+                    if not queue.enter(step, now_us, True):
+                        settled_us[step.position] = NEVER_US
+                except Refused:
+                    settled_us[step.position] = NEVER_US
+                    self.failed.add(step.position)
+            if queue.waiting:
+                expired, settled = queue.settle(now_us)
+                for payment in expired:
+                    self.failed.add(payment.position)
+                for payment in settled:
+                    settled_us[payment.position] = now_us
+
+    def _move(self, move: _Move, absent: Container[str]) -> None:
+        free = self.queue.free
+        is_funded = all(free[holding] + change >= 0 for holding, change in move.changes)
+        if not is_funded or any(party in absent for party in move.parties):
+            self._withhold(move)
+            return
+        for holding, change in move.changes:
+            self.queue.book(holding, change)
+
+    def _withhold(self, step: _Step) -> None:
+        self.withheld.append(step)
+        self.settled_us[step.position] = NEVER_US
+
+
+class Sketch:
+    """The business of one market, on which any number of outages can be tried."""
+
+    def __init__(
+        self,
+        baseline: Undisturbed,
+        genesis: Genesis,
+        valuation: Valuation,
+        closes_us: Sequence[int],
+    ) -> None:
+        self._closes_us: Final = closes_us
+        steps: list[_Step] = [*_payments(baseline, valuation), *_moves(baseline, valuation)]
+        steps.sort(key=attrgetter("at_us"))
+        self._steps: Final[list[_Step]] = [
+            msgspec.structs.replace(step, position=position) for position, step in enumerate(steps)
+        ]
+        self._times_us: Final = [step.at_us for step in steps]
+        self._stride: Final = len(steps) // CHECKPOINTS + 1
+        self._checkpoints: Final[list[tuple[dict[Holding, int], list[_Payment]]]] = []
+        run = _Run({(line.account, line.asset): line.amount for line in genesis.balances})
+        # A market may have far more accounts than take part, and each try copies a checkpoint.
+        used = {holding for step in steps for holding in _holdings(step)}
+        for first in range(0, len(steps) + 1, self._stride):
+            balances = {holding: run.queue.free[holding] for holding in used}
+            self._checkpoints.append((balances, [order for order, _ in run.queue.waiting.values()]))
+            run.play(self._steps[first : first + self._stride])
+        self._undisturbed_us: Final = [
+            run.settled_us.get(step.position, step.at_us) for step in self._steps
+        ]
+
+    def harm(self, absent: Container[str], start_us: int, length_us: int) -> Harm:
+        """The harm of an outage of these parties."""
+        end_us = start_us + length_us
+        first, last = (bisect_left(self._times_us, at_us) for at_us in (start_us, end_us))
+        checkpoint = first // self._stride
+        run = _Run(*self._checkpoints[checkpoint])
+        run.play(self._steps[checkpoint * self._stride : first])
+        run.play(self._steps[first:last], absent)
+        # The hold-up is decided by now, unless something has failed or is about to.
+        self._fail_overdue(run, end_us)
+        until_us = end_us
+        has_lost = any(self._undisturbed_us[position] != NEVER_US for position in run.failed)
+        if has_lost and last < first + MAX_STEPS:
+            backlog, run.withheld = run.withheld, []
+            run.play(backlog, from_us=end_us)
+            run.play(self._steps[last : first + MAX_STEPS])
+            if first + MAX_STEPS < len(self._steps):
+                until_us = self._times_us[first + MAX_STEPS]
+            else:
+                until_us = NEVER_US
+        return self._measured(run, end_us, until_us)
+
+    def _fail_overdue(self, run: _Run, now_us: int) -> None:
+        for step in (*run.withheld, *(order for order, _ in run.queue.waiting.values())):
+            if isinstance(step, _Payment) and (step.deadline_us or NEVER_US) < now_us:
+                run.failed.add(step.position)
+
+    def _measured(self, run: _Run, end_us: int, until_us: int) -> Harm:
+        """Compare a run that was followed up to ``until_us`` with the undisturbed one."""
+        harm = Counter[tuple[Measure, str]]()
+        changes = defaultdict[str, Counter[int]](Counter)
+        for position, settled_us in run.settled_us.items():
+            step, expected_us = self._steps[position], self._undisturbed_us[position]
+            if settled_us <= expected_us or not step.value:
+                continue
+            if expected_us < until_us:
+                changes[step.unit][expected_us] += step.value
+                changes[step.unit][settled_us] -= step.value
+            if position in run.failed or settled_us == until_us == NEVER_US:
+                harm["failed", step.unit] += step.value
+                harm["failed or late", step.unit] += step.value
+            elif expected_us <= (close_us := self._close_after(step.at_us)) <= end_us <= settled_us:
+                harm["late", step.unit] += step.value
+                harm["failed or late", step.unit] += step.value
+                harm["finish", step.unit] = max(harm["finish", step.unit], end_us - close_us + 1)
+        for unit, own in changes.items():
+            held = 0
+            for at_us in sorted(own):
+                held += own[at_us]
+                harm["held up", unit] = max(harm["held up", unit], held)
+        return dict(harm)
+
+    def _close_after(self, at_us: int) -> int:
+        place = bisect_right(self._closes_us, at_us)
+        return self._closes_us[place] if place < len(self._closes_us) else NEVER_US
+
+
+def _payments(baseline: Undisturbed, valuation: Valuation) -> Iterator[_Payment]:
+    """Yield the queued payments that the ledger permits without faults."""
+    holdings: dict[Holding, Holding] = {}
+    for number, step in enumerate(baseline.requests.planned):
+        body = body_of(step.plan) if step.plan and step.code in (OK, E_CAP) else None
+        if step.plan is None or not isinstance(body, PaymentQueue):
+            continue
+        asset, amount = body.amount.asset, body.amount.amount
+        yield _Payment(
+            id=str(number),
+            payer=step.plan.party,
+            source=holdings.setdefault((body.source, asset), (body.source, asset)),
+            target=holdings.setdefault((body.target, asset), (body.target, asset)),
+            amount=amount,
+            deadline_us=body.deadline_us,
+            is_urgent=bool(body.urgent),
+            position=0,
+            at_us=step.due_us,
+            unit=valuation.unit_of(asset),
+            value=round(valuation.worth(amount, asset)),
+        )
+
+
+def _moves(baseline: Undisturbed, valuation: Valuation) -> Iterator[_Move]:
+    """Yield all else that moves a balance without faults."""
+    for at_us, receipt in baseline.other_receipts:
+        free = Counter[Holding]()
+        for posting in receipt.postings:
+            if posting.partition == "free":
+                free[posting.account, posting.asset] += posting.delta
+        parties = {receipt.client}
+        if receipt.type in ("DVP_ACCEPT", "DVP_SETTLE"):  # a trade needs both of its sides
+            parties.update(baseline.table.owner(posting.account) for posting in receipt.postings)
+        elif receipt.type == "AUCTION_SETTLE":  # a bidder without cash loses only its own part
+            for holding in [holding for holding, change in free.items() if change < 0]:
+                asset, change = holding[1], free.pop(holding)
+                value = round(valuation.worth(-change, asset))
+                changes = ((holding, change),)
+                yield _Move(0, at_us, valuation.unit_of(asset), value, tuple(parties), changes)
+            yield _Move(0, at_us, "", 0, tuple(parties), tuple(free.items()))
+            continue
+        unit, value = _value(receipt, baseline.table.currencies, valuation)
+        yield _Move(0, at_us, unit, value, tuple(parties), tuple(free.items()))
+
+
+def _value(receipt: Receipt, currencies: Container[str], valuation: Valuation) -> tuple[str, int]:
+    """The cash that changes hands in a receipt or, if none does, the quantity of another asset."""
+    net = Counter[Holding]()
+    for posting in receipt.postings:
+        net[posting.account, posting.asset] += posting.delta
+    received = Counter[str]()
+    for (_, asset), change in net.items():
+        if change > 0:
+            received[asset] += change
+    if not received or receipt.type in _CREDIT:
+        return "", 0
+    asset = max(received, key=lambda asset: asset in currencies)
+    return valuation.unit_of(asset), round(valuation.worth(received[asset], asset))
+
+
+def _holdings(step: _Step) -> Iterable[Holding]:
+    if isinstance(step, _Payment):
+        return step.source, step.target
+    return (holding for holding, _ in step.changes)
