@@ -41,6 +41,7 @@ from tools.acceptance import (
     suite,
     tcp,
     verdicts,
+    worst_starts,
 )
 from tools.acceptance.command import ROOT, Scale, Verdict
 from tools.journal import Journal, Step
@@ -62,6 +63,7 @@ AREAS: dict[str, Area] = {
     "harness": (harness.steps, harness.verdicts),
     "scenarios": (scenarios.steps, scenarios.verdicts),
     "screening": (screening.steps, screening.verdicts),
+    "worst-starts": (worst_starts.steps, worst_starts.verdicts),
     "speed": (speed.steps, speed.verdicts),
     "verdicts": (verdicts.steps, verdicts.verdicts),
     "service": (service.steps, service.verdicts),
