@@ -112,7 +112,7 @@ def _node(world: World, host: Host, unable: str) -> NodeProbe:
         cpu_queue=host.ingress.waiting,
         disk_queue=host.disk.appended - host.disk.synced if host.up else 0,
         unable=unable,
-        moved_to=host.city if host.standby and host.city == host.standby.city else "",
+        moved_to=host.city if host.city != host.home_city else "",
     )
 
 

@@ -182,7 +182,9 @@ class _Sample:
         return bool(self._since_us) or not requests.open
 
     def _lines(self) -> dict[str, int]:
-        cities = {name: host.city for name, host in self.simulation.world.network.hosts.items()}
+        cities = {
+            name: host.home_city for name, host in self.simulation.world.network.hosts.items()
+        }
         lines: Counter[str] = Counter()
         for (sender, receiver), size in self.meter.bytes.items():
             lines[f"{cities.get(sender, '')} > {cities.get(receiver, '')}"] += size

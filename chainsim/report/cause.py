@@ -206,7 +206,7 @@ class Causes:
             down += f", from {self._summary.clock.span(stops[0].from_us, until_us)}"
         cut_off = f"cut off for {long_duration(client.cut_off_us)}"
         if client.entry_nodes:
-            cut_off += f" (the {entry_cause(client, self._names)})"
+            cut_off += f" because the {entry_cause(client, self._names)}"
         return listed(
             [it for it, us in ((cut_off, client.cut_off_us), (down, client.down_us)) if us]
         )

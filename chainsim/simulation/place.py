@@ -74,6 +74,7 @@ class HostBase:
         "fsync_factor_ppm",
         "fsyncs_slowed_by",
         "heap",
+        "home_city",
         "house",
         "id",
         "id_base",
@@ -111,6 +112,8 @@ class HostBase:
         self.id: Final = spec.id
         self.kind: Final[Kind] = spec.kind
         self.role, self.city, self.party, self.house = spec.role, spec.city, spec.party, spec.house
+        self.home_city: Final = spec.city
+        """The city in which the node starts; ``city`` is where it is now."""
         self.standby: Final = spec.standby
         self.spare_city = spec.standby.city if spec.standby else ""
         """The city of the site that is not in use, if there is one. A move swaps the cities."""

@@ -25,6 +25,7 @@ from consensus.events import Event, Receive, TimerFired
 from consensus.messages import Message, Request, Statement, signed
 from consensus.protocol import DEFAULT, Parameters, declaration_of
 from consensus.types import Committee, NodeId, View
+from nodes.entry import EntryRequest
 from nodes.ledger.transactions import type_of
 from nodes.node import Node
 from nodes.touched import DISTORTED, IGNORED, Touched
@@ -290,6 +291,9 @@ class Byzantine:
             effects.extend(self.inner.handle(passed))
         behaviour.is_leader = behaviour.AS_PRIMARY and self._leads()
         done = behaviour.outbound(event.now_us, effects)
+        is_entrusted = not heard and type(getattr(event, "message", None)) is EntryRequest
+        if is_entrusted and behaviour.AS_PRIMARY and not behaviour.is_leader:
+            self.touched.add(IGNORED)  # an entry node needn't lead to keep a request out
         self._count(heard, effects, done)
         return self._track_alarm(done)
 

@@ -44,7 +44,7 @@ def test_a_party_with_one_entry_node_is_out_while_that_node_is(protocol):
     (client,) = summary.service.clients
     assert (client.id, client.cut_off_us, client.entry_nodes) == ("a", 20 * SECOND, {"v3": "down"})
     assert longest_wait_s(summary, "a") > 17
-    assert "lost 20 s of service, because its entry node v3 was down" in story(summary)
+    assert "lost 20 s of service, because its entry node (v3) was down" in story(summary)
     assert not summary.service.time_us("stalled", "no-quorum")
     assert not failed_checks(summary)
 
@@ -99,7 +99,8 @@ def test_a_client_that_its_only_entry_node_censors_is_no_violation_of_liveness(p
     summary = run(via("v3"), f"consensus.protocol={protocol}", faults=[censor])
     assert not failed_checks(summary)
     assert summary.faults[0].censored[0].count == summary.transactions.open > 0
-    assert "because its entry node v3 was censoring" in story(summary)
+    assert "because its entry node (v3) was censoring" in story(summary)
+    assert summary.effective_faults
     assert not summary.service.time_us("stalled")
 
 

@@ -48,13 +48,8 @@ def entry_failures(summary: RunSummary, names: Names) -> Iterator[str]:
 
 
 def entry_cause(client: ClientDowntime, names: Names) -> str:
-    """Name a client's failed entry nodes: ``entry node Bank A was down``."""
-    by_state: dict[str, list[str]] = {}
-    for node, state in (client.entry_nodes or {}).items():
-        by_state.setdefault(state, []).append(node)
-    parts = [
-        f"{names.of(nodes)} {'were' if nodes[1:] else 'was'} {state}"
-        for state, nodes in by_state.items()
-    ]
-    noun = "entry nodes" if len(client.entry_nodes or ()) > 1 else "entry node"
-    return f"{noun} {listed(parts)}"
+    """Name a client's failed entry nodes: ``entry node (Bank A) was down``."""
+    states = client.entry_nodes or {}
+    how = " or ".join(dict.fromkeys(states.values()))
+    noun, verb = ("nodes", "were") if len(states) > 1 else ("node", "was")
+    return f"entry {noun} ({names.of(states)}) {verb} {how}"
