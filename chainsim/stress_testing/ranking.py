@@ -81,7 +81,7 @@ class Ranking:
         """The wording of the varied settings."""
         self.untried: Final = untried or {}
         """The costly starts that none of the runs has."""
-        self._outages: Final = outages or {}
+        self.outages: Final = outages or {}
         self.background: Final = background or Background()
         self.node_label: Callable[[str], str] = shown_node
         self.is_screened: Final = any(it.is_screened or it.estimate is not None for it in rows)
@@ -111,7 +111,7 @@ class Ranking:
 
     def outage(self, row: Row) -> PlannedOutage:
         """The target, the start and the settings of a run."""
-        return self._outages.get(row.point) or read_outage(row.point)
+        return self.outages.get(row.point) or read_outage(row.point)
 
     def value(self, row: Row, asset: str) -> int | None:
         """A run's figure; None if it is unknown."""
@@ -134,10 +134,14 @@ class Ranking:
         if self.figure == HELD_UP and value:
             # The figure ignores duration. A confirmed run keeps its estimate here: its latencies
             # differ slightly, which could put it behind each equal run that is only screened.
-            yield (row.estimate or row.money).amount(asset, DELAY) or 0
+            # Milliseconds don't count, or they would put a pair before the bank that explains it.
+            yield round((row.estimate or row.money).amount(asset, DELAY) or 0, -6)
         if self.is_money:
             yield row.money.impact(asset).still_open
             yield from (row.money.amount(asset, name) or 0 for name in MONEY_TIE_BREAKERS)
+        # An outage of the grid may do its harm only by ending exactly at a deadline. A start of the
+        # search is the last that catches an instruction, and so leaves the widest margin.
+        yield self.outages[row.point].is_added if row.point in self.outages else False
         yield from (row.metrics.get(name, 0) for name in TIE_BREAKERS)
 
     def worst_seeds(self, asset: str) -> list[Row]:

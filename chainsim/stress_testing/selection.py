@@ -58,13 +58,14 @@ def quoted(ranking: Ranking, rows: Sequence[Row], asset: str) -> Quoted:
     # that bank is the better explanation.
     rows = sorted(rows, key=lambda row: not ranking.outage(row).is_institution)
     institutions = [row for row in rows if ranking.outage(row).is_institution]
-    by_hold_up = Ranking(HELD_UP, ())
+    by_hold_up = Ranking(HELD_UP, (), outages=ranking.outages)
 
     def hold_up(row: Row) -> tuple[int, ...]:
         return row.money.amount(asset, HELD_UP) or 0, *by_hold_up.badness(row, asset)
 
     def failure(row: Row) -> tuple[int, ...]:
-        return (row.money.amount(asset, "value_failed") or 0,)
+        # If the largest hold-up fails as much as any outage, both findings quote that one.
+        return row.money.amount(asset, "value_failed") or 0, *hold_up(row)
 
     def overrun(row: Row) -> tuple[int, ...]:
         late = row.money.overrun(asset)

@@ -112,6 +112,7 @@ class Analysis:
             value_failed=row.money.amount(asset, "value_failed"),
             value_late=row.money.amount(asset, "value_late"),
             halt_us=row.halt_us,
+            is_pair=self.ranking.outage(row).is_pair,
         )
 
     def _fault(self, row: Row) -> Fault | None:
@@ -147,7 +148,7 @@ class Analysis:
         samples = by_sample(ranking, grid or rows)
         targets = {ranking.outage(row).target: ranking.outage(row) for row in rows}
         cities = sum(outage.is_city for outage in targets.values())
-        pairs = sum(len(target) == 2 and not own.is_city for target, own in targets.items())
+        pairs = sum(outage.is_pair for outage in targets.values())
         faults = [self._fault(row) for row in rows]
         lengths_us = {fault.for_ if isinstance(fault, Crash) else None for fault in faults}
         is_uniform = len(lengths_us) == 1 and all(targets) and not self._names_remedy

@@ -38,6 +38,10 @@ def _label(ranking: Ranking, setting: str, usual: str) -> str:
         return " + ".join(
             _target(ranking, str(it)) for it in (value if isinstance(value, list) else [value])
         )
+    if isinstance(value, list) and value and all(isinstance(entry, dict) for entry in value):
+        # A whole list of validators or parties would fill several lines of a sentence.
+        ids = [str(entry["id"]) for entry in value if "id" in entry]
+        return f"[{', '.join(ids)}]" if len(ids) == len(value) else usual
     if START_PATH.fullmatch(path) and not parse_moment(value):
         return usual
     return ranking.settings.value(path, value if isinstance(value, str) else usual)

@@ -78,7 +78,14 @@ def _overnight(ranking: Ranking) -> Iterator[Note]:
         if largest:
             runs = plural(sum(debt > 0 for debt, _ in debts), "run")
             amount = "an estimated " * worst.is_screened + worst.money.spoken(largest, asset)
-            yield Note("warning", f"Credit stayed overnight in {runs}: up to {amount}, in", worst)
+            text = f"Credit stayed overnight in {runs}: up to {amount}."
+            if usual := sum(0 < debt <= _usual_debt(row, asset) for debt, row in debts):
+                text += f" In {usual:,} of them, no more stayed than without an outage."
+            yield Note("warning", text, worst)
+
+
+def _usual_debt(row: Row, asset: str) -> int:
+    return sum(harm.overnight_credit for harm in row.money.baseline_harm if harm.asset == asset)
 
 
 def _gaps(ranking: Ranking) -> Iterator[str]:

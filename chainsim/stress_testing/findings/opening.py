@@ -35,11 +35,13 @@ def tested(findings: Findings) -> str:
         when += f", in {scope.samples:,} samples"
     length = long_duration(scope.length_us)
     outages = plural(scope.outages, "outage")
+    search = ""
     if scope.peaks:
-        outages += (
-            f", including {scope.peaks:,} at the worst of {scope.starts_tried:,} other starts"
+        search = (
+            f"that includes {scope.peaks:,} from other starts, which a search chose as the worst "
+            f"of {scope.starts_tried:,}"
         )
-    return sentences([f"{who} was taken down for {length}{when}: {outages}"])
+    return sentences([f"{who} was taken down for {length}{when}: {outages}", search])
 
 
 def without_outage(findings: Findings, money: Money) -> str:
@@ -63,9 +65,9 @@ def waiting_for_cash(findings: Findings, money: Money) -> str:
         for part in findings.queued_without_outage
     ]
     if waits:
-        return f"Even then, {listed(first_few(waits))}."
+        return f"On a day without an outage, {listed(first_few(waits))}."
     if money.has_queue and not any(harm.value_unsettled for harm in findings.without_outage):
-        return "Nothing then waits for cash."
+        return "Nothing waits for cash on such a day."
     return ""
 
 

@@ -66,6 +66,9 @@ def of_hold_up(finding: LargestHoldUp) -> str:
         where = f"in {outage.target}" if outage.is_city else "down"
         need = f"it needs {quorum.needed} of its {quorum.total} servers"
         return f"{stop(outage)}: {need}, and {quorum.lost} {verb} {where}"
+    if outage.halt_us < HALT_US and outage.is_pair:
+        # A setback names one sufficient cause, which would put the blame on one of the two.
+        return "the ledger works, but neither of them can send instructions"
     causes = [setback.cause for setback in finding.setbacks if setback.cause]
     absent = [party for cause in causes if cause.kind == "absent" for party in cause.parties]
     if outage.halt_us < HALT_US and absent:

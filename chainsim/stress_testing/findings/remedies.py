@@ -58,6 +58,7 @@ class Setting(msgspec.Struct, frozen=True, kw_only=True):
     judgement: Judgement | None
     """The verdict against the first setting, which has none itself."""
     largest_rise: Rise | None
+    longest_halt_us: int = 0
     added: Harm = ()
     """The part of ``mean`` that the outages add to the harm without them."""
     on_normal_day: Judgement | None = None
@@ -97,7 +98,7 @@ def compare_settings(ranking: Ranking) -> list[Setting]:
         rows = list(own.values())
         halting = (labels[row.point].target for row in rows if row.halt_us >= HALT_US)
         mean = remedy.average([harms[place].total for _, harms in outages])
-        added = remedy.average([_added(harms[place]) for _, harms in outages])
+        added = _added(mean, remedy.average([harms[place].baseline for _, harms in outages]))
         change = _change(ranking, ranking.rows[0], rows[0])
         if settings and remedy.has_credit(mean) and not remedy.has_credit(settings[0].mean):
             change = _change(ranking, ranking.rows[0], rows[0], " (no credit)")
@@ -113,6 +114,7 @@ def compare_settings(ranking: Ranking) -> list[Setting]:
             without_outage=without_outage(ranking, rows),
             halted_by=tuple(dict.fromkeys(target or "the target" for target in halting)),
             judgement=remedy.judge(settings[0].mean, mean) if settings else None,
+            longest_halt_us=max(row.halt_us for row in rows),
             added=added,
             dishonest_validators=ranking.background.dishonest.get(overrides),
         )
@@ -196,12 +198,12 @@ def _harms(row: Row, *, is_estimate: bool) -> _Harms:
     return _Harms(() if row.verdict == "UNSAFE" else money.total_harm, money.baseline_harm)
 
 
-def _added(harms: _Harms) -> Harm:
-    """The harm that an outage adds; empty if it is unknown."""
-    if not harms.baseline:
+def _added(total: Harm, baseline: Harm) -> Harm:
+    """The harm that outages add; empty if it is unknown."""
+    if not baseline:
         return ()
-    anyway = {harm.asset: harm for harm in harms.baseline}
-    return [_beyond(harm, anyway.get(harm.asset)) for harm in harms.total]
+    anyway = {harm.asset: harm for harm in baseline}
+    return tuple(_beyond(harm, anyway.get(harm.asset)) for harm in total)
 
 
 def _beyond(harm: TotalHarm, anyway: TotalHarm | None) -> TotalHarm:

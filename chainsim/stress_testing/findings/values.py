@@ -36,6 +36,7 @@ class Outage(msgspec.Struct, frozen=True, kw_only=True):
     value_failed: int | None
     value_late: int | None
     halt_us: int
+    is_pair: bool = False
 
 
 class Quorum(msgspec.Struct, frozen=True):

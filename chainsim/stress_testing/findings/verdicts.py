@@ -10,14 +10,14 @@ from msgspec.structs import replace
 from chainsim.planning.money import Money
 from chainsim.results.money import remedy
 from chainsim.results.money.remedy import Harm, Judgement, Shift
-from chainsim.stress_testing.findings.remedies import Setting
+from chainsim.stress_testing.findings.remedies import HALT_US, Setting
 from chainsim.text.prose import first_few, listed, sentences
-from chainsim.text.quantities import plural
+from chainsim.text.quantities import long_duration, plural
 
 EFFECTS: Final[dict[remedy.Figure, str]] = {
     "value_unsettled": "{size} {money} fails",
     "mean_delay": "{money} waits {size} on average",
-    "value_settled_late": "{size} {money} misses its deadline",
+    "value_settled_late": "{size} {money} settles late",
     "overnight_credit": "{size} credit stays overnight",
 }
 """The phrase for each changed figure. The first that applies sums up a change. Delay comes before
@@ -50,7 +50,7 @@ def verdict_on(
     if has_effect and is_brief:
         reasons = [remedy.ALL_REPAID] if judgement.repays_credit else []
     elif changes_normal_day and not is_brief:
-        remarks = replace(judgement, improved=(), worsened=(), offset=())
+        remarks = replace(judgement, improved=(), worsened=())
         reasons = [
             f"on a day without an outage, {_shifts(normal_day, money)}",
             _effect_in_outages(in_outages, money),
@@ -159,8 +159,14 @@ def _halts(before: Setting, after: Setting) -> Iterator[str]:
         "still": [name for name in after.halted_by if name in before.halted_by],
     }
     for adverb, names in changes.items():
-        if names:
-            yield f"an outage of {' or '.join(first_few(names))} {adverb} stops the ledger"
+        if not names:
+            continue
+        words = f"an outage of {' or '.join(first_few(names))} {adverb} stops the ledger"
+        if adverb == "still" and abs(after.longest_halt_us - before.longest_halt_us) >= HALT_US:
+            # A standby site shortens a halt without preventing it.
+            old, new = map(long_duration, (before.longest_halt_us, after.longest_halt_us))
+            words += f", for up to {new} instead of {old}"
+        yield words
 
 
 def _other_business(before: Setting, after: Setting, money: Money) -> Iterator[str]:

@@ -140,7 +140,9 @@ class Wording:
         (reason if has_others else context).append(self._other_halts(outage))
         if (single := finding.institution) and single.hold_up:
             amount = self.amount(single.hold_up.value_held_up)
-            context.append(f"among single institutions, {single.target} holds up most: {amount}")
+            # Pairs would otherwise push every single institution off the terminal's screen.
+            clauses = reason if outage.is_pair else context
+            clauses.append(f"among single institutions, {single.target} holds up most: {amount}")
         amount = self.amount(held.value_held_up)
         has_starts = self._findings.scope.starts > 1
         named = _named(outage, ", the worst of the tested starts" if has_starts else "")
@@ -235,7 +237,8 @@ class Wording:
         """Phrases for a setting's largest hold-up and its largest failure."""
         hold_up = failure = "none" if remedy.setting.without_outage else "unknown"
         if (outage := remedy.hold_up) and (held := outage.hold_up):
-            case = f"{outage.target}, {outage.when}; average wait: {mean_wait(outage)}"
+            wait = f"average wait: {mean_wait(outage)}" if held.mean_wait_us else "never settles"
+            case = f"{outage.target}, {outage.when}; {wait}"
             hold_up = f"{marked(self.amount(held.value_held_up), outage)} ({case})"
         if outage := remedy.failure:
             amount = marked(self.amount(outage.value_failed), outage)

@@ -39,6 +39,10 @@ class PlannedOutage(msgspec.Struct, frozen=True, kw_only=True):
         return any(selector.startswith(CITY) for selector in self.target)
 
     @property
+    def is_pair(self) -> bool:
+        return len(self.target) == 2 and not self.is_city
+
+    @property
     def is_institution(self) -> bool:
         """Whether this is no more than one institution, unlike a city or a pair."""
         return len(self.target) <= 1 and not self.is_city

@@ -39,6 +39,7 @@ def test_a_failure_names_the_payee_and_the_bank_that_lacked_the_cash(stress):
     section, sheet = stress(deadline)
     # It fails in the outage from 15:00, and in an added one that also outlasts the close.
     assert (section.failure.outage.value_failed, section.failure.failing_outages) == (3500_00, 2)
+    assert section.failure.outage == section.hold_up.outage  # no other outage fails more
     assert re.search("did not receive 3,500.00 EUR.*for birch to have the cash", sheet)
     assert "knock-on effect of what alder could not send" in sheet
 
@@ -117,7 +118,7 @@ def test_a_peak_that_the_grid_cuts_in_two_is_tested_whole_and_resumed(stress, op
     section, sheet = stress(*SPLIT_PEAK, every="2h", **options)
     outage = section.hold_up.outage
     assert (outage.value, outage.when, outage.is_confirmed) == (3300_00, "11:49:59", True)
-    assert "at 4 different times: 5 outages, including 1 at the worst of 2 other starts" in sheet
+    assert "at 4 different times: 5 outages. That includes 1 from other starts" in sheet
     assert re.search(
         r"15:00 searched start.* ~?300.00 ~?3,000.00 ~?0 ~?0 3,300.00 \(11:49:59\)", sheet
     )

@@ -120,8 +120,8 @@ def test_a_gain_at_the_cost_of_urgent_payments_is_a_trade_off():
     after = outage(5, "north", late=450, urgent=harmed, has_credit=True)
     first, second = compare_settings(Ranking("mean_delay", [before, after]))
     verdict, reasons = verdict_on(second, first, before.money)
-    assert "from 4 (no credit) to 5 is a trade-off: 50 % less money misses" in verdict
-    assert "but more urgent money misses its deadline" in verdict
+    assert "from 4 (no credit) to 5 is a trade-off: 50 % less money settles late" in verdict
+    assert "but more urgent money settles late" in verdict
     assert "urgent payments rose from 0.50 EUR to 0.90 EUR. No credit stays overnight." in reasons
     relabelled = outage(5, "north", late=450, urgent=replace(harmed, value_due=200))
     assert judged(before, relabelled)[0] == "helps"
@@ -163,3 +163,13 @@ def test_a_protocol_that_tolerates_no_dishonest_validator_has_that_price_in_its_
     vary = {"consensus.protocol": ["pbft", "raft"]}
     test = chainsim.stress(MARKET, [RATE], targets=["cb"], every="6h", vary=vary, out=tmp_path)
     assert "But the ledger then tolerates no dishonest validator instead of 1" in test.verdict
+
+
+def test_a_shorter_halt_and_a_list_of_validators_are_told_briefly():
+    tables = [f"{{id='{name}',city='x'}}" for name in "abcde"]
+    four, five = (f"[{','.join(tables[:count])}]" for count in (4, 5))
+    rows = [outage(four, "north", halt_us=2 * HOUR_US), outage(five, "north", halt_us=HOUR_US // 3)]
+    first, second = compare_settings(Ranking("mean_delay", rows))
+    verdict, reasons = verdict_on(second, first, rows[0].money)
+    assert "from [a, b, c, d] to [a, b, c, d, e] made no" in verdict
+    assert "still stops the ledger, for up to 20 min instead of 2 h" in reasons
