@@ -120,6 +120,8 @@ def _entry_rows(entries: Sequence[EntryDowntime]) -> Iterator[tuple[str, str, st
         label = ""
     if entries[MAX_RATES:]:
         yield "", "", f"and {len(entries) - MAX_RATES} more sets of nodes; --json lists them"
+    if entries:
+        yield "", "", "a party's own outages come on top of these"
 
 
 def _availability(down: float) -> str:

@@ -38,13 +38,21 @@ def test_a_client_exchanges_messages_only_with_its_entry_node():
     assert summary.transactions.final == summary.transactions.submitted > 0
 
 
+def test_the_story_gives_a_partys_own_outage_beside_that_of_its_entry_node():
+    own = fault("crash", "a", 1, 3)
+    text = story(run(via("v3"), faults=[own, fault("crash", "v3")]))
+    assert "was down for 2 s. A lost a further 20 s of service, because its entry" in text
+
+
 @PROTOCOLS
 def test_a_party_with_one_entry_node_is_out_while_that_node_is(protocol):
     summary = run(via("v3"), f"consensus.protocol={protocol}", faults=[fault("crash", "v3")])
     (client,) = summary.service.clients
     assert (client.id, client.cut_off_us, client.entry_nodes) == ("a", 20 * SECOND, {"v3": "down"})
     assert longest_wait_s(summary, "a") > 17
-    assert "lost 20 s of service, because its entry node (v3) was down" in story(summary)
+    # Under QBFT, the turns of the missing validator stop the service too.
+    length = "a further 20 s" if protocol == "qbft" else "20 s"
+    assert f"lost {length} of service, because its entry node (v3) was down" in story(summary)
     assert not summary.service.time_us("stalled", "no-quorum")
     assert not failed_checks(summary)
 

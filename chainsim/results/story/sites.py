@@ -8,6 +8,7 @@ from chainsim.results.highlight_values import Move
 from chainsim.results.service.periods import ClientDowntime
 from chainsim.results.story.faults import moment
 from chainsim.results.story.names import Names, city_name, own_system, party_of
+from chainsim.results.story.recovery import interruptions
 from chainsim.results.summary import RunSummary
 from chainsim.text.prose import MAX_NAMED, first_few, listed
 from chainsim.text.quantities import long_duration, plural
@@ -34,11 +35,24 @@ def moves(summary: RunSummary, names: Names) -> Iterator[str]:
 
 def entry_failures(summary: RunSummary, names: Names) -> Iterator[str]:
     """Yield a clause for the parties that lost the same time to the same entry nodes."""
+    clients = summary.service.clients
+    if not any(client.entry_nodes for client in clients):
+        return
+    # The parties' own outages come first, or an entry node's seconds would seem to be all.
+    down: dict[str, list[str]] = {}
+    for client in clients:
+        if client.down_us:
+            down.setdefault(long_duration(client.down_us), []).append(client.id)
+    for length, ids in list(down.items())[:MAX_NAMED]:
+        yield f"{names.of(ids)} {'were' if ids[1:] else 'was'} down for {length}"
+    has_stopped = bool(interruptions(summary))
     alike: dict[tuple[str, str], list[str]] = {}
-    for client in summary.service.clients:
+    for client in clients:
         if client.entry_nodes:
-            cause = entry_cause(client, names)
-            alike.setdefault((long_duration(client.entry_us or 0), cause), []).append(client.id)
+            length = long_duration(client.entry_us or 0)
+            if has_stopped or client.down_us:
+                length = f"a further {length}"
+            alike.setdefault((length, entry_cause(client, names)), []).append(client.id)
     groups = list(alike.items())  # the longest absences come first
     for (length, cause), ids in groups[:MAX_NAMED]:
         whose = "their" if ids[1:] else "its"

@@ -38,8 +38,8 @@ def tested(findings: Findings) -> str:
     search = ""
     if scope.peaks:
         search = (
-            f"that includes {scope.peaks:,} from other starts, which a search chose as the worst "
-            f"of {scope.starts_tried:,}"
+            f"a search tried {plural(scope.starts_tried, 'further start')}, and the worst "
+            f"{'one is' if scope.peaks == 1 else f'{scope.peaks:,} are'} among these outages"
         )
     return sentences([f"{who} was taken down for {length}{when}: {outages}", search])
 

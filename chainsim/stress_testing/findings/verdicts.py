@@ -16,7 +16,7 @@ from chainsim.text.quantities import long_duration, plural
 
 EFFECTS: Final[dict[remedy.Figure, str]] = {
     "value_unsettled": "{size} {money} fails",
-    "mean_delay": "{money} waits {size} on average",
+    "mean_delay": "{money} waits {size}",
     "value_settled_late": "{size} {money} settles late",
     "overnight_credit": "{size} credit stays overnight",
 }
@@ -103,7 +103,9 @@ def _lost_safety(before: Setting, after: Setting) -> str:
     if old is None or new is None or new >= old:
         return ""
     tolerated = plural(new, "dishonest validator") if new else "no dishonest validator"
-    return f"but the ledger then tolerates {tolerated} instead of {old}, which no outage tests"
+    return (
+        f"but the ledger then tolerates {tolerated} instead of {old}, a risk that this test omits"
+    )
 
 
 def _importance(shift: Shift) -> tuple[bool, int]:
@@ -131,6 +133,8 @@ def _main_effect(shifts: Sequence[Shift], judgement: Judgement) -> str:
         size = "no"
     money = "urgent money" if shift.is_urgent else "money"
     phrase = EFFECTS[shift.figure].format(size=size, money=money)
+    if shift.after or shift.figure == "mean_delay":  # the worst outage may have changed far less
+        phrase += " on average"
     return f"{phrase} in {shift.asset}" if len(judgement.assets) > 1 else phrase
 
 

@@ -260,7 +260,7 @@ class Wording:
         scale = self.money.scale([*held, *ranked], self.section.asset)
 
         def number(minor: int | None, outage: Outage) -> str:
-            return marked(scale.number(minor), outage) if minor else "0"
+            return marked(scale.number(minor) if minor else "0", outage)
 
         has_own_figure = self._findings.ranked_by != HELD_UP
         headings = [f"Amounts in {scale.label}" if held else "Target", "worst start"]
@@ -330,7 +330,10 @@ def mean_wait(outage: Outage) -> str:
     held = outage.hold_up
     if held is None or not held.value_held_up:
         return "-"
-    return long_duration(held.mean_wait_us) if held.mean_wait_us else "never settles"
+    if not held.mean_wait_us:
+        return "never settles"
+    wait = long_duration(held.mean_wait_us)
+    return f"{wait}, or never" if held.never_settled else wait
 
 
 def _named(outage: Outage, remark: str = "") -> str:

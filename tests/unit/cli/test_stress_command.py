@@ -103,7 +103,7 @@ def test_the_table_of_the_worst_targets_ends_with_the_largest_failure(chainsim, 
     monkeypatch.setattr("chainsim.cli.stress_view.TARGETS", 1)
     deadline = "workload[1].steps[4].body.deadline=2027-03-11T15:45:00"
     done = chainsim(*STRESS, "--targets", "cedar,birch", "--every", "6h", "--set", deadline)
-    assert re.search(r"\ncedar .* 0\nbirch +15:29:59 .* 3,500.00\n", done.stdout)
+    assert re.search(r"\ncedar .* ~?0\nbirch +15:29:59 .* 3,500.00\n", done.stdout)
 
 
 @pytest.mark.slow

@@ -118,7 +118,7 @@ def test_a_peak_that_the_grid_cuts_in_two_is_tested_whole_and_resumed(stress, op
     section, sheet = stress(*SPLIT_PEAK, every="2h", **options)
     outage = section.hold_up.outage
     assert (outage.value, outage.when, outage.is_confirmed) == (3300_00, "11:49:59", True)
-    assert "at 4 different times: 5 outages. That includes 1 from other starts" in sheet
+    assert "at 4 different times: 5 outages. A search tried 2 further starts" in sheet
     assert re.search(
         r"15:00 searched start.* ~?300.00 ~?3,000.00 ~?0 ~?0 3,300.00 \(11:49:59\)", sheet
     )

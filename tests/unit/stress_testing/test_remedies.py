@@ -101,7 +101,9 @@ def test_a_remedy_that_helps_on_average_names_what_improved_and_what_got_worse()
     rows += [outage(5, "north"), outage(5, "hill", failed=200)]
     first, second = compare_settings(Ranking("mean_delay", rows))
     verdict, reasons = verdict_on(second, first, rows[0].money)
-    assert verdict == "Changing the validators from 4 to 5 helped: 78 % less money fails."
+    assert (
+        verdict == "Changing the validators from 4 to 5 helped: 78 % less money fails on average."
+    )
     assert "An outage of Hill from 10h now leaves 2.00 EUR more unsettled." in reasons
 
 
