@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 import unicodedata
+from collections import Counter
 from collections.abc import Iterable, Mapping
 from itertools import accumulate
 from typing import Final
@@ -47,6 +48,15 @@ def obscured_names(parties: Iterable[PartySpec]) -> dict[str, str]:
         it.id: " ".join(it.name.split())
         for it in parties
         if it.name and _is_obscured(it.name, it.id)
+    }
+
+
+def distinct_names(names: Mapping[str, str]) -> dict[str, str]:
+    """The names of parties by id, each with that id if another party has the same name."""
+    counts = Counter(map(name_key, names.values()))
+    return {
+        id_: f"{name} ({id_})" if counts[name_key(name)] > 1 else name
+        for id_, name in names.items()
     }
 
 

@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import re
 from datetime import UTC, date, datetime, time, timedelta, timezone, tzinfo
+from itertools import islice
 from typing import Final
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
+from nodes.ledger.calendar import business_days
+from nodes.ledger.closed_days import ClosedDays
 from scenarios.errors import quoted
-from scenarios.files.options import FileTable, OptionNeeded
+from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.records import Entry, Table
 from scenarios.files.sheets import MAX_TEXT, FileError, Remedy
 
@@ -30,9 +33,12 @@ _CLOCK: Final = re.compile(
     r" ?(?P<half>[ap]\.?m\.?(?![a-z]))? ?(?P<zone>[a-z+-].*)?",
     re.IGNORECASE,
 )
-_COMPACT: Final = re.compile(r"(\d{8})T(\d\d)(\d\d)(\d\d)(.*)")
+_COMPACT: Final = re.compile(r"(\d{8}|\d{6})T(\d\d)(\d\d)(\d\d)(.*)")
 _DAY: Final = re.compile(r"(19|20)\d{6}|\w{1,9}([-/]|\.? )\w{1,9},?[-/ ]\d{2,4}|\d+\.\d+\.\d{4}")
 """Matches the form of a date without a time."""
+_DAY_NUMBER: Final = re.compile(r"[0-9]{1,3}")
+DATES_ALONE: Final = "dates"
+"""The unit of a column of dates that stands in for that of the times."""
 _DOTTED: Final = re.compile(r"\d\d?\.\d\d?\.\d\d")
 """Matches a cell such as "09.03.15", which may be a date or a time."""
 _TIMEDELTA: Final = re.compile(r"(-?[0-9]{1,18})us")
@@ -65,8 +71,9 @@ class ClockTimes:
     Without the option ``timezone``, all cells must be in one zone, and they are taken as written.
     """
 
-    def __init__(self, found: Table, options: FileTable) -> None:
+    def __init__(self, found: Table, options: Reading) -> None:
         self._table: Final = found
+        self._options: Final = options
         self._format: Final = options.time_format
         self._market: Final = _region(options.timezone) if options.timezone else None
         if options.timezone and self._market is None:
@@ -77,11 +84,14 @@ class ClockTimes:
             )
         unit = found.units.get("time", "").split()
         self._column_zone: Final = next((_region(w) for w in unit if w in HEADER_ZONES), None)
-        self._dates: Final[dict[object, date]] = {}
+        self._dates: Final[dict[tuple[object, int], date]] = {}
         self._has_parsed = False
         is_dated = options.dates and not (found.column("date") or found.column("settlement_date"))
+        is_of_dates = found.units.get("time") == DATES_ALONE
+        self._days: Final = self._numbered_days("time" if is_of_dates else "date")
         self.has_dates_only: Final = not self._format and all(
             isinstance(it.value, date)
+            or (is_of_dates and it.text.isdecimal() and len(it.text) <= len("YYYYMMDD"))
             or _DAY.fullmatch(str(it.value))
             or (is_dated and _DOTTED.fullmatch(str(it.value)))
             for it in found.column("time")
@@ -102,9 +112,33 @@ class ClockTimes:
 
     def day(self, cell: Entry) -> date:
         """A cell's date. Raises ``FileError``."""
-        if cell.value not in self._dates:
-            self._dates[cell.value] = self._table.date(cell)
-        return self._dates[cell.value]
+        key = cell.value, cell.column
+        if key not in self._dates:
+            is_number = self._days and _DAY_NUMBER.fullmatch(cell.text)
+            self._dates[key] = (
+                self._days[int(cell.text) - 1] if is_number else self._table.date(cell)
+            )
+        return self._dates[key]
+
+    def _numbered_days(self, key: str) -> list[date]:
+        """The run's business days, if the column ``key`` numbers them; otherwise none."""
+        options, cells = self._options, self._table.column(key)
+        if not cells or not all(_DAY_NUMBER.fullmatch(cell.text) for cell in cells):
+            return []
+        header = quoted(self._table.headers.get(key, key))
+        first = min(cells, key=lambda cell: int(cell.text))
+        if options.first_day is None or not int(first.text):
+            text = f"{header} can number the run's business days from 1, if the scenario has "
+            text += "calendar.start; otherwise write dates"
+            raise FileError(text, first.line, first.column, Remedy.STATED)
+        closed = ClosedDays(options.directory.genesis.holidays(), options.weekend)
+        count = max(int(cell.text) for cell in cells)
+        days = list(islice(business_days(options.first_day, closed), count))
+        options.summary.note(f"{header} numbers the business days, from 1 for {days[0]}")
+        if int(first.text) > 1 and not options.where:
+            text = f"no row is on day 1, and day {first.text} is {days[int(first.text) - 1]}"
+            options.summary.warn(f"{text}; if {header} has days of the month, write whole dates")
+        return days
 
     def moment(self, cell: Entry, day: date | None, zone_cell: Entry | None) -> Moment:
         """A cell's local date and time; ``day`` applies if it has none. Raises ``FileError``."""

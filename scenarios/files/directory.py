@@ -7,7 +7,7 @@ introduce to its ``genesis`` table. A resolved scenario thus has them without th
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from copy import copy, deepcopy
 from difflib import get_close_matches
 from typing import Any, Final
@@ -18,10 +18,24 @@ from scenarios.files.sheets import FileError, Remedy
 from scenarios.genesis_spec import ACCOUNT_ID, PARTY_ROLES
 from scenarios.party_names import NameIndex, are_alike, derived_id, letters, name_key
 from scenarios.raw_genesis import Raw, RawGenesis, named_tables
+from scenarios.short_lists import MAX_LISTED
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY
 
 _MAX_STEM_WORDS: Final = 20
 """The longest beginning of a name, in words, that is compared with the names of other parties."""
+
+
+_BIC: Final = re.compile(r"([A-Z]{6}[A-Z0-9]{2})(XXX)?", re.IGNORECASE)
+
+
+class AmbiguousName(FileError):
+    """A name in a file that several parties or accounts have."""
+
+    def __init__(self, name: str, ids: Sequence[str]) -> None:
+        text = f"{quoted(name)} may be {' or '.join(ids[:MAX_LISTED])}; choose one beside the "
+        text += f'file\'s name, like names = {{ {quoted(name)} = "{ids[0]}" }}'
+        super().__init__(text, remedy=Remedy.STATED)
+        self.ids: Final = ids
 
 
 class Directory:
@@ -65,6 +79,12 @@ class Directory:
         self._accounts = NameIndex((it, it) for it in self.accounts)
         self._added: dict[tuple[str, str], str] = {}
         """("party" or "account", ``name_key``) -> the id, for what files added."""
+        self._namesakes: dict[str, tuple[str, ...]] = {}
+        """``name_key`` -> the ids, for the names that files gave to several parties."""
+        self._unpadded = {
+            _unpadded(name): id_ for name, id_ in _names(self.parties.values(), "lei")
+        }
+        """The first party with each code or name, apart from padding."""
         self._first_with_letters: dict[str, str] = {}
         self._spellings: dict[str, frozenset[str]] = {}
         """The unused spelling of a workbook's formatted number -> the ids that it may mean."""
@@ -81,6 +101,8 @@ class Directory:
         self._aliases = {key: min(it) for key, it in self._spellings.items() if len(it) == 1}
         self._derived: set[tuple[str, str]] = set()
         """The kinds and ids made from this file's names. A cell equals one only by chance."""
+        self._codes: dict[str, str] = {}
+        """The code by which this file's rows have named each party."""
 
     @property
     def cities(self) -> set[str]:
@@ -110,7 +132,36 @@ class Directory:
         """The id of the party with this id, full name or LEI, or whose node has this name. Raises
         ``FileError`` if there are several."""
         is_id = name in self.parties or self._in_crowd(name, "-")
-        return self._find("party", name, self._parties, is_id=is_id)
+        if not is_id and name not in self._stated and name_key(name) in self._namesakes:
+            raise AmbiguousName(name, self._namesakes[name_key(name)])
+        if found := self._find("party", name, self._parties, is_id=is_id):
+            return found
+        # A BIC of eight characters is short for that of the head office, which ends in XXX.
+        if bic := _BIC.fullmatch(name):
+            other = bic[1] if bic[2] else f"{name}XXX"
+            found = self._find("party", other, self._parties, is_id=other in self.parties)
+            if found:
+                self.matched[name] = found
+        return found
+
+    def coded_party(self, code: str, name: str) -> str | None:
+        """The id of the party with a row's code. Otherwise that of the party with its name, unless
+        another row has given that party another code."""
+        party = self.party(code)
+        if party is None and name_key(name) not in self._namesakes:
+            party = self.party(name)
+            if party in self._codes:
+                return None
+        if party:
+            self._codes[party] = code
+        return party
+
+    def knows(self, name: str) -> bool:
+        """Whether one party or several have this id or name."""
+        try:
+            return self.party(name) is not None
+        except AmbiguousName:
+            return True
 
     def known_account(self, name: str) -> str | None:
         """The id of the account with this id or name. Raises ``FileError`` if there are several."""
@@ -125,9 +176,7 @@ class Directory:
             return name
         ids = declared.alike(name)
         if len(ids) > 1:
-            text = f"{quoted(name)} may be {' or '.join(ids)}; choose one beside the file's name, "
-            text += f'like names = {{ {quoted(name)} = "{ids[0]}" }}'
-            raise FileError(text, remedy=Remedy.STATED)
+            raise AmbiguousName(name, ids)
         if ids and not declared.equal(name):
             self.matched[name] = ids[0]
         return next(iter(ids), None)
@@ -138,10 +187,16 @@ class Directory:
         return NameIndex([*accounts, *_names(self.parties.values(), "name", "lei")])
 
     def namesake(self, party: str) -> str | None:
-        """A party that a new one may duplicate: an earlier new one with a name like its own, or a
-        declared one with whose name that of a firm begins, as "Kivu Bank Ltd" does."""
+        """A party that a new one may duplicate: one whose code differs only in padding, an earlier
+        new one with a name like its own, or a declared one with whose name that of a firm begins,
+        as "Kivu Bank Ltd" does."""
         name = self.parties[party].get("name", party)
+        code = self._codes.get(party)
+        if (padded := self._unpadded.get(_unpadded(code or name), party)) != party:
+            return padded
         first = self._first_with_letters[letters(name)]
+        if code and first in self._codes:  # their codes show that they differ
+            first = party
         if first != party and are_alike(name, self.parties[first].get("name", first)):
             return first
         ends = [it.start() for it in re.finditer(r"[\s,._/-]+", name)][:_MAX_STEM_WORDS]
@@ -172,7 +227,10 @@ class Directory:
         """Add a party to the genesis; return the id derived from its ``code``, or else its name."""
         id_ = self._new_id("party", code or name, self.parties)
         party = {"id": id_, "role": role, **({"name": name} if name != id_ else {}), **fields}
-        self.parties[id_], self._added["party", name_key(name)] = party, id_
+        self.parties[id_] = party
+        self.add_names(id_, name, code)
+        if code:
+            self._codes[id_] = code
         self._first_with_letters.setdefault(letters(name), id_)
         self.created.add(id_)
         self._append("parties", party)
@@ -194,7 +252,16 @@ class Directory:
 
     def add_names(self, party: str, *names: str) -> None:
         """Let later files call a party by these names."""
-        self._added.update((("party", name_key(name)), party) for name in names if name)
+        for name in filter(None, names):
+            key = name_key(name)
+            # The name may also be that of a party which the scenario declares.
+            earlier = self._added.get(("party", key)) or next(
+                iter(self._parties.equal(name)), party
+            )
+            if earlier != party and earlier in self._codes:
+                self._namesakes[key] = (*self._namesakes.get(key, (earlier,)), party)
+            self._added["party", key] = party
+            self._unpadded.setdefault(_unpadded(name), party)
 
     def city_of(self, party: str) -> str:
         """The city of a party, or else of its node; empty if neither states one."""
@@ -273,6 +340,11 @@ class Directory:
         genesis = self._document.setdefault("genesis", {})
         if isinstance(genesis, dict) and isinstance(genesis.setdefault(field, []), list):
             genesis[field].append(item)
+
+
+def _unpadded(code: str) -> str:
+    """A code without leading zeros, and without the letters X that fill it up."""
+    return re.sub(r"(?<![0-9])0+(?=[0-9])|x{3,}$", "", name_key(code))
 
 
 def _names(items: Iterable[Raw], *fields: str) -> Iterator[tuple[str, str]]:

@@ -1,16 +1,17 @@
 """Parses locale-dependent numbers and dates, with one format for a whole column.
 
-``1.234`` and ``3/4/2021`` are ambiguous. The column's other cells decide the format; if they
-cannot, the ambiguity is reported as an error.
+``1.234``, ``3/4/2021`` and ``210403`` are ambiguous. The column's other cells decide the format;
+if they cannot, the ambiguity is reported as an error.
 """
 
 from __future__ import annotations
 
 import re
 from collections.abc import Iterable
+from contextlib import suppress
 from datetime import date
 from decimal import Decimal
-from typing import Final, Literal
+from typing import Final, Literal, get_args
 
 import msgspec
 
@@ -19,7 +20,7 @@ from scenarios.files.extent import CURRENCY_SIGNS
 from scenarios.files.sheets import MAX_TEXT
 
 DecimalMark = Literal[".", ","]
-DateOrder = Literal["day-first", "month-first"]
+DateOrder = Literal["day-first", "month-first", "year-first"]
 
 
 class Unclear(ValueError):
@@ -35,7 +36,7 @@ class AmbiguousMark(Unclear):
 
 
 class AmbiguousOrder(Unclear):
-    """Raised for a date that may begin with the day or the month."""
+    """Raised for a date that may begin with the day, the month or the year."""
 
 
 _SPACED: Final = re.compile(r"(?<=\d)[ '\u2019\u00a0\u202f](?=\d{3}(?!\d))")
@@ -183,8 +184,14 @@ _NAMED: Final = (
     re.compile(rf"(?P<day>\d\d?)(?:st|nd|rd|th)?[\s./-]*{_MONTH}[\s,./-]*{_YEAR}"),
     re.compile(rf"{_MONTH}[\s./-]*(?P<day>\d\d?)(?:st|nd|rd|th)?[\s,./-]+{_YEAR}"),
 )
-_YEAR_FIRST: Final = re.compile(r"(\d{4})([-/.]?)(\d\d?)\2(\d\d?)")
+_YEAR_FIRST: Final = re.compile(r"(\d{4})([-/.]|(?=\d{3}))(\d\d?)\2(\d\d?)")
 _YEAR_LAST: Final = re.compile(r"(\d\d?)([-/.])(\d\d?)\2(\d{4}|\d\d)")
+_COMPACT: Final = re.compile(r"(\d\d)()(\d\d)(\d\d|(?:19|20)\d\d)")
+"""Matches six digits, or eight that end in a year, in the groups of ``_YEAR_LAST``. The latter
+can't be YYYYMMDD, because their month would be 19 or 20."""
+SIX_DIGITS: Final = re.compile(r"\d{6}(?:[T ,_-].*)?")
+"""Matches a date of six digits, and any time of day after it."""
+_NEAR_DAYS: Final = 366
 
 
 class Dates:
@@ -194,7 +201,7 @@ class Dates:
         self.order = setting or ""
         self._is_stated: Final = bool(setting)
         for text in texts if setting is None else ():
-            found = _YEAR_LAST.fullmatch(_date_alone(text)) if _YEAR_LAST.search(text) else None
+            found = _year_last(text) if _YEAR_LAST.search(text) else None
             if found is None or self.order or len(found[4]) == 2:
                 continue
             if int(found[1]) > 12 or found[2] == ".":
@@ -202,36 +209,74 @@ class Dates:
             elif int(found[3]) > 12:
                 self.order = "month-first"
 
-    def date(self, text: str) -> date:
-        """Parse a cell as a date. Raises ``Unclear``."""
+    def date(self, text: str, six_digits: str = "") -> date:
+        """Parse a cell as a date. ``six_digits`` is the order of such dates in the cell's column,
+        if the run's dates reveal it. Raises ``Unclear``."""
         alone = _date_alone(text)
         for pattern in _NAMED:
             found = pattern.fullmatch(alone)
             if found is not None and found["name"][:3] in MONTHS:
                 month = MONTHS.index(found["name"][:3]) + 1
                 return _date(text, found["year"].lstrip("'"), month, int(found["day"]))
+        if found := _year_last(text):
+            return _in_order(text, found, self._order_of(text, found, six_digits))
         if found := _YEAR_FIRST.fullmatch(alone):
             return _date(text, found[1], int(found[3]), int(found[4]))
-        if found := _YEAR_LAST.fullmatch(alone):
-            first, second = int(found[1]), int(found[3])
-            if len(found[4]) == 2 and not self._is_stated:
-                raise AmbiguousOrder(
-                    f'"{text}" may begin with the day, the month or the year; '
-                    "a year that comes first needs four digits"
-                )
-            if first != second and not self.order:
-                raise AmbiguousOrder(
-                    f'"{text}" may begin with the day or the month; say which: '
-                    'dates = "day-first" or "month-first"'
-                )
-            month_first = self.order == "month-first"
-            day, month = (second, first) if month_first else (first, second)
-            return _date(text, found[4], month, day)
         if re.fullmatch(r"[3-6]\d{4}(\.0*)?", alone):
             raise Misformatted(
                 f'"{text}" is a spreadsheet\'s day number; show the column as dates there'
             )
         raise Unclear(f'expected a date, like 2026-01-05, got "{text[:40]}"')
+
+    def _order_of(self, text: str, found: re.Match[str], six_digits: str) -> str:
+        """The order of a date whose year is last or short. Raises ``AmbiguousOrder``."""
+        if len(found[4]) == 2:
+            if self._is_stated:
+                return self.order
+            if six_digits and not found[2]:
+                return six_digits
+            raise AmbiguousOrder(f'"{text}" may begin with the day, the month or the year')
+        if self.order in ("day-first", "month-first"):
+            return self.order
+        if int(found[1]) != int(found[3]):
+            raise AmbiguousOrder(
+                f'"{text}" may begin with the day or the month; say which: '
+                'dates = "day-first" or "month-first"'
+            )
+        return "day-first"
+
+
+def _year_last(text: str) -> re.Match[str] | None:
+    alone = _date_alone(text)
+    return _YEAR_LAST.fullmatch(alone) or _COMPACT.fullmatch(alone)
+
+
+def _in_order(text: str, found: re.Match[str], order: str) -> date:
+    """The date of a match of ``_year_last``. Raises ``Unclear``."""
+    first, second, third = found.group(1, 3, 4)
+    if order == "year-first":
+        return _date(text, first.zfill(2), int(second), int(third))
+    day, month = (second, first) if order == "month-first" else (first, second)
+    return _date(text, third, int(month), int(day))
+
+
+def order_near(texts: Iterable[str], first_day: date) -> str:
+    """The order in which some dates of six digits are within a year of the run's first day;
+    empty if there is none, or several that give different dates."""
+    cells = [found for text in texts if (found := _COMPACT.fullmatch(text[:6]))]
+    near: dict[tuple[date, ...], str] = {}
+    for order in get_args(DateOrder):
+        days = []
+        for found in cells:
+            with suppress(Unclear):
+                day = _in_order(found[0], found, order)
+                if abs((day - first_day).days) <= _NEAR_DAYS:
+                    days.append(day)
+        if days:
+            near.setdefault(tuple(days), order)
+    # A log lies near the run as a whole, and a list of holidays only in part.
+    fitting = [days for days in near if len(days) == len(cells)] or list(near)
+    return near[fitting[0]] if len(fitting) == 1 else ""
 
 
 def _date_alone(text: str) -> str:

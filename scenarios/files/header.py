@@ -205,7 +205,8 @@ def _places(
                 question = OptionNeeded(text, row.line, number + 1, columns=remedy)
                 both = (taken[key], number)
                 question.details = [
-                    commonest(str(row.cells[n]), cells_below(sheet, index, n)) for n in both
+                    commonest(str(row.cells[n]), cells_below(sheet, index, n, whole=True))
+                    for n in both
                 ]
                 clash = clash or question
                 continue
@@ -214,9 +215,9 @@ def _places(
     return places, clash
 
 
-def cells_below(sheet: Sheet, index: int, number: int) -> list[str]:
-    """A sample of the filled cells of the column ``number``, below the row ``index``."""
-    rows = sheet.rows[index + 1 : index + SAMPLED_ROWS]
+def cells_below(sheet: Sheet, index: int, number: int, *, whole: bool = False) -> list[str]:
+    """The filled cells of the column ``number`` below the row ``index``, or a sample of them."""
+    rows = sheet.rows[index + 1 : None if whole else index + SAMPLED_ROWS]
     return [str(it)[:MAX_TEXT] for row in rows for it in row.cells[number : number + 1] if it != ""]
 
 

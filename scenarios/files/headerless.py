@@ -1,17 +1,20 @@
-"""Recognises a table without a header, and classifies cells by their form."""
+"""Recognises a table without a header or separators, and classifies cells by their form."""
 
 from __future__ import annotations
 
 import datetime
 import re
-from collections.abc import Iterable, Sequence
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from scenarios.files.sheets import MAX_TEXT, Cell, Row, Sheet
+from scenarios.files.sheets import MAX_TEXT, WORKBOOK, Cell, FileError, Remedy, Row, Sheet, decoded
 
 _NUMBER: Final = re.compile(r"(?i)[^\w.,]*\d[\d.,' ]*(e[+-]?\d+)?\W*")
 _MOMENT: Final = re.compile(r"(\d{1,4}([-/.])\w{1,3}\2\d{2,4}\b|\d\d?:\d\d).*")
 _SAMPLED: Final = 20
+_SEPARATOR: Final = re.compile(r"[;\t|]|(?<!\d),|,(?!\d{3}(?!\d))")
+"""Matches a mark that may separate columns, unlike a comma between thousands."""
 
 
 def kind_of(cell: Cell) -> str:
@@ -41,6 +44,32 @@ def bare_sheet(sheets: Iterable[Sheet]) -> Sheet | None:
     filled = [sum(cell != "" for cell in row.cells) for row in sheet.rows[:_SAMPLED]]
     is_preamble = 2 * filled[0] <= max(filled)
     return sheet if {*first} != {"text"} and first in others and not is_preamble else None
+
+
+def refuse_fixed_width(data: bytes, encoding: str | None) -> None:
+    """Raises ``FileError`` for a text whose columns are aligned by spaces, and not separated."""
+    if data.startswith(WORKBOOK):
+        return
+    text = decoded(data, encoding)[: _SAMPLED * 10 * MAX_TEXT]
+    lines = [line.rstrip() for line in text.splitlines() if line.strip("-=_ ")]
+    lines = lines[: 10 * _SAMPLED]
+    # Titles and totals may break the pattern, so most lines are enough.
+    most = max(2, len(lines) * 4 // 5)
+    if len(lines) - sum(bool(_SEPARATOR.search(line)) for line in lines) < max(1, len(lines) // 5):
+        return
+    gaps = Counter(place for line in lines for place in _gaps(line))
+    if max(gaps.values(), default=0) < most:
+        return
+    has_header = not any(map(str.isdecimal, lines[0]))
+    message = "the file seems to have columns of fixed width" + " and no header" * (not has_header)
+    message += "; import it into a spreadsheet, and save it with a header as CSV or as a workbook"
+    raise FileError(message, remedy=Remedy.STATED)
+
+
+def _gaps(line: str) -> Iterator[int]:
+    """Yield the places in a line that lie in a run of spaces between two texts."""
+    for gap in re.finditer(r"(?<=\S) {2,}(?=\S)", line):
+        yield from range(*gap.span())
 
 
 def counts_rows(cells: Sequence[str]) -> bool:

@@ -148,8 +148,10 @@ def _constant(cell: Entry) -> str:
 _OF_STEP: Final = ("at", "from", "tx", "expect_code", "cosigners", "currency")
 
 
-def of_days(days: Days) -> Content:
-    """Wrap holiday dates as the ``Content`` of a data file."""
+def of_days(days: Days, options: Reading) -> Content:
+    """Wrap holiday dates as the ``Content`` of a data file. Raises ``FileError``."""
+    for day, line in days:
+        options.require_near(day, line)
     return Content([day for day, _ in days], tuple(Place(line) for _, line in days))
 
 
@@ -159,7 +161,7 @@ KINDS: Final[dict[str, Callable[[list[Sheet], Reading], Content]]] = {
     "parties": _parties,
     "steps": _steps,
     "log": _log,
-    "calendar": lambda sheets, options: of_days(holidays(sheets, options)),
+    "calendar": lambda sheets, options: of_days(holidays(sheets, options), options),
     "latency": lambda sheets, options: Content(matrix.latencies(sheets, options)),
 }
 

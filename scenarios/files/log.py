@@ -84,6 +84,8 @@ class _Reader:
         self._directory: Final = options.directory
         self._times: Final = ClockTimes(found, options)
         self._assets: Final[dict[tuple[object, ...], tuple[str, str]]] = {}
+        self._earlier: Final[dict[str, list[int]]] = {}
+        """For each column of dates, the lines on which its date is before the row is sent."""
         self._sides: Final = Sides(found, options)
         refuse_contradictions(found, options, options.currencies[""], "currency", "asset", "unit")
         if (
@@ -120,6 +122,11 @@ class _Reader:
             times.day(cells[k]) if k in cells else None for k in ("date", "settlement_date")
         )
         day, clock = times.moment(record.required("time"), stated or due, cells.get("zone"))
+        for each in filter(None, (day, stated, due)):
+            self._options.require_near(each, record.line)
+        if day and min(stated or day, due or day) < day:
+            key = "settlement_date" if due and due < day else "date"
+            self._earlier.setdefault(key, []).append(record.line)
         if day and (moved := self._moved(day)) != day:
             kind = "weekends" if day.weekday() in self._closed.weekend else "holidays"
             day = moved
@@ -251,6 +258,11 @@ class _Reader:
         summary, headers = self._options.summary, self._found.headers
         if self._times.has_dates_only:
             summary.note(f'"{headers["time"]}" has no times, so rows are sent as their day begins')
+        for key, lines in self._earlier.items():
+            text = f'"{headers.get(key, key)}" is before the day on which the row is sent'
+            # A night's rows may belong to the business day before, but no money can settle then.
+            report = summary.warn if key == "settlement_date" else summary.note
+            report(f"{text}, and has no effect, on line {listed(lines)}")
         kinds = Counter(map(_kind, rows))
         summary.note(", ".join(f"{kind}: {count:,}" for kind, count in kinds.items()))
         if self._options.urgent:

@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
+import re
 from typing import Final
 
 from msgspec.structs import replace
 
 from scenarios.files import names, table
 from scenarios.files.amounts import UNIT_COLUMN
-from scenarios.files.clock_times import HEADER_ZONES
-from scenarios.files.header import Column, find
+from scenarios.files.clock_times import DATES_ALONE, HEADER_ZONES
+from scenarios.files.header import Column, Header, find
 from scenarios.files.money_words import CURRENCY_WORDS, MONEY, is_unit
 from scenarios.files.options import Reading
 from scenarios.files.records import Table
@@ -45,6 +46,9 @@ _TIMES: Final = (
     "submission time", "settlement time", "execution time", "payment time", "transaction time",
     "submitted", "submitted at", "created at", "settled at",
 )  # fmt: skip
+_REFERENCE: Final = re.compile(
+    r"(our |payment |transaction )?ref(erence)? (no|nr|number|id|code|#)"
+)
 
 COLUMNS: Final = (
     Column("time", _TIMES, units=(*HEADER_ZONES, "local")),
@@ -69,7 +73,8 @@ COLUMNS: Final = (
            numeric=True, units=("clean", "dirty", "%", "per", "100", "1000", "unit"),
            meaning="per 100 or per unit"),
     Column("date", ("date", "business date", "business day", "trade date", "transaction date",
-                    "payment date"), required=False, replaces="time"),
+                    "payment date"), required=False, replaces="time",
+           meaning="or the number of the run's business day, from 1"),
     Column("settlement_date", ("settlement date", "value date", "settle date", "isd",
                                "intended settlement date"), required=False, replaces="time"),
     Column("zone", ("zone", "time zone", "timezone", "tz", "utc offset"), required=False),
@@ -96,6 +101,18 @@ def _with_weights(column: Column) -> Column:
     return column
 
 
+def _take_numbered_reference(header: Header, options: Reading) -> None:
+    """Read a column such as "Ref No." as the reference. Earlier releases asked about it, so an
+    answer that leaves it out stays valid, as does the warning of schema 1."""
+    if options.ignores_rest or not options.is_strict:
+        return
+    for number, cell in enumerate(header.title):
+        is_answered = options.ignores(str(cell)) or any(same(cell, name) for name in options.where)
+        if _REFERENCE.fullmatch(words(cell)) and number not in header.places and not is_answered:
+            header.places[number] = "reference", ""
+            return
+
+
 def read_table(sheets: list[Sheet], options: Reading) -> Table:
     """Read the log's table. The buyer and seller columns also serve as ``from`` and ``to`` if the
     option ``columns`` says so, or if their headers are like "Debtor" and "Creditor"."""
@@ -110,7 +127,9 @@ def read_table(sheets: list[Sheet], options: Reading) -> Table:
     keys = {key: n for n, (key, _) in header.places.items()}
     dates = keys.get("date", keys.get("settlement_date"))
     if "time" not in keys and "time" not in options.defaults and dates is not None:
-        header.places[dates] = "time", ""
+        header.places[dates] = "time", DATES_ALONE
+    if "reference" not in keys:
+        _take_numbered_reference(header, options)
     if keys.keys() & WAYS:
         if both := [key for key in ("amount", "side") if key in mapped]:
             text = f"paid and received take the place of the {both[0]}; ignore its column or theirs"

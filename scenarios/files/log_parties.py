@@ -6,12 +6,14 @@ from typing import Final
 
 from scenarios.errors import nearest, quoted
 from scenarios.files import names
+from scenarios.files.directory import AmbiguousName
 from scenarios.files.log_columns import DELIVERS, OWN, SIDES
 from scenarios.files.meanings import commonest
 from scenarios.files.options import IGNORE, OPEN, OptionNeeded, Reading
 from scenarios.files.records import Entry, Record, Table
 from scenarios.files.sheets import FileError, Remedy, words
 from scenarios.files.statements import WAYS, is_debit, signs_needed
+from scenarios.short_lists import MAX_LISTED
 
 _MOVES: Final = {"deli": True, "deliver": True, "rece": False, "receive": False}
 _OF_TRADES: Final = _MOVES | {"s": True, "sell": True, "sale": True, "b": False, "buy": False}
@@ -30,6 +32,7 @@ def resolve_parties(named: list[str], options: Reading) -> dict[str, str]:
     the names that the workload would not find in genesis, such as those of nodes."""
     directory, role, created = options.directory, options.defaults.get("role"), []
     before, ids = directory.ledger_names(), {}
+    _question_namesakes(named, options)
     for name in dict.fromkeys(named):
         is_account = name in directory.accounts and name not in directory.parties
         if id_ := (not is_account and directory.party(name)) or directory.known_account(name):
@@ -53,6 +56,28 @@ def resolve_parties(named: list[str], options: Reading) -> dict[str, str]:
         del ids[name]
         directory.matched.pop(name, None)  # the workload shows its own matches
     return ids
+
+
+def _question_namesakes(named: list[str], options: Reading) -> None:
+    """Raises ``OptionNeeded`` with all the names that several parties have."""
+    directory = options.directory
+    namesakes = {}
+    for name in dict.fromkeys(named):
+        try:
+            if name not in directory.accounts:
+                directory.party(name)
+        except AmbiguousName as ambiguous:
+            namesakes[name] = ambiguous.ids
+    if not namesakes:
+        return
+    text = "several parties have these names; give the id that each means in all its rows, or "
+    text += "name the parties by their ids in the file"
+    question = OptionNeeded(text, names=dict.fromkeys(namesakes, OPEN))
+    question.details = [
+        f"{quoted(name)} may be {' or '.join(ids[:MAX_LISTED])}" for name, ids in namesakes.items()
+    ]
+    question.examples = [{"names": {name: ids[0] for name, ids in namesakes.items()}}]
+    raise question
 
 
 class Sides:

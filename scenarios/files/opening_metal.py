@@ -45,7 +45,7 @@ def _mentions(sheets: list[Sheet], options: Reading) -> Iterator[tuple[str, int]
             for index, text in enumerate(map(str, row.cells)):
                 if options.ignores(text):
                     ignored.add(index)
-                if index in ignored or not text or directory.party(text):
+                if index in ignored or not text or directory.knows(text):
                     continue
                 name = options.names.get(text, text)
                 named = [directory.security(name) or ""]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import datetime
 import re
 from collections.abc import Mapping
 from functools import lru_cache
@@ -16,6 +17,7 @@ from scenarios.files.directory import Directory
 from scenarios.files.formats import DateOrder, DecimalMark
 from scenarios.files.sheets import FileError, Remedy, header_key
 from scenarios.files.summary import FileSummary, assignments
+from scenarios.genesis import USUAL_START
 from scenarios.syntax.earlier_amounts import EarlierReading
 
 OPEN: Final = "?"
@@ -24,6 +26,7 @@ IGNORE: Final = "ignore"
 REST: Final = "*"
 """Stands for all the columns that are neither recognised nor named by an option."""
 URGENT_IF: Final = "urgent if "
+MAX_YEARS: Final = 200
 
 
 class FileTable(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -40,7 +43,7 @@ class FileTable(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
     decimal: DecimalMark | None = None
     """The decimal mark, if the numbers are ambiguous."""
     dates: DateOrder | None = None
-    """The order of day and month in dates like 3/4/2021."""
+    """The order of day, month and year in dates like 3/4/2021 and 210403."""
     rounding: Literal["half-even", "half-up", "down"] | None = None
     """The rounding of amounts with more decimals than their asset. Left out: they are refused."""
     measured: Literal["one-way", "round-trip"] | None = None
@@ -131,6 +134,14 @@ class Reading(FileTable, frozen=True, kw_only=True):
     """Whether this is a repeated read of a refused file, to find all the options that it needs."""
     weekend: Weekend = USUAL_WEEKEND
     """The weekend of the scenario's market."""
+    first_day: datetime.date | None = None
+    """The scenario's ``calendar.start``, if it states one."""
+
+    def require_near(self, day: datetime.date, line: int) -> None:
+        """Raises ``FileError`` for a date that is centuries from the run, and so was misread."""
+        year = (self.first_day or USUAL_START).year
+        if abs(day.year - year) >= MAX_YEARS:
+            raise FileError(f"the date {day} is centuries from the run, in {year}", line)
 
     def warn(self, cause: str, question: str, line: int, **remedy: Any) -> None:
         """Report an ambiguity as a warning under every schema; the options ``remedy`` settle it."""

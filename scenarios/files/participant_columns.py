@@ -33,6 +33,8 @@ FIELDS: Final = (
     Column("custodian", ("custodian",), required=False),
 )
 _KEYS: Final = tuple(column.key for column in FIELDS)
+_MAX_ROLES: Final = 20
+"""A column with more different values is not tried as that of the roles."""
 
 
 def assets_of(options: Reading) -> list[str]:
@@ -130,12 +132,23 @@ def find_columns(sheets: list[Sheet], options: Reading) -> tuple[Header, dict[st
     if "name" not in places and len(distinct) == 1:
         places["name"] = distinct[0]
         del unknown[distinct[0]]
-    elif "name" not in places and "id" in places and not distinct:
+    asked = dict(places)  # an unknown column may yet be the name, if many names repeat
+    if "name" not in places and "id" in places and not distinct:
         places["name"] = places.pop("id")
     if "name" not in places and not unknown:
         raise FileError("no column has the participants' names; add one", remedy=Remedy.STATED)
     if "name" not in places or (unknown and not options.ignores_rest):
-        raise _question({titles[index]: cells for index, cells in unknown.items()}, places, options)
+        columns = {
+            titles[n]: cells_below(header.sheet, header.index, n, whole=True) for n in unknown
+        }
+        known = cells_below(header.sheet, header.index, places.get("name", 0), whole=True)
+        names_repeat = "name" in places and len(set(known)) < len(known)
+        question = _question(columns, asked, options, names_repeat=names_repeat)
+        if "name" in asked and "name" not in options.columns:
+            # A trial reads a sample, in which the names may repeat too often to be recognised.
+            for example in question.examples:
+                example["columns"] = {"name": asked["name"] + 1}
+        raise question
     return header, places
 
 
@@ -147,6 +160,8 @@ def _only_header(sheets: list[Sheet], options: Reading) -> Header:
     if header.sheet.name and sum(len(other.title) > 1 for other in headers) > 1:
         raise OptionNeeded("several sheets have a table; for example", sheet=header.sheet.name)
     row = header.sheet.rows[header.index]
+    if row is header.sheet.rows[-1]:
+        raise FileError("the table has a header, but no rows", remedy=Remedy.EXPORT)
     if any(kind_of(cell) == "number" for cell in row.cells):
         text = "has a number in place of a header; if the file has no header"
         raise OptionNeeded(text, row.line, header=numbered(row))
@@ -224,12 +239,12 @@ def _are_figures(cells: list[str]) -> bool:
 
 
 def _are_names(cells: list[str]) -> bool:
-    """Whether nearly all cells are different texts. A repeated name gets its own error later."""
+    """Whether nearly all cells are different texts. Some names may repeat."""
     return 4 * len(set(cells)) >= 3 * len(cells) and not _are_figures(cells)
 
 
 def _question(
-    samples: dict[str, list[str]], places: dict[str, int], options: Reading
+    samples: dict[str, list[str]], places: dict[str, int], options: Reading, *, names_repeat: bool
 ) -> OptionNeeded:
     """The question about the unknown columns, with only the choices that fit their cells."""
     figures = [title for title, cells in samples.items() if _are_figures(cells)]
@@ -248,6 +263,11 @@ def _question(
     if "name" not in places:
         example[max(texts or figures, key=lambda title: len(set(samples[title])))] = "name"
     question.examples = [{"meanings": example}]
+    for title in samples if names_repeat and "id" not in places else ():
+        # If names repeat, only a trial with the list's codes gets to the end.
+        if example[title] == IGNORE and len(set(samples[title])) == len(samples[title]):
+            example[title] = "id"
+            break
     # Further trials find the questions about the amounts, and about unknown names of roles.
     for title in figures[:3]:
         currency = _currency_in(title, options) or options.currencies[""]
@@ -256,6 +276,7 @@ def _question(
                 question.examples.append({"meanings": example | {title: asset}})
                 break
     for title in texts[:3]:
-        if "role" not in places and not _are_names(samples[title]):
+        is_few = len(set(samples[title])) <= _MAX_ROLES and not _are_names(samples[title])
+        if "role" not in places and is_few:
             question.examples.append({"meanings": example | {title: "role"}})
     return question

@@ -136,6 +136,10 @@ def _balances(
         return {"account": f"{owners[record.line]}/{kind}", "amount": amount}
 
     filled = [row for row in holdings.records if row.line in owners and "amount" in row.cells]
+    if blank := sorted(owners.keys() - {row.line for row in filled}):
+        options.summary.note(
+            f"the balance in {asset} is blank, and so zero, on line {listed(blank)}"
+        )
     rows, read = converted(holdings, balance, options, filled)
     check_denominations(rows, read, options)
     return rows, read
@@ -147,11 +151,13 @@ def _declare(listing: Table, options: Reading) -> dict[int, str]:
     _question_roles(listing, options)
     earlier = set(directory.parties)
     lines: dict[str, int] = {}
+    repeats: dict[int, str] = {}
     for record in listing.records:
         party = _party(record, options)
         if lines.setdefault(party, record.line) != record.line:
-            text = f"{directory.shown(party)} is also on line {lines[party]}, but a list of "
-            raise FileError(f"{text}participants has one row for each", record.line)
+            repeats[record.line] = f"{directory.shown(party)} is also on line {lines[party]}"
+    if repeats:
+        raise _repeated(repeats, has_ids="id" in listing.headers)
     created = [party for party in lines if party not in earlier]
     for party, record in zip(lines, listing.records, strict=True):
         _open_accounts(party, record, created, options)
@@ -170,6 +176,21 @@ def _declare(listing: Table, options: Reading) -> dict[int, str]:
                 directory.add_account(f"{node}/cash", owner=node)  # for a series' issuer_account
             options.summary.note(f"the validator {node} is also the party with the role {role}")
     return {line: party for party, line in lines.items()}
+
+
+def _repeated(repeats: dict[int, str], *, has_ids: bool) -> FileError:
+    """The error for the lines that name an earlier row's party, each with a clause on that."""
+    first, *others = repeats
+    text = f"{repeats[first]}, but a list of participants has one row for each"
+    if others:
+        text += f" (further repeats: line {listed(others)})"
+    if has_ids:
+        return FileError(text, first)
+    # Leaving the row out is no safe advice: two banks may well have the same name.
+    text += '; if these are different institutions, give a column of codes the meaning "id", or '
+    return FileError(
+        f"{text}make the names differ; delete only true copies", first, 0, Remedy.STATED
+    )
 
 
 def _question_roles(listing: Table, options: Reading) -> None:
@@ -192,7 +213,7 @@ def _party(record: Record, options: Reading) -> str:
     code = names.renamed(cells["id"], options) if "id" in cells else ""
     role = role_key(names.renamed(cells["role"], options)) if "role" in cells else ""
     is_stated = bool(role and cells["role"].line)
-    party = (code and directory.party(code)) or directory.party(name)
+    party = directory.coded_party(code, name) if code else directory.party(name)
     if party and not directory.is_only_node(party):
         declared = str(directory.parties.get(party, {}).get("role", "investor"))
         if is_stated and PARTY_ROLES[role] != PARTY_ROLES.get(declared):

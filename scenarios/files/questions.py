@@ -34,7 +34,7 @@ _CHOICES: Final = {
     "defaults.asset": "a currency's code, or the id of a series",
     "defaults.custodian": 'the id of a dealer; or, in its place, role = "dealer"',
     "decimal": '"." or ","',
-    "dates": '"day-first" or "month-first"',
+    "dates": '"day-first", "month-first" or "year-first"',
     "rounding": '"half-even", "half-up" or "down"',
     "time_format": '"unix", "unix-ms", "unix-us", or a strptime format',
 }

@@ -12,6 +12,7 @@ import msgspec
 
 from scenarios.files.extent import UNCALCULATED
 from scenarios.files.formats import (
+    SIX_DIGITS,
     AmbiguousMark,
     AmbiguousOrder,
     Dates,
@@ -141,6 +142,8 @@ class Table(msgspec.Struct, frozen=True):
     """The asset and scale of bare numbers so far, by field, row's asset and default currency."""
     own_units: dict[str, str] = {}
     """Each column's unit as the file states it, whatever the options say."""
+    six_digits: Callable[[int], str] | None = None
+    """A function that returns the order of a column's dates of six digits; empty if unknown."""
     _marks: dict[str, frozenset[str]] = {}
 
     def column(self, key: str) -> list[Entry]:
@@ -188,8 +191,12 @@ class Table(msgspec.Struct, frozen=True):
         """A cell's date. Raises ``FileError``."""
         if isinstance(cell.value, datetime.date):
             return cell.value
+        text = cell.text
+        order = (
+            self.six_digits(cell.column) if self.six_digits and SIX_DIGITS.fullmatch(text) else ""
+        )
         try:
-            return self.dates().date(str(cell.value))
+            return self.dates().date(text, order)
         except AmbiguousOrder as error:
             text = f"{error}; if the day is first"
             raise OptionNeeded(text, cell.line, cell.column, dates="day-first") from None

@@ -10,6 +10,7 @@ import tomllib
 from collections import Counter
 from collections.abc import Callable, Iterable
 from contextlib import suppress
+from datetime import date
 from functools import cache, partial
 from pathlib import Path
 from typing import Any, Final
@@ -22,7 +23,7 @@ from scenarios.errors import ScenarioError, option_advice, printable
 from scenarios.files.countries import named_holidays
 from scenarios.files.directory import Directory
 from scenarios.files.header import SAMPLED_ROWS
-from scenarios.files.headerless import with_header
+from scenarios.files.headerless import refuse_fixed_width, with_header
 from scenarios.files.icalendar import ICALENDAR, from_icalendar
 from scenarios.files.kinds import KINDS, OPTIONS, Content, Place, of_days
 from scenarios.files.log_columns import SIZE as LOG_SIZE
@@ -141,6 +142,7 @@ def fill(
         is_strict=Meanings.of(document).strict_files,
         has_strict_units=Meanings.of(document).strict_units,
         has_strict_weights=Meanings.of(document).strict_weights,
+        first_day=_first_day(document),
         metals=frozenset(id_ for id_, series in directory.series.items() if series.get("metal")),
     )
 
@@ -226,7 +228,13 @@ def _days(
     if not is_country_or_market(item):
         return [item]
     try:
-        days = named_holidays(item, _first_year(document), summary, Meanings.of(document), weekends)
+        days = named_holidays(
+            item,
+            (_first_day(document) or USUAL_START).year,
+            summary,
+            Meanings.of(document),
+            weekends,
+        )
     except FileError as error:
         errors.append(ScenarioError(summary.field, error.message))
         return []
@@ -234,11 +242,13 @@ def _days(
     return days
 
 
-def _first_year(document: dict[str, Any]) -> int:
-    """The year of ``calendar.start`` in a scenario that is not validated yet, or the default."""
+def _first_day(document: dict[str, Any]) -> date | None:
+    """The ``calendar.start`` of a scenario that is not validated yet; None if it has none."""
     calendar = document.get("calendar")
-    found = re.match(r"\d{4}", str(calendar.get("start"))) if isinstance(calendar, dict) else None
-    return int(found[0]) if found else USUAL_START.year
+    with suppress(ValueError):  # reported by the validation
+        if isinstance(calendar, dict):
+            return date.fromisoformat(str(calendar.get("start"))[:10])
+    return None
 
 
 def _options(named: Any, path: str, errors: list[ScenarioError]) -> FileTable | None:
@@ -297,11 +307,13 @@ def _reader(use: str, options: Reading, folder: Path) -> Callable[[Reading], Con
     if use == "calendar" and not data.startswith(WORKBOOK):
         text = decoded(data, options.encoding, options.warn)
         if text.lstrip().lower().startswith(ICALENDAR) or "\nBEGIN:VEVENT" in text:
-            return lambda it: of_days(from_icalendar(text, it))
+            return lambda it: of_days(from_icalendar(text, it), it)
     options.refuse_others("this kind of table", *OPTIONS[use])
     found = sheets(data, options.encoding, size, options.warn)
     if skipped.last_start > (end := max((it.rows[-1].line for it in found if it.rows), default=0)):
         raise FileError(f"skip names a line beyond the last line, {end}", remedy=Remedy.OPTION)
+    if use != "latency":  # its columns may be separated by spaces
+        refuse_fixed_width(data, options.encoding)
     sample = cache(lambda: list(map(sampled, found)))
 
     def read(reading: Reading) -> Content:

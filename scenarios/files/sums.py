@@ -188,7 +188,7 @@ def _is_unknown(text: str, options: Reading) -> bool:
 def is_declared(text: str, options: Reading) -> bool:
     """Whether the scenario knows a text as the name of a party or an account."""
     directory = options.directory
-    return bool(text in options.names or directory.party(text) or directory.has_account(text))
+    return bool(text in options.names or directory.knows(text) or directory.has_account(text))
 
 
 def amount_of(found: Table, key: str, record: Record) -> Decimal | None:

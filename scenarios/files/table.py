@@ -16,7 +16,7 @@ from msgspec.structs import replace
 
 from scenarios.errors import did_you_mean, quoted
 from scenarios.files.double_counting import doubt_double_counting
-from scenarios.files.formats import Dates, Numbers, written
+from scenarios.files.formats import SIX_DIGITS, Dates, Numbers, order_near, written
 from scenarios.files.header import DEEPEST_HEADER, Column, Header, Places
 from scenarios.files.options import REST, OptionNeeded, Reading, SkippedLines
 from scenarios.files.records import ERRORS, SECTION, Entry, Record, Table
@@ -69,6 +69,7 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
         own_units=units,
         numbers=_number_formats(header, records, columns, options),
         dates=_date_format(records, options),
+        six_digits=_six_digit_orders(records, names, options),
         remarks=tuple(remarks[: 2 * DEEPEST_HEADER]),
         headers={key: names[number] for number, (key, _) in places.items()},
     )
@@ -256,6 +257,27 @@ def _date_format(records: list[Record], options: Reading) -> Callable[[], Dates]
         return Dates(_texts(cell for record in records for cell in record.row), None)
 
     return dates
+
+
+def _six_digit_orders(
+    records: list[Record], names: list[str], options: Reading
+) -> Callable[[int], str]:
+    """Return a function that gives the order of a column's dates of six digits, if the run's first
+    day leaves only one. Each column has its own, since SWIFT's dates may stand beside others."""
+
+    @cache
+    def of(column: int) -> str:
+        if options.dates or options.first_day is None or not column:
+            return ""
+        cells = (cell for record in records for cell in record.cells.values())
+        texts = {cell.text for cell in cells if cell.column == column}
+        order = order_near(sorted(filter(SIX_DIGITS.fullmatch, texts)), options.first_day)
+        if order:
+            text = f"the dates of six digits in {quoted(names[column - 1])} are read as {order}"
+            options.summary.note(f"{text}, which alone fits calendar.start")
+        return order
+
+    return of
 
 
 def _texts(cells: Iterable[Cell]) -> Iterable[str]:

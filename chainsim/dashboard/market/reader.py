@@ -25,6 +25,7 @@ from chainsim.results.story.names import unique_roles
 from chainsim.results.tables import Tables
 from consensus.types import NodeId
 from scenarios.genesis_merge import merged
+from scenarios.party_names import distinct_names
 
 ROWS_PER_FRAME: Final = 100
 """While a run advances, the market is read so rarely that a frame averages this many rows."""
@@ -194,6 +195,6 @@ def _names(run: LiveRun) -> dict[str, str]:
     nodes, parties = run.model.info.nodes, merged(run.scenario).parties
     return {
         **unique_roles({party.id: party.role for party in parties}),
-        **{party.id: party.name for party in parties if party.name},
+        **distinct_names({party.id: party.name for party in parties if party.name}),
         **{node.id: node.name for node in nodes if node.name},
     }

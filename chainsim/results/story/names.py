@@ -16,6 +16,7 @@ from chainsim.text.parties import labelled
 from chainsim.text.prose import first_few, listed
 from scenarios.faults import traits_of
 from scenarios.genesis_merge import merged
+from scenarios.party_names import distinct_names
 from scenarios.schema import Scenario
 
 ROLES: Final = {
@@ -53,7 +54,7 @@ def party_names(summary: RunSummary, scenario: Scenario) -> dict[str, str]:
     """The names of the parties that have a full name or a unique role, by id."""
     parties = merged(scenario).parties
     roles = {it.id: it.role for it in summary.nodes} | {it.id: it.role for it in parties}
-    return unique_roles(roles) | {it.id: it.name for it in parties if it.name}
+    return unique_roles(roles) | distinct_names({it.id: it.name for it in parties if it.name})
 
 
 class Names:

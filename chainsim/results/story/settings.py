@@ -11,6 +11,7 @@ from chainsim.text.moments import Clock
 from chainsim.text.prose import first_few, listed
 from chainsim.text.quantities import long_duration
 from chainsim.text.scales import spoken
+from scenarios.party_names import distinct_names
 from scenarios.raw_genesis import Raw, RawGenesis, named_tables
 from scenarios.syntax.minor_units import token_decimals
 from scenarios.syntax.overrides import parse_path
@@ -84,11 +85,15 @@ class Settings:
             id_: code or OUNCES for id_, code in genesis.series_currencies().items()
         }
         self.units: Final = Units(self._series, token_decimals(self._document.get("genesis")))
-        entries = [*genesis.merged("parties").values(), *named_tables(self._document, "validators")]
+        parties = list(genesis.merged("parties").values())
+        seats = named_tables(self._document, "validators")
+        entries = [*parties, *seats]
         roles = unique_roles({entry["id"]: entry.get("role") for entry in reversed(entries)})
-        self.parties: Final = roles | {
-            entry["id"]: entry["name"] for entry in entries if entry.get("name")
-        }
+        names = distinct_names(
+            {party["id"]: party["name"] for party in parties if party.get("name")}
+        )
+        names |= {seat["id"]: seat["name"] for seat in seats if seat.get("name")}
+        self.parties: Final = roles | names
         """The parties' display names by id."""
 
     def name(self, path: str) -> str:

@@ -13,6 +13,7 @@ from chainsim.stress_testing.outages.ranges import EVERY, TARGETS
 from scenarios.cities import node_cities, party_cities
 from scenarios.errors import did_you_mean
 from scenarios.genesis_merge import merged
+from scenarios.party_names import distinct_names
 from scenarios.plan.attackers import client_parties
 from scenarios.schema import Scenario, ledger_nodes, light_observers
 from scenarios.units import UnitError
@@ -85,8 +86,9 @@ def _names(market: Scenario) -> dict[str, list[str]]:
     names = defaultdict[str, list[str]](list)
     institutions = {node.id: node.name for node in ledger_nodes(market) if node.name}
     institutions |= {party.id: party.name for party in merged(market).parties if party.name}
-    for id_, name in institutions.items():
-        names[name.casefold()].append(clients.get(id_, id_))
+    for id_, shown in distinct_names(institutions).items():
+        for name in {shown.casefold(), institutions[id_].casefold()}:
+            names[name].append(clients.get(id_, id_))
     for city in occupied_cities(market):
         for name in {city.casefold(), city_name(city).casefold()}:
             names[name].append(CITY + city)

@@ -1,0 +1,207 @@
+"""Short dates, numbered days, and institutions that only their codes tell apart."""
+
+import re
+
+import pytest
+
+from chainsim.results.story.settings import Settings
+from scenarios.loader import ScenarioErrors, load_text
+from scenarios.notation import written
+from scenarios.syntax.toml_writer import inline
+from tests.unit.scenarios.workbook import write_workbook
+
+MARKET = """
+schema = 4
+name = "day"
+duration = "168h"
+calendar = { start = 2027-03-12, day = "24h" }  # a Friday
+validators = [{ id = "cb", role = "central-bank" }, { id = "a" }, { id = "b" }, { id = "c" }]
+genesis = { include = "none", currencies = ["KES"] }
+workload = [{ kind = "days" }]
+"""
+BANKS = "Name,Balance\nAsh,900\nElm,400"
+CODED = "ID,Name,Balance\nK01,Farmers Bank,900\nK02,Farmers Bank,400\nK03,Elm,1"
+
+
+def load(log=None, banks=BANKS, *settings, parties=None, folder=None, **options):
+    """The scenario with these files, and all that was reported on them."""
+    listing = {"file": "banks.csv", "text": banks, "defaults": {"role": "bank"}} | (parties or {})
+    settings = [f"genesis.parties={inline(listing)}", *settings]
+    if log:
+        rows = {"file": "log.csv", "text": log} if "\n" in log else {"file": log}
+        workloads = [{"kind": "days"}, {"kind": "log", "rows": rows | options}]
+        settings.append(f"workload={inline(workloads)}")
+    reports = []
+    scenario = load_text(MARKET, "day", settings, folder=folder, report=reports.append)
+    return scenario, "\n".join(map(str, reports))
+
+
+def refusal(*arguments, **options):
+    with pytest.raises(ScenarioErrors) as refused:
+        load(*arguments, **options)
+    return str(refused.value)
+
+
+def log_of(header, *cells):
+    return f"{header},Sender,Receiver,Amount\n" + "\n".join(f"{it},Ash,Elm,5" for it in cells)
+
+
+def days_of(scenario):
+    return [str(row.settlement_date or row.date)[5:] for row in scenario.workload[1].rows]
+
+
+@pytest.mark.parametrize(
+    ("header", "cells", "options"),
+    [
+        ("Date,Time", ["270312,09:00", "270315,09:00"], {}),
+        ("Date,Time", ["120327,09:00", "150327,09:00"], {}),
+        ("Date,Time", ["031227,09:00", "031527,09:00"], {}),
+        ("Date", ["270312", "270315"], {}),
+        ("Time", ["270312 09:00", "270315T090000"], {}),
+        ("Date,Time,Value date", ["12.3.2027,09:00,270312", "12.3.2027,09:00,270315"], {}),
+        ("Date,Time", ["27-03-12,09:00", "27/3/15,09:00"], {"dates": "year-first"}),
+        ("Date,Time", ["12032027,09:00", "15032027,09:00"], {"dates": "day-first"}),
+        ("Date,Time", ["20270312,09:00", "20270315,09:00"], {"dates": "day-first"}),
+        ("Business day,Time", ["1,09:00", "2,09:00"], {}),
+        ("Tag", ["1", "2"], {"meanings": {"Tag": "date"}}),
+    ],
+)
+def test_each_short_form_gives_friday_and_monday(header, cells, options):
+    assert days_of(load(log_of(header, *cells), **options)[0]) == ["03-12", "03-15"]
+
+
+def test_six_digits_that_a_workbook_stores_as_a_number_are_a_date(tmp_path):
+    rows = [["Date", "Time", "Sender", "Receiver", "Amount"], [270315, "09:00", "Ash", "Elm", 5]]
+    write_workbook(tmp_path / "log.xlsx", Log=rows)
+    assert days_of(load("log.xlsx", folder=tmp_path)[0]) == ["03-15"]
+
+
+@pytest.mark.parametrize("cell", ["260327", "150315"], ids=["two readings", "none"])
+def test_six_digits_are_a_question_unless_one_order_fits_the_run(cell):
+    text = refusal(log_of("Date,Time", f"{cell},09:00"))
+    assert 'dates = "?"' in text
+    assert '"year-first"' in text
+
+
+def test_a_value_date_before_its_row_is_not_dropped_in_silence():
+    log = log_of("Date,Time,Value date", "12/3/2027,09:00,270315")
+    _, reports = load(log, dates="day-first")
+    assert 'warning: "Value date" is before the day on which the row is sent' in reports
+
+
+@pytest.mark.parametrize(
+    "holidays",
+    [
+        "Date\n2703-01-06",
+        "BEGIN:VCALENDAR\nBEGIN:VEVENT\nDTSTART;VALUE=DATE:16030207\nEND:VEVENT\nEND:VCALENDAR",
+    ],
+)
+def test_a_holiday_centuries_away_is_refused(holidays):
+    calendar = inline({"file": "days.txt", "text": holidays})
+    assert "centuries from the run" in refusal(None, BANKS, f"genesis.calendar={calendar}")
+
+
+def test_a_row_centuries_away_is_refused_whatever_reads_its_date():
+    log = log_of("Time", "270315 0900")
+    assert "centuries from the run" in refusal(log, time_format="%Y%m%d %H%M")
+
+
+def test_numbered_days_skip_holidays_and_are_doubted_unless_they_begin_with_one():
+    log = log_of("Business day,Time", "2,09:00", "3,09:00")
+    scenario, reports = load(log, BANKS, "genesis.calendar=[2027-03-15]")
+    assert days_of(scenario) == ["03-16", "03-17"]
+    assert "warning: no row is on day 1" in reports
+    assert "business days from 1" in refusal(log_of("Business day,Time", "0,09:00"))
+
+
+def test_rows_with_different_codes_are_different_parties_and_are_shown_so():
+    scenario, reports = load("Time,Sender,Receiver,Amount\n09:00,K02,Elm,5", CODED)
+    assert Settings(written(scenario)).parties.items() >= {
+        ("k01", "Farmers Bank (k01)"),
+        ("k02", "Farmers Bank (k02)"),
+        ("k03", "Elm"),
+    }
+    assert scenario.workload[1].rows[0].from_.lower() == "k02"
+    assert "warning" not in reports
+
+
+@pytest.mark.parametrize("options", [{}, {"defaults": {"role": "bank"}}])
+def test_a_log_that_uses_a_shared_name_gets_a_question(options):
+    log = "Time,Sender,Receiver,Amount\n09:00,Farmers Bank,Elm,5"
+    text = refusal(log, CODED, **options)
+    assert '"Farmers Bank" may be k01 or k02' in text
+    assert 'names = { "Farmers Bank" = "?" }' in text
+    scenario, _ = load(log, CODED, names={"Farmers Bank": "K02"}, **options)
+    assert scenario.workload[1].rows[0].from_.lower() == "k02"
+
+
+def test_repeated_names_without_codes_are_all_listed_and_no_row_is_to_be_skipped():
+    text = refusal(None, f"{BANKS}\nAsh,1\nOak,2\nElm,3")
+    assert re.search(r'also on line 2.*further repeats: line 6.*the meaning "id"', text)
+    assert "skip" not in text
+
+
+@pytest.mark.slow
+def test_five_thousand_institutions_with_repeated_names_load_after_one_round():
+    rows = (f"{70_000 + 3 * n},Bank {n % 4500},{n % 9 + 1}" for n in range(5000))
+    banks = "Code,Bank,Balance\n" + "\n".join(rows)
+    text = refusal(None, banks)
+    assert (text.count('"?"'), "ends at" in text) == (2, False)  # the task, and the column Code
+    scenario, reports = load(None, banks, parties={"meanings": {"Code": "id"}})
+    assert (len(scenario.genesis.parties), "warning" in reports) == (5000, False)
+
+
+@pytest.mark.parametrize(
+    ("listed", "logged"), [("ASHBKENAXXX", "ASHBKENA"), ("ASHBKENA", "ASHBKENAXXX")]
+)
+def test_a_bic_with_and_without_its_padding_is_one_party(listed, logged):
+    banks = f"ID,Name,Balance\n{listed},Ash,900\nELMBKENA,Elm,400"
+    scenario, _ = load(f"Time,Sender,Receiver,Amount\n09:00,{logged},Elm,5", banks)
+    assert scenario.workload[1].rows[0].from_ == listed.lower()
+
+
+@pytest.mark.parametrize(
+    ("listed", "logged", "is_doubted"),
+    [
+        ("00123", "123", True),
+        ("K01", "K001", True),
+        ("AB12", "AB12XXXX", True),
+        ("120", "12", False),
+    ],
+)
+def test_a_new_party_whose_code_differs_only_in_padding_gets_a_warning(listed, logged, is_doubted):
+    banks = f"ID,Name,Balance\n{listed},Ash,900\nZ9,Elm,400"
+    log = f"Time,Sender,Receiver,Amount\n09:00,{logged},Elm,5"
+    _, reports = load(log, banks, defaults={"role": "bank"})
+    assert (f'"{logged}" became a new party beside' in reports) == is_doubted
+
+
+@pytest.mark.slow
+def test_a_question_counts_the_whole_column():
+    rows = (f"Bank {n},5,{'Closed' if n >= 1100 else 'Active'}" for n in range(1200))
+    assert '"Active" (1,100), "Closed" (100)' in refusal(
+        None, "Name,Balance,Status\n" + "\n".join(rows)
+    )
+
+
+@pytest.mark.parametrize(
+    ("banks", "message"),
+    [
+        ("Name,City,Balance", "has a header, but no rows"),
+        ("01ASH BANK     NAIROBI\n02ELM, N.A.    MOMBASA\n03OAK          KISUMU", "and no header;"),
+        ("NAME      BALANCE\nASH      1,000.00\nELM         50.00", "of fixed width; import"),
+    ],
+)
+def test_a_file_without_a_table_is_refused_with_the_cause(banks, message):
+    assert message in refusal(None, banks)
+
+
+def test_a_padded_table_with_separators_is_read_and_its_blank_balance_noted():
+    _, reports = load(None, "Name    , Balance\nAsh     ,\nElm     , 5")
+    assert "the balance in KES is blank, and so zero, on line 2" in reports
+
+
+@pytest.mark.parametrize(("options", "reference"), [({}, "P1"), ({"ignore": ["*"]}, "line 2")])
+def test_a_reference_number_needs_no_answer_and_an_earlier_answer_stays(options, reference):
+    scenario, _ = load(log_of("Ref No.,Time", "P1,09:00"), **options)
+    assert scenario.workload[1].rows[0].reference == reference
