@@ -112,6 +112,13 @@ def test_a_client_that_its_only_entry_node_censors_is_no_violation_of_liveness(p
     assert not summary.service.time_us("stalled")
 
 
+def test_steps_that_a_censored_client_never_gets_to_send_are_blamed_on_the_censor():
+    censor = cheats("censor", ', clients = ["a"]')
+    settings = ["workload[0].ordered=true", "workload[0].stop=30s", "expect.beside=undisturbed"]
+    summary = run(via("v3"), *settings, faults=[censor])
+    assert {cause.censor for cause in summary.money.causes} == {"v3"}
+
+
 def test_liveness_fails_if_an_honest_entry_node_forwards_nothing(monkeypatch):
     monkeypatch.setattr("nodes.entry.Customers.admit", lambda *_, **__: False)
     summary = run(via("v3"), "workload[0].stop=4s")

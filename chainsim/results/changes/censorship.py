@@ -39,14 +39,18 @@ class Censorship:
         That includes the change of view that replaced a leader, but not the time in which the
         client was away."""
         found = Counter[NodeId]()
-        if self._censors and row.plan and row.sent_us is not None:
-            wait = max(from_us, row.sent_us), min(until_us, row.executed_us or NEVER_US)
-            present = ~self._away.get(row.client, Spans()).between(*wait)
-            for it in self._censors:
-                if row.plan.party in it.parties or row.type in it.types:
-                    entering = self._sent_through(row.client, it.node).between(*wait) & it.active
-                    censored = it.leading.between(*wait) | entering
-                    found[it.node] += (censored & present).within(*wait)
+        if not self._censors or row.plan is None:
+            return found
+        until_us = min(until_us, row.executed_us or NEVER_US)
+        # A client whose entry node censors it is absent, so its later steps are never even sent.
+        due = max(from_us, row.due_us), until_us
+        sent = max(from_us, NEVER_US if row.sent_us is None else row.sent_us), until_us
+        present = ~self._away.get(row.client, Spans()).between(*due)
+        for it in self._censors:
+            if row.plan.party in it.parties or row.type in it.types:
+                entering = self._sent_through(row.client, it.node).between(*due) & it.active
+                censored = it.leading.between(*sent) | entering
+                found[it.node] += (censored & present).within(*due)
         return +found
 
 

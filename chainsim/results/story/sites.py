@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Final
 
 from chainsim.results.highlight_values import Move
 from chainsim.results.service.periods import ClientDowntime
@@ -12,6 +13,9 @@ from chainsim.results.story.recovery import interruptions
 from chainsim.results.summary import RunSummary
 from chainsim.text.prose import MAX_NAMED, first_few, listed
 from chainsim.text.quantities import long_duration, plural
+
+_NOTABLE_US: Final = 1_000_000
+"""A client that only passes a dead node, after a time-out that had another cause, loses less."""
 
 
 def moves(summary: RunSummary, names: Names) -> Iterator[str]:
@@ -36,7 +40,8 @@ def moves(summary: RunSummary, names: Names) -> Iterator[str]:
 def entry_failures(summary: RunSummary, names: Names) -> Iterator[str]:
     """Yield a clause for the parties that lost the same time to the same entry nodes."""
     clients = summary.service.clients
-    if not any(client.entry_nodes for client in clients):
+    failed = [client for client in clients if (client.entry_us or 0) >= _NOTABLE_US]
+    if not failed:
         return
     # The parties' own outages come first, or an entry node's seconds would seem to be all.
     down: dict[str, list[str]] = {}
@@ -47,12 +52,11 @@ def entry_failures(summary: RunSummary, names: Names) -> Iterator[str]:
         yield f"{names.of(ids)} {'were' if ids[1:] else 'was'} down for {length}"
     has_stopped = bool(interruptions(summary))
     alike: dict[tuple[str, str], list[str]] = {}
-    for client in clients:
-        if client.entry_nodes:
-            length = long_duration(client.entry_us or 0)
-            if has_stopped or client.down_us:
-                length = f"a further {length}"
-            alike.setdefault((length, entry_cause(client, names)), []).append(client.id)
+    for client in failed:
+        length = long_duration(client.entry_us or 0)
+        if has_stopped or client.down_us:
+            length = f"a further {length}"
+        alike.setdefault((length, entry_cause(client, names)), []).append(client.id)
     groups = list(alike.items())  # the longest absences come first
     for (length, cause), ids in groups[:MAX_NAMED]:
         whose = "their" if ids[1:] else "its"

@@ -137,7 +137,7 @@ def _objectives(recovery: Recovery) -> Iterator[str]:
     if recovery.completed is False:
         yield "settlement on the day of the outage was not completed on time"
     elif recovery.completed and recovery.has_other_breaches:
-        yield "the outage itself kept nothing from settling on its day"
+        yield "the stop of the service kept nothing from settling on its day, but other causes did"
     elif recovery.completed:
         yield "settlement on the day of the outage was completed"
 

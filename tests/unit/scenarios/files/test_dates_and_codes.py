@@ -148,7 +148,10 @@ def test_five_thousand_institutions_with_repeated_names_load_after_one_round():
     text = refusal(None, banks)
     assert (text.count('"?"'), "ends at" in text) == (2, False)  # the task, and the column Code
     scenario, reports = load(None, banks, parties={"meanings": {"Code": "id"}})
-    assert (len(scenario.genesis.parties), "warning" in reports) == (5000, False)
+    assert (len(scenario.genesis.parties), "warning" in reports) == (
+        1 + 5000,
+        False,
+    )  # and the central bank
 
 
 @pytest.mark.parametrize(
@@ -197,7 +200,7 @@ def test_a_file_without_a_table_is_refused_with_the_cause(banks, message):
 
 
 def test_a_padded_table_with_separators_is_read_and_its_blank_balance_noted():
-    _, reports = load(None, "Name    , Balance\nAsh     ,\nElm     , 5")
+    _, reports = load(None, "Name   , Role, Balance\nAsh    , bank,\nElm    , bank, 5")
     assert "the balance in KES is blank, and so zero, on line 2" in reports
 
 
