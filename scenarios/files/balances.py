@@ -188,7 +188,7 @@ class _Holders:
         directory, options = self._directory, self._options
         name, custodian = names.renamed(cell, options), record.cells.get("custodian")
         bic, name = self._bics_and_names.get(name, ("", name))
-        if party := (bic and directory.party(bic)) or directory.party(name):
+        if party := directory.coded_party(bic, name) if bic else directory.party(name):
             if directory.is_only_node(party) and "role" in record.cells:
                 self._give_role(party, record.cells["role"])
             return party
@@ -237,7 +237,9 @@ def _second_name(found: Table, options: Reading) -> tuple[list[str], dict[str, t
         pairs = {(str(it.cells["owner"].value), it.at(index)) for it in records}
         owners, others = {it for it, _ in pairs}, {it for _, it in pairs} - {""}
         are_bics = [all(map(_BIC.fullmatch, cells)) for cells in (owners, others)]
-        if len(pairs) == len(owners) == len(others) and sum(are_bics) == 1:
+        # Two banks may share a name, as long as the owner's column tells them apart.
+        is_unique = len(others) == len(owners) or (are_bics[0] and all(name for _, name in pairs))
+        if len(pairs) == len(owners) and is_unique and sum(are_bics) == 1:
             options.summary.note(f'"{found.headers["owner"]}" and "{header}" both name new holders')
             return [header], {it[0]: it if are_bics[0] else it[::-1] for it in pairs}
     return [], {}

@@ -198,8 +198,8 @@ class ClockTimes:
                 micros = int(self._table.number(cell)[0] * _UNIX[self._format])
                 moment = datetime(1970, 1, 1, tzinfo=UTC) + timedelta(microseconds=micros)
                 return moment.date(), moment.time(), UTC
-            if self._format == "%H%M%S":  # a spreadsheet drops the leading zero
-                text = text.zfill(6)
+            if self._format in ("%H%M", "%H%M%S"):  # a spreadsheet drops the leading zeros
+                text = text.zfill(len(self._format))
             moment = datetime.strptime(text, self._format)  # noqa: DTZ007 - local time
         except (ValueError, OverflowError, re.error):
             message = f"{quoted(text)} doesn't fit time_format = {quoted(self._format)}"

@@ -344,7 +344,9 @@ class Directory:
 
 def _unpadded(code: str) -> str:
     """A code without leading zeros, and without the letters X that fill it up."""
-    return re.sub(r"(?<![0-9])0+(?=[0-9])|x{3,}$", "", name_key(code))
+    # A SWIFT address is a BIC with the letter of a terminal before its last three characters.
+    key = re.sub(r"^([a-z]{6}[a-z0-9]{2})[a-z](?=xxx$)", r"\1", name_key(code))
+    return re.sub(r"(?<![0-9])0+(?=[0-9])|x{3,}$", "", key)
 
 
 def _names(items: Iterable[Raw], *fields: str) -> Iterator[tuple[str, str]]:

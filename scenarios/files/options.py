@@ -26,6 +26,8 @@ IGNORE: Final = "ignore"
 REST: Final = "*"
 """Stands for all the columns that are neither recognised nor named by an option."""
 URGENT_IF: Final = "urgent if "
+SECOND_ID: Final = "second id"
+"""The field of a further column with the meaning "id", such as a BIC beside a national code."""
 MAX_YEARS: Final = 200
 
 
@@ -169,6 +171,8 @@ class Reading(FileTable, frozen=True, kw_only=True):
             if answer.startswith(URGENT_IF):
                 meaning = "priority"
                 urgent += tuple(answer.removeprefix(URGENT_IF).split("|"))
+            if meaning == "id" and columns.get(meaning, header) != header:
+                meaning = SECOND_ID
             if meaning == IGNORE:
                 ignore.append(header)
             elif meaning.startswith("only "):

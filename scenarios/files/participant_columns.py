@@ -18,7 +18,7 @@ from scenarios.files.header import DEEPEST_HEADER, Header, cells_below, find, ma
 from scenarios.files.headerless import counts_rows, kind_of, numbered
 from scenarios.files.meanings import meanings_needed
 from scenarios.files.money_words import MONEY, is_unit, unit_of
-from scenarios.files.options import IGNORE, OptionNeeded, Reading, SkippedLines
+from scenarios.files.options import IGNORE, SECOND_ID, OptionNeeded, Reading, SkippedLines
 from scenarios.files.records import HARMLESS, NIL, Column
 from scenarios.files.sheets import FileError, Remedy, Sheet, same, words
 from scenarios.genesis_spec import PARTY_ROLES
@@ -28,6 +28,7 @@ AMOUNT: Final = next(column for column in balances.COLUMNS if column.key == "amo
 FIELDS: Final = (
     Column("name", ("name",)),
     Column("id", ("id",), required=False, meaning="a code that other files use"),
+    Column(SECOND_ID, (), required=False),
     Column("city", ("city",), required=False),
     Column("role", ("role",), required=False),
     Column("custodian", ("custodian",), required=False),
@@ -255,7 +256,7 @@ def _question(
     question = meanings_needed(
         "say what these columns of the list of participants hold",
         samples,
-        [field for field in fields if field.key not in places],
+        [field for field in fields if field.key not in (*places, SECOND_ID)],
     )
     if figures and not options.directory.series:
         question.details.append("a column of securities needs its series in genesis.series")

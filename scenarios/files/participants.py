@@ -17,7 +17,7 @@ from scenarios.files.balances import check_denominations
 from scenarios.files.header import Header
 from scenarios.files.holder_cities import place_holders
 from scenarios.files.money_words import is_unit, unit_of
-from scenarios.files.options import OPEN, OptionNeeded, Reading
+from scenarios.files.options import OPEN, SECOND_ID, OptionNeeded, Reading
 from scenarios.files.participant_columns import (
     AMOUNT,
     FIELDS,
@@ -154,10 +154,13 @@ def _declare(listing: Table, options: Reading) -> dict[int, str]:
     repeats: dict[int, str] = {}
     for record in listing.records:
         party = _party(record, options)
+        if second := record.cells.get(SECOND_ID):
+            directory.add_names(party, names.renamed(second, options))
         if lines.setdefault(party, record.line) != record.line:
             repeats[record.line] = f"{directory.shown(party)} is also on line {lines[party]}"
     if repeats:
-        raise _repeated(repeats, has_ids="id" in listing.headers)
+        coded = {record.line for record in listing.records if "id" in record.cells}
+        raise _repeated(repeats, has_ids=coded >= repeats.keys())
     created = [party for party in lines if party not in earlier]
     for party, record in zip(lines, listing.records, strict=True):
         _open_accounts(party, record, created, options)
@@ -187,7 +190,8 @@ def _repeated(repeats: dict[int, str], *, has_ids: bool) -> FileError:
     if has_ids:
         return FileError(text, first)
     # Leaving the row out is no safe advice: two banks may well have the same name.
-    text += '; if these are different institutions, give a column of codes the meaning "id", or '
+    text += "; if these are different institutions, give each a code in a column with the meaning "
+    text += '"id", or '
     return FileError(
         f"{text}make the names differ; delete only true copies", first, 0, Remedy.STATED
     )

@@ -169,6 +169,7 @@ def test_a_bic_with_and_without_its_padding_is_one_party(listed, logged):
         ("00123", "123", True),
         ("K01", "K001", True),
         ("AB12", "AB12XXXX", True),
+        ("ASHBKENA", "ASHBKENAAXXX", True),
         ("120", "12", False),
     ],
 )
@@ -208,3 +209,28 @@ def test_a_padded_table_with_separators_is_read_and_its_blank_balance_noted():
 def test_a_reference_number_needs_no_answer_and_an_earlier_answer_stays(options, reference):
     scenario, _ = load(log_of("Ref No.,Time", "P1,09:00"), **options)
     assert scenario.workload[1].rows[0].reference == reference
+
+
+def test_a_log_can_use_the_bic_of_a_bank_that_also_has_a_national_code():
+    banks = "Code,BIC,Name,Balance\n10,ASHBKENAXXX,Ash,900\n11,,Ash,400"
+    meanings = {"meanings": {"Code": "id", "BIC": "id", "Name": "name"}}
+    scenario, _ = load("Time,Sender,Receiver,Amount\n09:00,ASHBKENA,11,5", banks, parties=meanings)
+    assert scenario.workload[1].rows[0].from_ == "10"
+
+
+def test_a_namesake_without_a_code_is_not_taken_for_a_copy():
+    assert "skip" not in refusal(None, f"{CODED}\n,Elm,2")
+
+
+def test_a_register_keeps_two_holders_of_one_name_apart_by_their_bics():
+    rows = "Participant BIC,Participant name,Balance\nVOLKDEA1,Volk,3\nVOLKDEB1,Volk,2"
+    options = {"meanings": {"Participant BIC": "owner"}, "defaults": {"role": "bank"}}
+    register = inline({"file": "held.csv", "text": rows} | options)
+    scenario, _ = load(None, BANKS, f"genesis.balances={register}")
+    names = {party.id: party.name for party in scenario.genesis.parties}
+    assert (names["volkdea1"], names["volkdeb1"]) == ("Volk", "Volk")
+
+
+def test_a_time_that_lost_its_leading_zeros_keeps_its_hour():
+    scenario, _ = load(log_of("Time", "130", "15"), time_format="%H%M")
+    assert [row.time for row in scenario.workload[1].rows] == ["01:30:00", "00:15:00"]
