@@ -18,8 +18,8 @@ from typing import Any, Final
 import msgspec
 
 from nodes.ledger.versions import RULES_V1
-from scenarios.calendar_gaps import warn_of_calendar_gaps
-from scenarios.city_names import unify_cities
+from scenarios.calendar.calendar_gaps import warn_of_calendar_gaps
+from scenarios.calendar.timetable import timetable_of
 from scenarios.data_files import shipped, shipped_text
 from scenarios.errors import ScenarioError, ScenarioErrors, printable
 from scenarios.faults import FAULTS, Fault
@@ -27,26 +27,27 @@ from scenarios.faults.network import Link
 from scenarios.files import expand
 from scenarios.files.references import named_files
 from scenarios.files.summary import FileSummary, Report
-from scenarios.genesis import (
+from scenarios.market.genesis import (
     USUAL_START,
     first_business_day,
     has_assets,
     make_genesis,
     rules_version,
 )
-from scenarios.genesis_merge import merged
-from scenarios.implied import with_implied
-from scenarios.market_warnings import market_warnings
+from scenarios.market.genesis_merge import merged
+from scenarios.market.implied import with_implied
+from scenarios.market.market_warnings import market_warnings
+from scenarios.market.party_names import matches_note
+from scenarios.market.raw_genesis import RawGenesis
 from scenarios.notation import Notation, written
 from scenarios.overridden import override_warnings
-from scenarios.party_names import matches_note
+from scenarios.places.city_names import unify_cities
 from scenarios.plan.owners import with_owners_resolved
 from scenarios.plan.submissions import context_of
 from scenarios.programmes.expansion import Programmes
 from scenarios.programmes.first_week import first_week_warnings
 from scenarios.programmes.rollover import rollover_warnings
 from scenarios.qbft_spec import expand_preset
-from scenarios.raw_genesis import RawGenesis
 from scenarios.schema import Calendar, Network, Scenario, declared, is_long
 from scenarios.sources import Source, check_depth, read_text
 from scenarios.syntax import overrides as setting
@@ -60,7 +61,6 @@ from scenarios.syntax.minor_units import (
     to_minor,
 )
 from scenarios.syntax.toml_writer import to_toml
-from scenarios.timetable import timetable_of
 from scenarios.validation.backlog import backlog_warnings
 from scenarios.validation.closed_days import closed_day_warnings
 from scenarios.validation.collateral import collateral_warnings

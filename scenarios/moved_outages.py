@@ -8,13 +8,13 @@ from typing import Any
 from msgspec.structs import replace
 
 from nodes.ledger.calendar import is_business_day
+from scenarios.calendar.timetable import timetable_of
 from scenarios.faults import FAULTS, Fault
 from scenarios.plan.owners import with_owners_resolved
 from scenarios.schema import Scenario
 from scenarios.syntax import overrides
 from scenarios.syntax.conversion import Converter
 from scenarios.syntax.toml_writer import to_document
-from scenarios.timetable import timetable_of
 from scenarios.units import parse_moment, show_duration
 from scenarios.validation.rules import outage_problems
 

@@ -21,21 +21,21 @@ from nodes.ledger.calendar import is_business_day
 from nodes.ledger.codes import OK
 from nodes.ledger.instruments.validation import LATEST_YEAR
 from nodes.ledger.transactions import BODIES
-from scenarios import default_times
-from scenarios.business_days import LAST_DAY
+from scenarios.calendar import default_times
+from scenarios.calendar.business_days import LAST_DAY
+from scenarios.calendar.real_weeks import RealWeeks
+from scenarios.calendar.timetable import Timetable, timetable_of
 from scenarios.data_files import shipped_calendars
 from scenarios.errors import ScenarioError, quoted, unknown
-from scenarios.genesis import decimals_of, first_business_day
-from scenarios.genesis_merge import merged
+from scenarios.market.genesis import decimals_of, first_business_day
+from scenarios.market.genesis_merge import merged
+from scenarios.market.raw_genesis import Raw, RawGenesis
 from scenarios.meanings import Meanings
-from scenarios.raw_genesis import Raw, RawGenesis
-from scenarios.real_weeks import RealWeeks
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import Converter, entries, whole
 from scenarios.syntax.minor_units import token_decimals
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY
 from scenarios.syntax.toml_writer import Rows, to_document
-from scenarios.timetable import Timetable, timetable_of
 from scenarios.units import (
     CURRENCIES,
     LOWEST_YIELD_FRACTION,

@@ -22,12 +22,12 @@ from nodes.chain_spec import Clients
 from scenarios.expect_spec import Expect
 from scenarios.explore_spec import Explore
 from scenarios.faults import Fault
-from scenarios.genesis_spec import GenesisSpec
+from scenarios.market.genesis_spec import GenesisSpec
 from scenarios.meanings import Meanings, Schema
+from scenarios.places.standby_spec import Standby
 from scenarios.qbft_spec import Besu, Qbft
 from scenarios.reliability_spec import Reliability
 from scenarios.schedule_spec import Schedule
-from scenarios.standby_spec import Standby
 from scenarios.syntax.conversion import entries, whole
 from scenarios.syntax.settings import settings_of, with_settings
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY

@@ -21,8 +21,8 @@ from chainsim.export.chain import decoded_body, opened
 from chainsim.results.log_table import LogLine
 from chainsim.text.amounts import OUNCES
 from nodes.ledger.currencies import PKR
-from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
+from scenarios.market.genesis import make_genesis
 from scenarios.schema import Scenario
 from scenarios.units import places_of
 

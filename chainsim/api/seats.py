@@ -11,16 +11,16 @@ from msgspec.structs import replace
 
 from chainsim.api.table import Table
 from chainsim.exit_codes import Refused
-from chainsim.results.coalitions import cities_needed, smallest, to_fork, to_halt
 from chainsim.results.downtime.wording import cause
+from chainsim.results.validators.coalitions import cities_needed, smallest, to_fork, to_halt
 from chainsim.runs.failover import yearly_downtime
 from consensus.types import max_byzantine, max_faulty, quorum_size
-from scenarios.cities import city_matrix, matrix_names
 from scenarios.errors import did_you_mean, join
+from scenarios.places.cities import city_matrix, matrix_names
+from scenarios.places.sites import standby_cities
 from scenarios.plan.owners import named_owners, owner_of
 from scenarios.reliability_spec import ADDED_PREFIX, OVERRIDES, Reliability
 from scenarios.schema import Scenario, Validator, declared, seats
-from scenarios.sites import standby_cities
 from scenarios.syntax.shorthands import city_key
 from scenarios.table import ROLES
 

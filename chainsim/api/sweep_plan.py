@@ -26,7 +26,7 @@ from chainsim.results.money.valuation import Valuation
 from chainsim.runs.baseline import is_comparison
 from chainsim.stress_testing.outages.variants import require_figure
 from scenarios.errors import did_you_mean
-from scenarios.genesis import has_assets, make_genesis
+from scenarios.market.genesis import has_assets, make_genesis
 from scenarios.schema import Scenario, declared
 from scenarios.validation.genesis import cheap_keys
 

@@ -79,8 +79,8 @@ class _Source(NamedTuple):
 
 @contextmanager
 def _of_run(run: str) -> Iterator[_Source]:
-    from scenarios.genesis import make_genesis
     from scenarios.keys import Keys
+    from scenarios.market.genesis import make_genesis
 
     folder = run_folder.find(run)
     scenario = load_recorded(folder)

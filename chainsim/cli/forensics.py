@@ -38,7 +38,7 @@ def command(run: str, as_json: bool) -> int:
     """
     from chainsim.cli.progress import watching
     from chainsim.forensics import NotReproducible, investigate_run
-    from chainsim.results.evidence import write_found
+    from chainsim.results.misbehaviour.evidence import write_found
     from consensus.protocol import declaration_of
 
     folder = run_folder.find(run)
@@ -70,7 +70,7 @@ def command(run: str, as_json: bool) -> int:
 def _show_recorded(folder: Path, scenario: Scenario, *, as_json: bool) -> ExitCode:
     """Verifies and prints the run folder's evidence, for a run whose logs can't be reproduced."""
     from chainsim.cli.verify import judged, source_of_keys
-    from chainsim.results.evidence import Malformed, read_evidence
+    from chainsim.results.misbehaviour.evidence import Malformed, read_evidence
 
     proofs: list[dict[str, str]] = []
     for path in sorted((folder / run_folder.EVIDENCE).glob("*.json")):

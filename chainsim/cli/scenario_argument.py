@@ -58,7 +58,7 @@ def load(
 
 def _dates(scenario: Scenario) -> tuple[date, date]:
     """The first and the last date of a run."""
-    from scenarios.timetable import timetable_of
+    from scenarios.calendar.timetable import timetable_of
 
     timetable = timetable_of(scenario, drawn=False)
     return timetable.first, timetable.date_at(scenario.duration)

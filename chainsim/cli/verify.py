@@ -13,7 +13,7 @@ from chainsim.exit_codes import ExitCode, Refused
 from chainsim.results import run_folder
 
 if TYPE_CHECKING:
-    from chainsim.results.evidence import EvidenceFile
+    from chainsim.results.misbehaviour.evidence import EvidenceFile
     from consensus.crypto import Scheme
     from consensus.evidence import Verdict
     from consensus.types import Member
@@ -40,7 +40,7 @@ def command(evidence: Path, run: str | None, as_json: bool) -> int:
     EVIDENCE is a file in a run's evidence/ folder, or a copy of one. Exits with 0 if the proof is
     valid, with 1 if it is not, and with 2 if the file is damaged, incomplete or can't be checked.
     """
-    from chainsim.results.evidence import read_evidence
+    from chainsim.results.misbehaviour.evidence import read_evidence
 
     scenario = _scenario(evidence, run)
     protocol = [scenario.consensus.protocol] if scenario is not None else []
@@ -52,7 +52,7 @@ def command(evidence: Path, run: str | None, as_json: bool) -> int:
 
 def judged(content: EvidenceFile, scenario: Scenario | None) -> tuple[Verdict, str]:
     """Verifies evidence, against ``scenario`` if given; returns (verdict, origin of the keys)."""
-    from chainsim.results.evidence import judge
+    from chainsim.results.misbehaviour.evidence import judge
 
     scheme, key_source = _scheme(content, scenario)
     verdict = _run_mismatch(content, scenario) if scenario is not None else None
@@ -106,8 +106,8 @@ def _has_run_key(member: Member, keys: Keys) -> bool:
 def _run_mismatch(content: EvidenceFile, scenario: Scenario) -> Verdict | None:
     """A rejection if the evidence's chain, keys or ``consensus.window`` aren't the run's."""
     from consensus.evidence import Verdict
-    from scenarios.genesis import make_genesis
     from scenarios.keys import Keys
+    from scenarios.market.genesis import make_genesis
 
     keys = Keys(scenario.seed, scenario.consensus.signatures)
     genesis = make_genesis(scenario, keys)

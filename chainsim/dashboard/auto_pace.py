@@ -6,7 +6,7 @@ from bisect import bisect_right
 from typing import Final, NamedTuple
 
 from chainsim.dashboard.live_run import LiveRun
-from scenarios.opening_hours import OpeningHours
+from scenarios.calendar.opening_hours import OpeningHours
 
 # Speeds are in virtual milliseconds per second.
 SLOW: Final = 2_000

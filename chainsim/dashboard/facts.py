@@ -15,9 +15,9 @@ from consensus.types import Committee, Digest, NodeId, Sequence, View
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Partition
-from scenarios.genesis import has_assets
-from scenarios.genesis_merge import merged
-from scenarios.party_names import obscured_names
+from scenarios.market.genesis import has_assets
+from scenarios.market.genesis_merge import merged
+from scenarios.market.party_names import obscured_names
 from scenarios.schema import Validator, ledger_nodes
 
 MILESTONES: Final = ("pre-prepare-accepted", "prepared", "committed")

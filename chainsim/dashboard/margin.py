@@ -14,7 +14,7 @@ from typing import Final
 
 import msgspec
 
-from chainsim.results.coalitions import Coalition, smallest
+from chainsim.results.validators.coalitions import Coalition, smallest
 from chainsim.trace.quorums import taking_part
 from consensus.types import Bound, FaultBound, NodeId, Tolerance, quorum_size
 

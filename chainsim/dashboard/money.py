@@ -15,7 +15,7 @@ import msgspec
 
 from chainsim.checks.results import all_receipts
 from chainsim.results.money.summary.market import DVP_STEPS, cancelled_by
-from chainsim.results.request_log import Position, refusals_in
+from chainsim.results.transactions.request_log import Position, refusals_in
 from chainsim.text.amounts import unit_of
 from chainsim.text.scales import spoken
 from nodes.block import Block

@@ -14,7 +14,7 @@ from chainsim.dashboard import highlights
 from chainsim.dashboard.facts import MILESTONES, BlockRow, RunInfo, Slot
 from chainsim.dashboard.money import Money
 from chainsim.results.history import ViewChange
-from chainsim.results.request_log import RequestLog, refusals_in
+from chainsim.results.transactions.request_log import RequestLog, refusals_in
 from chainsim.trace import records as trace
 from chainsim.trace.records import (
     Accused,

@@ -16,8 +16,8 @@ from consensus.messages import Batch, Message, Request, ViewChange, signed
 from consensus.protocol import PROTOCOLS, Parameters, declaration_of
 from consensus.types import Committee
 from scenarios.faults.byzantine import ByzantineFault
-from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
+from scenarios.market.genesis import make_genesis
 from scenarios.schema import Scenario
 
 EQUIVOCATE = "equivocate"

@@ -24,8 +24,8 @@ from chainsim.planning.steady_load import SteadyLoad, steady_load
 from chainsim.planning.trades import Trades
 from chainsim.planning.usage import Meter, Work
 from chainsim.planning.utilisation import Utilisation
-from chainsim.results.request_log import refusals_in
-from chainsim.results.requests import Requests
+from chainsim.results.transactions.request_log import refusals_in
+from chainsim.results.transactions.requests import Requests
 from chainsim.results.window import has_real_days
 from chainsim.runs.baseline import for_expectations
 from chainsim.runs.build import build
@@ -37,8 +37,8 @@ from nodes.block import Block
 from nodes.state_tree import StateTree
 from nodes.store_file import SnapshotRecord
 from nodes.validator import Validator
+from scenarios.calendar.timetable import Timetable, timetable_of
 from scenarios.schema import Scenario, conduct
-from scenarios.timetable import Timetable, timetable_of
 from scenarios.workload.base import HOUR_US
 
 __all__ = ["DAY_US", "YEAR_DAYS", "Costs", "Meter", "Work", "measure", "measure_trades"]

@@ -12,9 +12,9 @@ import msgspec
 from chainsim.exit_codes import Refused
 from nodes.ledger.calendar import add_months
 from nodes.ledger.closed_days import ClosedDays
+from scenarios.calendar.weekdays import show_week
 from scenarios.plan.openings import business_year, hours_of, planned_days
 from scenarios.schema import Scenario
-from scenarios.weekdays import show_week
 from scenarios.workload.base import HOUR_US
 
 DAY_US: Final = 24 * HOUR_US

@@ -26,9 +26,9 @@ from chainsim.results.money.summary.values import (
 )
 from chainsim.results.money.valuation import Valuation
 from chainsim.results.outcome import Concern, outcome_of
-from chainsim.results.requests import Requests
 from chainsim.results.run_result import RunResult
 from chainsim.results.story.facts import Story, story_of
+from chainsim.results.transactions.requests import Requests
 from chainsim.runs.recorded import summarise
 from chainsim.text.quantities import long_duration
 from chainsim.text.scales import Scale, scale_of, spoken

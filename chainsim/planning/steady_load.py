@@ -14,12 +14,12 @@ import msgspec
 from msgspec.structs import replace
 
 from chainsim.results.figures import measure
-from chainsim.results.requests import Requests
 from chainsim.results.tables import Tables
+from chainsim.results.transactions.requests import Requests
 from nodes.client import QUEUE_FULL
-from scenarios.opening_hours import OpeningHours
+from scenarios.calendar.opening_hours import OpeningHours
+from scenarios.calendar.real_weeks import RealWeeks
 from scenarios.plan.openings import hours_of, real_weeks_of
-from scenarios.real_weeks import RealWeeks
 from scenarios.schema import Scenario
 from scenarios.workload.base import HOUR_US
 from scenarios.workload.steady import Steady

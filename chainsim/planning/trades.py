@@ -8,8 +8,8 @@ from msgspec.structs import replace
 
 from nodes.ledger.genesis import Genesis
 from scenarios.expect_spec import Expect
-from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
+from scenarios.market.genesis import make_genesis
 from scenarios.schema import Scenario
 from scenarios.workload.base import HOUR_US, Context
 from scenarios.workload.dvp import Dvp

@@ -20,7 +20,7 @@ from chainsim.protocol_run.kernel import Kernel
 from chainsim.protocol_run.messages import Message
 from chainsim.protocol_run.notation import Notation
 from chainsim.protocol_run.process import Process
-from chainsim.results.schedule_values import Arrival, FalseField, Line
+from chainsim.results.summary_parts.schedule_values import Arrival, FalseField, Line
 from nodes.byzantine.signed_parts import Layout
 
 MAX_ENTRIES: Final = 20_000

@@ -13,7 +13,7 @@ from chainsim.protocol_run.lies import Change, Lies
 from chainsim.protocol_run.messages import Message
 from chainsim.protocol_run.network import Network
 from chainsim.protocol_run.process import Process
-from chainsim.results.schedule_values import UnknownName
+from chainsim.results.summary_parts.schedule_values import UnknownName
 from scenarios import schedule_spec as spec
 from scenarios.expect_spec import Expect
 from scenarios.rng import Stream

@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 from chainsim.external import ChildFailure
 from chainsim.protocol_run.kernel import Kernel
 from chainsim.protocol_run.replay import Recovery, Replay
-from chainsim.results.schedule_values import UnknownName
+from chainsim.results.summary_parts.schedule_values import UnknownName
 from consensus.errors import IncomparableClaims
 from scenarios.schema import Scenario
 

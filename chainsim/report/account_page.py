@@ -10,8 +10,8 @@ from markupsafe import Markup
 from chainsim.report.templates import environment
 from chainsim.results import schedule_wording as wording
 from chainsim.results.outcome import outcome_of
-from chainsim.results.schedule_values import Line, ScheduleRun
 from chainsim.results.summary import RunSummary
+from chainsim.results.summary_parts.schedule_values import Line, ScheduleRun
 from chainsim.results.verdict import full_verdict
 from scenarios.schedule_spec import TWIN
 

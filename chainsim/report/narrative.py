@@ -10,10 +10,10 @@ from msgspec.structs import astuple
 
 from chainsim.results.money.summary.row_wording import still_due
 from chainsim.results.outcome import outcome_of
-from chainsim.results.requests import Requests
 from chainsim.results.story.alarms import holdings
 from chainsim.results.story.names import city_name
 from chainsim.results.summary import RunSummary
+from chainsim.results.transactions.requests import Requests
 from chainsim.text.prose import first_few, listed, sentences
 from chainsim.text.quantities import plural, seconds
 

@@ -23,10 +23,10 @@ from chainsim.report.timeline import Timeline
 from chainsim.report.workload import Workload
 from chainsim.results import run_folder
 from chainsim.results.history import History
-from chainsim.results.request_log import RequestLog
-from chainsim.results.requests import Requests, read_requests
 from chainsim.results.story.names import Names, party_names
 from chainsim.results.summary import RunSummary, from_json
+from chainsim.results.transactions.request_log import RequestLog
+from chainsim.results.transactions.requests import Requests, read_requests
 from chainsim.runs.replay import REAL, UNREADABLE, replay
 from chainsim.runs.settings import world_settings
 from chainsim.simulation.status import Progress

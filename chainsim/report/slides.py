@@ -18,9 +18,9 @@ from chainsim.report.figure_files import literal, own_settings
 from chainsim.report.narrative import longest_wait
 from chainsim.report.observed import read_summary, recorded_requests
 from chainsim.report.style import SERIES, time_unit
-from chainsim.results.requests import Requests
 from chainsim.results.story.names import Names
 from chainsim.results.summary import RunSummary
+from chainsim.results.transactions.requests import Requests
 from chainsim.text.moments import Clock
 
 SIZE: Final = (10, 5.6)

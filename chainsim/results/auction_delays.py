@@ -9,8 +9,8 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.results.money.summary.market_values import Auction, ExtendedOffer, LateBid
-from chainsim.results.request_log import RequestRow
-from chainsim.results.requests import Requests
+from chainsim.results.transactions.request_log import RequestRow
+from chainsim.results.transactions.requests import Requests
 from nodes.ledger import transactions as tx
 from scenarios.plan.order import body_of
 from scenarios.plan.remedies import TOO_LATE

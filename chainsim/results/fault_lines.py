@@ -6,12 +6,12 @@ from collections.abc import Iterable
 
 from msgspec.structs import replace
 
-from chainsim.results.censored import censored_in
 from chainsim.results.changes.censorship import Censorship
 from chainsim.results.history import History
-from chainsim.results.requests import Requests
+from chainsim.results.misbehaviour.censored import censored_in
 from chainsim.results.spans import NEVER_US
 from chainsim.results.summary import FaultLine
+from chainsim.results.transactions.requests import Requests
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Partition
 from scenarios.faults.process import Crash

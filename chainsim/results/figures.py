@@ -17,11 +17,11 @@ from chainsim.checks.money.dvp import HALF, STRANDED
 from chainsim.results.measured import Measured
 from chainsim.results.money.figures import MONEY_FORMULAS, money_figure
 from chainsim.results.money.summary.subjects import late_coupon_days
-from chainsim.results.request_log import RequestRow
 from chainsim.results.service.periods import OUTAGE_STATES, Service, State
 from chainsim.results.spans import NEVER_US
 from chainsim.results.tables import Tables
-from scenarios.business_days import CLOCK_DAY_US
+from chainsim.results.transactions.request_log import RequestRow
+from scenarios.calendar.business_days import CLOCK_DAY_US
 from scenarios.units import PPM
 
 HOUR_US: Final = 3_600_000_000

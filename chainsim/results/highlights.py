@@ -9,7 +9,15 @@ from typing import get_args
 
 from msgspec import UNSET
 
-from chainsim.results.highlight_values import (
+from chainsim.results.history import History
+from chainsim.results.money.movement import Movement
+from chainsim.results.money.summary.obligations import BREACHES, Kind
+from chainsim.results.money.summary.setbacks import Portion, ground_of, portions
+from chainsim.results.money.table import SettlementTable
+from chainsim.results.run_result import RunResult
+from chainsim.results.service.periods import OUTAGE_STATES
+from chainsim.results.spans import Spans
+from chainsim.results.summary_parts.highlight_values import (
     Attack,
     Completion,
     Frozen,
@@ -18,15 +26,7 @@ from chainsim.results.highlight_values import (
     Reconfiguration,
     Tally,
 )
-from chainsim.results.history import History
-from chainsim.results.money.movement import Movement
-from chainsim.results.money.summary.obligations import BREACHES, Kind
-from chainsim.results.money.summary.setbacks import Portion, ground_of, portions
-from chainsim.results.money.table import SettlementTable
-from chainsim.results.request_log import RequestRow
-from chainsim.results.run_result import RunResult
-from chainsim.results.service.periods import OUTAGE_STATES
-from chainsim.results.spans import Spans
+from chainsim.results.transactions.request_log import RequestRow
 from nodes.hostile_clients import ATTACKS
 from nodes.ledger import transactions as tx
 from nodes.ledger.codes import E_DEADLINE, E_DUP, E_NONCE, OK

@@ -9,19 +9,17 @@ from msgspec.structs import replace
 
 from chainsim.checks import CheckContext, CheckResult, CheckSuite
 from chainsim.checks.context import RunEnd
-from chainsim.results import final_state
 from chainsim.results.agreed_chain import AgreedChain
-from chainsim.results.away import AwayLog
 from chainsim.results.changes.causes import Causes
 from chainsim.results.changes.outcomes import Outcomes
 from chainsim.results.changes.totals import compare
 from chainsim.results.changes.values import Changes
 from chainsim.results.downtime.yearly import Downtime
-from chainsim.results.equivocation import Equivocations
 from chainsim.results.expectations import Facts, evaluate, exit_code
 from chainsim.results.history import History
 from chainsim.results.log_table import log_delays, log_lines
 from chainsim.results.measures import Measures, pace
+from chainsim.results.misbehaviour.equivocation import Equivocations
 from chainsim.results.money.baseline import Join
 from chainsim.results.money.clock import planned_openings
 from chainsim.results.money.curve import curves
@@ -32,15 +30,17 @@ from chainsim.results.money.table import SettlementLog, SettlementTable
 from chainsim.results.money.total_harm import total_harm
 from chainsim.results.money.turns import turns_of
 from chainsim.results.money.valuation import Valuation
-from chainsim.results.observers import Watchers
 from chainsim.results.reference import Reference
-from chainsim.results.request_log import RequestLog
-from chainsim.results.requests import Requests, read_requests
 from chainsim.results.run_result import Receipts, RunResult
 from chainsim.results.service.periods import Service
 from chainsim.results.service.tracker import ServiceTracker
 from chainsim.results.summary import Baseline, Ending
 from chainsim.results.tables import Tables
+from chainsim.results.transactions.away import AwayLog
+from chainsim.results.transactions.request_log import RequestLog
+from chainsim.results.transactions.requests import Requests, read_requests
+from chainsim.results.validators import final_state
+from chainsim.results.validators.observers import Watchers
 from chainsim.results.window import hours_by_day, window_end_us
 from chainsim.simulation.status import MessageCounts
 from chainsim.simulation.world import World
@@ -49,7 +49,7 @@ from chainsim.trace.availability import Availability
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed
 from consensus.types import NodeId
-from scenarios.genesis import decimals_of, has_assets
+from scenarios.market.genesis import decimals_of, has_assets
 from scenarios.plan.openings import hours_of
 from scenarios.schema import Scenario
 from scenarios.workload import Submission

@@ -6,8 +6,8 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final, get_args
 
 from chainsim.exit_codes import ExitCode
-from chainsim.results.outcome_values import Concern, Failure, Outcome, Tone
 from chainsim.results.service.periods import OUTAGE_STATES
+from chainsim.results.summary_parts.outcome_values import Concern, Failure, Outcome, Tone
 
 if TYPE_CHECKING:
     from chainsim.checks import CheckResult

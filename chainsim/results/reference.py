@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from chainsim.results.changes.outcomes import Outcomes
 from chainsim.results.run_result import RunResult
 from chainsim.results.tables import Tables
-from scenarios.genesis import has_assets
+from scenarios.market.genesis import has_assets
 
 
 class Reference(NamedTuple):

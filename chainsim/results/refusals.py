@@ -13,8 +13,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from chainsim.results.requests import Requests
 from chainsim.results.summary import IGNORED, ExpectationLine
+from chainsim.results.transactions.requests import Requests
 from chainsim.text.receipts import Refusals
 from nodes.ledger.codes import E_DUP, OK
 from nodes.ledger.receipts import Receipt

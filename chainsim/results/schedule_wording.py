@@ -5,7 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from chainsim.results.schedule_values import FalseField, Line, ScheduleRun, UnknownName
+from chainsim.results.summary_parts.schedule_values import (
+    FalseField,
+    Line,
+    ScheduleRun,
+    UnknownName,
+)
 from chainsim.text.quantities import plural
 from scenarios.schedule_spec import TWIN
 

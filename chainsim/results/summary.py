@@ -11,7 +11,14 @@ from typing import Any, Literal, get_args
 import msgspec
 
 from chainsim.results.changes.values import Changes
-from chainsim.results.check_values import (
+from chainsim.results.measured import Measured, worth_showing
+from chainsim.results.money.figures import money_figure
+from chainsim.results.money.summary.market_values import Settlement
+from chainsim.results.money.summary.obligations import Obligations, ValueDate
+from chainsim.results.money.summary.values import Settlements, of_obligations
+from chainsim.results.run_folder import FORMAT
+from chainsim.results.service.periods import OUTAGE_STATES, Service
+from chainsim.results.summary_parts.check_values import (
     IGNORED,
     OF_WORKLOAD,
     CheckLine,
@@ -23,18 +30,11 @@ from chainsim.results.check_values import (
     Shown,
     Subject,
 )
-from chainsim.results.highlight_values import Highlights
-from chainsim.results.measured import Measured, worth_showing
-from chainsim.results.money.figures import money_figure
-from chainsim.results.money.summary.market_values import Settlement
-from chainsim.results.money.summary.obligations import Obligations, ValueDate
-from chainsim.results.money.summary.values import Settlements, of_obligations
-from chainsim.results.node_values import FaultLine, NodeLine, Term, WatcherLine
-from chainsim.results.outcome_values import Outcome
-from chainsim.results.run_folder import FORMAT
-from chainsim.results.schedule_values import ScheduleRun
-from chainsim.results.service.periods import OUTAGE_STATES, Service
-from chainsim.results.work_values import (
+from chainsim.results.summary_parts.highlight_values import Highlights
+from chainsim.results.summary_parts.node_values import FaultLine, NodeLine, Term, WatcherLine
+from chainsim.results.summary_parts.outcome_values import Outcome
+from chainsim.results.summary_parts.schedule_values import ScheduleRun
+from chainsim.results.summary_parts.work_values import (
     MAX_CLIENTS,
     ClientLine,
     Finality,

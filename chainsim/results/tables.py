@@ -13,9 +13,9 @@ from chainsim.checks.context import NodeStatus
 from chainsim.results.money.movement import Movement
 from chainsim.results.money.summary.obligations import ValueDate
 from chainsim.results.money.table import SettlementTable
-from chainsim.results.requests import Requests
 from chainsim.results.service.periods import Service
 from chainsim.results.summary import WatcherLine
+from chainsim.results.transactions.requests import Requests
 from chainsim.simulation.status import MessageCounts
 from consensus.lazy import lazy
 from consensus.types import NodeId

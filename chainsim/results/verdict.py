@@ -12,10 +12,10 @@ from chainsim.results.changes.wording import outage_of
 from chainsim.results.money.summary import credit_wording, wording
 from chainsim.results.money.summary.row_wording import still_due
 from chainsim.results.outcome import LONG_OUTAGE_US, idle_faults, outcome_of
-from chainsim.results.outcome_values import Concern, Failure, Outcome
 from chainsim.results.run_result import RunResult
 from chainsim.results.service.periods import OUTAGE_STATES, Outage, Service
 from chainsim.results.summary import IGNORED, CheckLine, FaultLine, NodeLine, RunSummary
+from chainsim.results.summary_parts.outcome_values import Concern, Failure, Outcome
 from chainsim.simulation.meter import ResourceUse
 from chainsim.text.quantities import long_duration, plural
 from chainsim.text.scales import spoken

@@ -11,8 +11,8 @@ from collections.abc import Iterable
 from datetime import date
 
 from chainsim.results.money.clock import starts_of
-from scenarios.business_days import CLOCK_DAY_US
-from scenarios.opening_hours import OpeningHours
+from scenarios.calendar.business_days import CLOCK_DAY_US
+from scenarios.calendar.opening_hours import OpeningHours
 from scenarios.plan.openings import hours_of, planned_days
 from scenarios.schema import Scenario
 

@@ -11,13 +11,13 @@ from msgspec.structs import force_setattr, replace
 
 from chainsim.checks import CheckSuite, checks_of
 from chainsim.exit_codes import ExitCode
-from chainsim.results import final_state
 from chainsim.results.downtime.yearly import Downtime
 from chainsim.results.measurement import Measurement, Reading
 from chainsim.results.reference import Reference, reference_of
 from chainsim.results.run_result import RunResult
 from chainsim.results.spans import NEVER_US
 from chainsim.results.summary import Ending
+from chainsim.results.validators import final_state
 from chainsim.runs.baseline import SHARED, BaselineUse, undisturbed
 from chainsim.runs.check_context import check_context
 from chainsim.runs.digest_guard import DigestGuard
@@ -40,7 +40,7 @@ from consensus.types import NodeId
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.memo import ExecutionMemo, Memo
 from scenarios.faults.byzantine import ALTER
-from scenarios.genesis import has_assets
+from scenarios.market.genesis import has_assets
 from scenarios.plan.attackers import hostile_parties
 from scenarios.schema import Scenario, seats
 from scenarios.workload.base import Submission

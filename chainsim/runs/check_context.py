@@ -8,8 +8,8 @@ from typing import Final
 
 from chainsim.checks import CheckContext
 from chainsim.checks.context import Watching
-from chainsim.results.final_state import standings
 from chainsim.results.spans import NEVER_US
+from chainsim.results.validators.final_state import standings
 from chainsim.runs.setup import Setup
 from chainsim.runs.vote_times import quorum_round_trip_us
 from chainsim.text.moments import Clock, clock_of
@@ -20,8 +20,8 @@ from nodes.chain_spec import padding
 from nodes.client_retries import max_retry_us
 from nodes.ledger.succession import first_state, opening_balances
 from nodes.mempool import block_room
+from scenarios.calendar.timetable import CLOCK_DAY_US
 from scenarios.schema import Scenario, ledger_nodes, light_observers, own_values
-from scenarios.timetable import CLOCK_DAY_US
 from scenarios.validation.fault_budget import total_clock_error_us
 
 REAL_FSYNC_US: Final = 100_000

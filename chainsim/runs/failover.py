@@ -13,7 +13,6 @@ from typing import Final, NamedTuple
 from msgspec import UNSET
 from msgspec.structs import replace
 
-from chainsim.results.coalitions import to_halt
 from chainsim.results.downtime.leaders import LeaderFailure, leader_failures
 from chainsim.results.downtime.model import units_of
 from chainsim.results.downtime.yearly import (
@@ -26,6 +25,7 @@ from chainsim.results.downtime.yearly import (
     standbys_of,
     within_hours,
 )
+from chainsim.results.validators.coalitions import to_halt
 from chainsim.runs.setup import Setup
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Final as Result
@@ -35,11 +35,11 @@ from consensus.protocol import declaration_of
 from nodes.ledger.memo import ExecutionMemo, Memo
 from scenarios import loader
 from scenarios.faults.process import Crash
-from scenarios.genesis_spec import AccountSpec, GenesisSpec, PartySpec
+from scenarios.market.genesis_spec import AccountSpec, GenesisSpec, PartySpec
+from scenarios.places.sites import NEAREST, entry_nodes
 from scenarios.plan.openings import business_year, hours_of, planned_days
 from scenarios.reliability_spec import Reliability
 from scenarios.schema import Scenario, Validator, conduct, followers
-from scenarios.sites import NEAREST, entry_nodes
 from scenarios.workload.base import HOUR_US
 from scenarios.workload.transfers import Transfers
 

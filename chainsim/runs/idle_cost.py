@@ -16,7 +16,7 @@ from consensus.protocol import is_external
 from consensus.types import max_faulty
 from scenarios.faults.base import Fault, NodeFault
 from scenarios.faults.windows import windows
-from scenarios.genesis import make_genesis
+from scenarios.market.genesis import make_genesis
 from scenarios.plan.submissions import context_of
 from scenarios.schema import Scenario, declared, selected
 from scenarios.validation.genesis import cheap_keys

@@ -6,7 +6,7 @@ from typing import Any, Final
 
 import msgspec
 
-from chainsim.results.evidence import Origin
+from chainsim.results.misbehaviour.evidence import Origin
 from chainsim.results.summary import MisbehaviourLine
 from chainsim.runs.build import Simulation
 from chainsim.trace.records import Executed, Reached

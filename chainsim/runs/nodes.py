@@ -25,12 +25,12 @@ from nodes.entry_client import EntryClient
 from nodes.ledger.memo import Memo
 from nodes.observer import Observer as LightObserver
 from nodes.validator import Validator
-from scenarios.cities import client_cities, default_city, investor_cities
 from scenarios.keys import Keys
+from scenarios.places.cities import client_cities, default_city, investor_cities
+from scenarios.places.sites import NEAREST, party_standbys
 from scenarios.plan.clients import active_parties, room_problem
 from scenarios.plan.membership import Council, council_secretary, later_terms
 from scenarios.schema import Observer, Scenario, client_id, ledger_nodes, light_observers
-from scenarios.sites import NEAREST, party_standbys
 from scenarios.workload.base import Submission
 from scenarios.workload.evidence import EvidenceDesk, Prosecutor
 

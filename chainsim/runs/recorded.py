@@ -15,10 +15,10 @@ from chainsim import __version__, wall_clock
 from chainsim.exit_codes import Interrupted
 from chainsim.export.sqlite import write_chain, write_table
 from chainsim.output_files import write_file
-from chainsim.results import run_folder, seats
-from chainsim.results.evidence import write_evidence
+from chainsim.results import run_folder
 from chainsim.results.fault_lines import fault_lines
 from chainsim.results.highlights import highlights_of
+from chainsim.results.misbehaviour.evidence import write_evidence
 from chainsim.results.money.summary.market import settlement
 from chainsim.results.outcome import outcome_of
 from chainsim.results.run_result import RunResult
@@ -36,6 +36,7 @@ from chainsim.results.summary import (
     RunSummary,
     to_json,
 )
+from chainsim.results.validators import seats
 from chainsim.runs.build import Simulation, build
 from chainsim.runs.check_lines import check_line, first_violation
 from chainsim.runs.digest_guard import ForeignDigest
@@ -49,10 +50,10 @@ from chainsim.stopping import Abandoned, is_interrupted
 from chainsim.timeline.collector import Collector
 from chainsim.trace.recorder import Level, Recorder
 from consensus.external import command_of
-from scenarios.genesis import rules_version
-from scenarios.genesis_merge import merged
 from scenarios.loader import resolved_toml
-from scenarios.party_names import obscured_names
+from scenarios.market.genesis import rules_version
+from scenarios.market.genesis_merge import merged
+from scenarios.market.party_names import obscured_names
 from scenarios.schema import Scenario
 
 

@@ -31,7 +31,7 @@ from chainsim.trace.records import MILESTONES, NOTES, MessageMoved, Reached, Rec
 from consensus.external import NOTE, command_of
 from consensus.types import NodeId
 from nodes.ledger.versions import LATEST_RULES, RULES_V1
-from scenarios.genesis import under_rules
+from scenarios.market.genesis import under_rules
 from scenarios.schema import Scenario
 from scenarios.workload import Submission
 

@@ -18,9 +18,9 @@ from chainsim.results.expectations import Facts, exit_code, properties
 from chainsim.results.measured import Measured
 from chainsim.results.money.summary.market_values import Settlement
 from chainsim.results.outcome import outcome_of
-from chainsim.results.schedule_values import ScheduleRun
 from chainsim.results.schedule_wording import warning
 from chainsim.results.summary import Finality, Messages, RunSummary, Transactions, to_json
+from chainsim.results.summary_parts.schedule_values import ScheduleRun
 from chainsim.runs.check_lines import check_line, first_violation
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario

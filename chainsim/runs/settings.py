@@ -11,8 +11,8 @@ from nodes.chain_spec import ChainSpec, Clients
 from nodes.client_retries import max_retry_us
 from nodes.ledger.genesis import Genesis
 from scenarios import schema
+from scenarios.places.sites import entry_nodes
 from scenarios.schema import Scenario
-from scenarios.sites import entry_nodes
 from scenarios.syntax.settings import settings_of
 from scenarios.tuning import tuning
 

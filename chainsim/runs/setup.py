@@ -32,8 +32,8 @@ from nodes.byzantine import COALITION, Accessory, Attacker, Disguise, Draws, Opt
 from nodes.hostile_clients import ATTACKS, ClientAttacker, Rogue, Tactics
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.memo import Memo
-from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
+from scenarios.market.genesis import make_genesis
 from scenarios.plan.attackers import purse_of
 from scenarios.plan.order import Place, places
 from scenarios.plan.submissions import submissions

@@ -15,7 +15,7 @@ from msgspec.structs import replace
 
 from chainsim.checks.safety.agreement import Agreement
 from chainsim.output_files import write_file
-from chainsim.results.evidence import Origin, evidence_file
+from chainsim.results.misbehaviour.evidence import Origin, evidence_file
 from chainsim.results.run_folder import FORENSICS
 from chainsim.results.run_result import RunResult
 from chainsim.runs.build import build

@@ -17,8 +17,9 @@ from typing import Final
 
 import msgspec
 
-from scenarios import cities, schema
-from scenarios.cities import CityMatrix
+from scenarios import schema
+from scenarios.places import cities
+from scenarios.places.cities import CityMatrix
 
 QUANTILE_BITS: Final = 12
 QUANTILES: Final = 1 << QUANTILE_BITS

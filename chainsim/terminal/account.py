@@ -6,7 +6,7 @@ import textwrap
 from typing import Final
 
 from chainsim.results import schedule_wording as wording
-from chainsim.results.schedule_values import ScheduleRun
+from chainsim.results.summary_parts.schedule_values import ScheduleRun
 
 MAX_BRIEF_LINES: Final = 80
 """Outputs other than the timeline leave out an account with more lines."""

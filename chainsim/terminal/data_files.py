@@ -20,11 +20,11 @@ from chainsim.text.moments import clock_of
 from chainsim.text.parties import labelled
 from chainsim.text.quantities import seconds
 from nodes.ledger import transactions as tx
-from scenarios.cities import own_matrix
 from scenarios.errors import printable
-from scenarios.genesis import make_genesis
-from scenarios.genesis_merge import merged
-from scenarios.party_names import obscured_names
+from scenarios.market.genesis import make_genesis
+from scenarios.market.genesis_merge import merged
+from scenarios.market.party_names import obscured_names
+from scenarios.places.cities import own_matrix
 from scenarios.plan.submissions import context_of
 from scenarios.schema import MatrixLatency, Scenario
 from scenarios.validation.genesis import cheap_keys

@@ -10,9 +10,9 @@ from rich.console import Console, ConsoleOptions, Group, RenderableType, RenderR
 from rich.padding import Padding
 from rich.text import Text
 
-from chainsim.results.coalitions import sittings
 from chainsim.results.expectations import metric_wanted, receipts_wanted
 from chainsim.results.summary import IGNORED
+from chainsim.results.validators.coalitions import sittings
 from chainsim.terminal.layout import grid, section
 from chainsim.terminal.seats import committee_view
 from chainsim.terminal.timeline_chart import timeline
@@ -20,12 +20,12 @@ from chainsim.text.amounts import scenario_units
 from chainsim.text.foreign import harmless
 from chainsim.text.parties import labelled
 from consensus.external import command_of
-from scenarios.genesis import has_assets
-from scenarios.genesis_merge import merged
-from scenarios.party_names import obscured_names
+from scenarios.market.genesis import has_assets
+from scenarios.market.genesis_merge import merged
+from scenarios.market.party_names import obscured_names
+from scenarios.places.sites import NEAREST, entry_nodes, party_standbys
 from scenarios.schema import Scenario, Validator, declared
 from scenarios.short_lists import listed
-from scenarios.sites import NEAREST, entry_nodes, party_standbys
 from scenarios.table import ROLES
 from scenarios.units import parse_amount, show_duration
 

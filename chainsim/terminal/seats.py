@@ -11,7 +11,13 @@ from rich.padding import Padding
 from rich.table import Table
 from rich.text import Text
 
-from chainsim.results.coalitions import Coalition, cities_needed, smallest, to_fork, to_halt
+from chainsim.results.validators.coalitions import (
+    Coalition,
+    cities_needed,
+    smallest,
+    to_fork,
+    to_halt,
+)
 from consensus.types import Bound, FaultBound, max_faulty, quorum_size
 from scenarios.plan.owners import named_owners, owner_of
 from scenarios.schema import Validator

@@ -13,7 +13,6 @@ from rich.table import Table
 from rich.text import Text
 
 from chainsim.results.outcome import outcome_of
-from chainsim.results.schedule_values import ScheduleRun
 from chainsim.results.schedule_wording import ending
 from chainsim.results.story.facts import story_of
 from chainsim.results.story.wording import sentences_of
@@ -26,6 +25,7 @@ from chainsim.results.summary import (
     RunSummary,
     WatcherLine,
 )
+from chainsim.results.summary_parts.schedule_values import ScheduleRun
 from chainsim.results.verdict import RESOURCES, counted, notes, result_line, verdict
 from chainsim.terminal.account import account_lines, is_brief
 from chainsim.terminal.auction import auction_sections

@@ -10,16 +10,16 @@ import msgspec
 from chainsim.results.money.summary.market_values import MAX_DETAILED_AUCTIONS
 from chainsim.text.moments import Clock, clock_of
 from chainsim.text.quantities import plural
+from scenarios.calendar.timetable import CLOCK_DAY_US
 from scenarios.faults import Fault, NodeFault, When
 from scenarios.faults.base import STAGE_ENDED, LineFault, several
 from scenarios.faults.network import Partition
 from scenarios.faults.windows import Window, windows
-from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
+from scenarios.market.genesis import make_genesis
 from scenarios.plan.submissions import of_workload
 from scenarios.schema import Scenario
 from scenarios.syntax.toml_writer import to_document
-from scenarios.timetable import CLOCK_DAY_US
 from scenarios.units import show_duration
 
 _TIMES: Final = frozenset({"kind", "at", "for", "until", "every", "when"})

@@ -24,9 +24,9 @@ from chainsim.testing.generator_recovery import with_recovery
 from consensus.protocol import declaration_of
 from consensus.types import quorum_size
 from scenarios import schema
-from scenarios.cities import city_matrix
-from scenarios.genesis_spec import AccountSpec, GenesisSpec, PartySpec
 from scenarios.loader import load_text, resolved_toml
+from scenarios.market.genesis_spec import AccountSpec, GenesisSpec, PartySpec
+from scenarios.places.cities import city_matrix
 from scenarios.qbft_spec import Qbft
 from scenarios.rng import Stream
 from scenarios.schema import Scenario

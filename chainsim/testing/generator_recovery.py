@@ -16,7 +16,7 @@ from chainsim.testing.generator_faults import HOUR, MS, SECOND, end_us, spread
 from chainsim.testing.generator_machines import MESSAGE_BITS
 from consensus.parameters import DEFAULT_LIMITS
 from scenarios.faults import FAULTS
-from scenarios.genesis_spec import CrowdSpec
+from scenarios.market.genesis_spec import CrowdSpec
 from scenarios.rng import Stream
 from scenarios.schema import ConsensusLimits, Scenario, conduct
 from scenarios.validation.rules import largest_round_trip_us

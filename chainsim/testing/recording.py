@@ -12,7 +12,7 @@ from typing import Any, Final
 import msgspec
 
 from scenarios.faults import Fault, When
-from scenarios.implied import with_workloads
+from scenarios.market.implied import with_workloads
 from scenarios.schema import Scenario
 from scenarios.workload import Submission
 from scenarios.workload.script import Script, Step, step_of

@@ -8,10 +8,10 @@ from nodes.ledger.currencies import CURRENCIES, OUNCES, Units, amount
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.records import Series
 from nodes.ledger.transactions import SeriesDefine
-from scenarios.genesis import decimals_of, home_currency
-from scenarios.genesis_merge import merged
-from scenarios.genesis_series import series_currency
 from scenarios.keys import Keys
+from scenarios.market.genesis import decimals_of, home_currency
+from scenarios.market.genesis_merge import merged
+from scenarios.market.genesis_series import series_currency
 from scenarios.schema import Scenario
 from scenarios.units import Decimals
 

@@ -10,9 +10,9 @@ import msgspec
 from chainsim.text.quantities import seconds
 from consensus.lazy import lazy
 from nodes.ledger.closed_days import USUAL_WEEKEND, ClosedDays, Weekend
-from scenarios.real_weeks import RealWeeks
+from scenarios.calendar.real_weeks import RealWeeks
+from scenarios.calendar.timetable import CLOCK_DAY_US, Timetable, timetable_of
 from scenarios.schema import Scenario
-from scenarios.timetable import CLOCK_DAY_US, Timetable, timetable_of
 from scenarios.units import UnitError, parse_duration, parse_moment
 
 SECOND_US: Final = 1_000_000

@@ -16,11 +16,11 @@ from nodes.ledger.issuance.series import from_body
 from nodes.ledger.later_rules import advice
 from nodes.ledger.transactions import AuctionOpen, Body, DvpPropose, Money, SeriesDefine, decode
 from nodes.ledger.versions import LATEST_RULES
-from scenarios.genesis import (
+from scenarios.keys import Keys
+from scenarios.market.genesis import (
     make_genesis,
     rules_version,
 )
-from scenarios.keys import Keys
 from scenarios.schema import Scenario
 from scenarios.workload import Submission
 

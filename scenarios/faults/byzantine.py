@@ -17,7 +17,7 @@ from nodes.ledger.transactions import BODIES
 from scenarios.errors import did_you_mean
 from scenarios.faults.base import NodeFault, Selector, Whole
 from scenarios.faults.primitives import Hostile, HostileInRound, Primitive
-from scenarios.genesis_spec import PartyId
+from scenarios.market.genesis_spec import PartyId
 from scenarios.units import Duration, Probability
 
 ALTER = "alter-messages"

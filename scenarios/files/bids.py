@@ -12,18 +12,24 @@ from msgspec.structs import replace
 
 from nodes.ledger.currencies import Units
 from scenarios.files import names, table
-from scenarios.files.amounts import FACE_VALUE, UNIT_COLUMN, money, readable_numbers, states_unit
 from scenarios.files.directory import Directory
 from scenarios.files.formats import written
 from scenarios.files.header import Column, find
-from scenarios.files.money_words import MONEY
 from scenarios.files.options import OptionNeeded, Reading
-from scenarios.files.quotes import BASES, PERCENT, factor_of, unknown_word
+from scenarios.files.quantities.amounts import (
+    FACE_VALUE,
+    UNIT_COLUMN,
+    money,
+    readable_numbers,
+    states_unit,
+)
+from scenarios.files.quantities.money_words import MONEY
+from scenarios.files.quantities.quotes import BASES, PERCENT, factor_of, unknown_word
 from scenarios.files.records import SECTION, Entry, Record, Table
 from scenarios.files.remedies import converted
 from scenarios.files.sheets import FileError, Remedy, Sheet, words
 from scenarios.files.unused import account_for, refuse_contradictions
-from scenarios.raw_genesis import Raw
+from scenarios.market.raw_genesis import Raw
 from scenarios.short_lists import listed
 from scenarios.units import (
     LOWEST_YIELD_FRACTION,

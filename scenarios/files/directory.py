@@ -12,12 +12,12 @@ from copy import copy, deepcopy
 from difflib import get_close_matches
 from typing import Any, Final
 
-from scenarios.city_names import shipped_cities, spellings
 from scenarios.errors import quoted
 from scenarios.files.sheets import FileError, Remedy
-from scenarios.genesis_spec import ACCOUNT_ID, PARTY_ROLES
-from scenarios.party_names import NameIndex, are_alike, derived_id, letters, name_key
-from scenarios.raw_genesis import Raw, RawGenesis, named_tables
+from scenarios.market.genesis_spec import ACCOUNT_ID, PARTY_ROLES
+from scenarios.market.party_names import NameIndex, are_alike, derived_id, letters, name_key
+from scenarios.market.raw_genesis import Raw, RawGenesis, named_tables
+from scenarios.places.city_names import shipped_cities, spellings
 from scenarios.short_lists import MAX_LISTED
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY
 

@@ -9,13 +9,13 @@ from contextlib import suppress
 from itertools import combinations
 from typing import Final
 
-from scenarios.files.clock_times import zone_of
 from scenarios.files.formats import DateOrder, Dates, Unclear, plain_sign, written
 from scenarios.files.headerless import kind_of
+from scenarios.files.logs.clock_times import zone_of
 from scenarios.files.meanings import Samples
 from scenarios.files.options import OPEN, OptionNeeded, Reading, merged
-from scenarios.files.quotes import BASES
-from scenarios.files.weight_units import CHOICES
+from scenarios.files.quantities.quotes import BASES
+from scenarios.files.quantities.weight_units import CHOICES
 
 DEFAULTS: Final = {"from": "from", "to": "to", "account": "owner"}
 """For each required field that may be the same party in all rows, its key in ``defaults``."""

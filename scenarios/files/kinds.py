@@ -14,23 +14,23 @@ import msgspec
 from msgspec.structs import replace
 
 from scenarios.files import matrix, names, table
-from scenarios.files.amounts import money
-from scenarios.files.balances import balances
 from scenarios.files.bids import bids
+from scenarios.files.calendars.holidays import Days, holidays
 from scenarios.files.header import Column, find
-from scenarios.files.holidays import Days, holidays
-from scenarios.files.log import log
-from scenarios.files.money_words import MONEY
-from scenarios.files.opening_metal import refusing_metal
+from scenarios.files.holdings.balances import balances
+from scenarios.files.holdings.opening_metal import refusing_metal
+from scenarios.files.holdings.participant_columns import is_list
+from scenarios.files.holdings.participants import participants
+from scenarios.files.logs.log import log
 from scenarios.files.options import OF_TABLES, Reading
-from scenarios.files.participant_columns import is_list
-from scenarios.files.participants import participants
+from scenarios.files.quantities.amounts import money
+from scenarios.files.quantities.money_words import MONEY
+from scenarios.files.quantities.weight_units import WEIGHT
+from scenarios.files.quantities.weights import Weights
 from scenarios.files.records import NIL, Entry, Record, Table
 from scenarios.files.remedies import converted
 from scenarios.files.sheets import Sheet
 from scenarios.files.unused import account_for
-from scenarios.files.weight_units import WEIGHT
-from scenarios.files.weights import Weights
 from scenarios.workload.bodies import from_cells
 
 

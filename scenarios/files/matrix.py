@@ -25,12 +25,12 @@ from scenarios.files.formats import written
 from scenarios.files.header import DEEPEST_HEADER, Column, Header, cells_below, find
 from scenarios.files.headerless import bare_sheet, kind_of
 from scenarios.files.options import OF_TABLES, OptionNeeded, Reading, SkippedLines
+from scenarios.files.quantities.title_units import doubt_titles
 from scenarios.files.records import Entry, Record, Table
 from scenarios.files.remedies import converted, skipping
 from scenarios.files.sheets import MAX_COLUMNS, Cell, FileError, Remedy, Row, Sheet, words
-from scenarios.files.title_units import doubt_titles
 from scenarios.files.unused import account_for
-from scenarios.raw_genesis import Raw
+from scenarios.market.raw_genesis import Raw
 from scenarios.short_lists import listed
 
 MAX_KEPT: Final = 50

@@ -11,8 +11,8 @@ from typing import Any, Final
 from scenarios.errors import did_you_mean, quoted
 from scenarios.files.directory import Directory
 from scenarios.files.header import Column
-from scenarios.files.money_words import is_unit, unit_of
 from scenarios.files.options import OptionNeeded, Reading
+from scenarios.files.quantities.money_words import is_unit, unit_of
 from scenarios.files.records import ERRORS, Entry, Table
 from scenarios.files.sheets import FileError, Remedy
 from scenarios.short_lists import MAX_LISTED, listed

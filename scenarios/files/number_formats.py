@@ -14,7 +14,7 @@ from operator import add
 from typing import Final
 
 from scenarios.files.formats import plain_sign, stray_symbol
-from scenarios.files.money_words import MoneyUnit, unit_of
+from scenarios.files.quantities.money_words import MoneyUnit, unit_of
 from scenarios.files.sheets import words
 
 _SECTION: Final = re.compile(r'(?:^|;)((?:"[^"]*"|[\\_*].|[^;])*)')

@@ -17,7 +17,7 @@ from scenarios.files.directory import Directory
 from scenarios.files.formats import DateOrder, DecimalMark
 from scenarios.files.sheets import FileError, Remedy, header_key
 from scenarios.files.summary import FileSummary, assignments
-from scenarios.genesis import USUAL_START
+from scenarios.market.genesis import USUAL_START
 from scenarios.syntax.earlier_amounts import EarlierReading
 
 OPEN: Final = "?"

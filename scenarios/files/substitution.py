@@ -18,15 +18,17 @@ from typing import Any, Final
 from msgspec.structs import asdict, replace
 
 from nodes.ledger.closed_days import ClosedDays
+from scenarios.calendar.weekdays import weekend_of
 from scenarios.data_files import shipped_calendars, shipped_holidays
 from scenarios.errors import ScenarioError, option_advice, printable
-from scenarios.files.countries import named_holidays
+from scenarios.files.calendars.countries import named_holidays
+from scenarios.files.calendars.icalendar import ICALENDAR, from_icalendar
+from scenarios.files.calendars.weekends import Weekends
 from scenarios.files.directory import Directory
 from scenarios.files.header import SAMPLED_ROWS
 from scenarios.files.headerless import refuse_fixed_width, with_header
-from scenarios.files.icalendar import ICALENDAR, from_icalendar
 from scenarios.files.kinds import KINDS, OPTIONS, Content, Place, of_days
-from scenarios.files.log_columns import SIZE as LOG_SIZE
+from scenarios.files.logs.log_columns import SIZE as LOG_SIZE
 from scenarios.files.matrix import SIZE as LATENCY_SIZE
 from scenarios.files.options import FileTable, OptionNeeded, Reading, SkippedLines, answered
 from scenarios.files.questions import refusal, sampled
@@ -34,17 +36,15 @@ from scenarios.files.references import Located, is_country_or_market, is_file, i
 from scenarios.files.remedies import explained, skipping
 from scenarios.files.sheets import WORKBOOK, FileError, Remedy, Sheet, decoded, file_bytes, sheets
 from scenarios.files.summary import FileSummary, Report
-from scenarios.files.weekends import Weekends
-from scenarios.genesis import USUAL_START
+from scenarios.market.genesis import USUAL_START
+from scenarios.market.party_names import matches_note
+from scenarios.market.raw_genesis import tables
 from scenarios.meanings import Meanings
-from scenarios.party_names import matches_note
-from scenarios.raw_genesis import tables
 from scenarios.short_lists import listed
 from scenarios.syntax.conversion import Converter
 from scenarios.syntax.earlier_amounts import EarlierReading
 from scenarios.syntax.minor_units import has_first_rules, minor_codes, token_decimals
 from scenarios.syntax.toml_writer import inline
-from scenarios.weekdays import weekend_of
 
 _STAND_INS: Final[dict[str, Any]] = {
     "latency": {"kind": "constant", "value": "1ms"},

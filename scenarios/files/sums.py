@@ -12,8 +12,8 @@ from typing import Final
 
 from scenarios.files.formats import written
 from scenarios.files.headerless import kind_of
-from scenarios.files.money_words import is_unit, unit_of
 from scenarios.files.options import Reading
+from scenarios.files.quantities.money_words import is_unit, unit_of
 from scenarios.files.records import NIL, Record, Table
 from scenarios.files.sheets import FileError, words
 

@@ -17,8 +17,8 @@ from scenarios.files import names
 from scenarios.files.header import Column, match
 from scenarios.files.headerless import counts_rows
 from scenarios.files.meanings import meanings_needed, possible_fields
-from scenarios.files.money_words import SCALES, is_unit, titles, unit_of
 from scenarios.files.options import Reading
+from scenarios.files.quantities.money_words import SCALES, is_unit, titles, unit_of
 from scenarios.files.records import HARMLESS, SECTION, Table
 from scenarios.files.sheets import header_key, words
 from scenarios.short_lists import listed

@@ -12,7 +12,7 @@ from nodes.hostile_clients import Purse
 from nodes.ledger.genesis import Genesis
 from scenarios.errors import ScenarioError, did_you_mean
 from scenarios.faults.client import ClientFault
-from scenarios.genesis_merge import merged
+from scenarios.market.genesis_merge import merged
 from scenarios.schema import Scenario, client_id, ledger_nodes
 from scenarios.syntax.conversion import entries
 from scenarios.workload.base import Submission

@@ -8,11 +8,11 @@ from msgspec import UNSET
 
 from nodes.ledger.calendar import add_months, is_business_day, next_business_day
 from nodes.ledger.closed_days import ClosedDays
-from scenarios.business_days import CLOCK_DAY_US, Timetable
-from scenarios.genesis import closed_days, first_business_day
-from scenarios.genesis_merge import merged
-from scenarios.opening_hours import OpeningHours
-from scenarios.real_weeks import RealWeeks, StoredWeeks
+from scenarios.calendar.business_days import CLOCK_DAY_US, Timetable
+from scenarios.calendar.opening_hours import OpeningHours
+from scenarios.calendar.real_weeks import RealWeeks, StoredWeeks
+from scenarios.market.genesis import closed_days, first_business_day
+from scenarios.market.genesis_merge import merged
 from scenarios.schema import Scenario
 from scenarios.workload.days import Days
 from scenarios.workload.market import Market

@@ -16,8 +16,8 @@ from nodes.ledger.transactions import LicenceSet
 from scenarios.errors import ScenarioError, did_you_mean
 from scenarios.faults.client import ClientFault
 from scenarios.faults.membership import RevokeLicence
-from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
+from scenarios.market.genesis import make_genesis
 from scenarios.plan.membership import membership_changes
 from scenarios.plan.openings import hours_of, real_weeks_of
 from scenarios.plan.order import phase_of

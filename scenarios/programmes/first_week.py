@@ -6,9 +6,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from datetime import date, timedelta
 
 from nodes.ledger.closed_days import ClosedDays
+from scenarios.calendar.timetable import timetable_of
 from scenarios.programmes.schedule import settlement_day
 from scenarios.schema import Scenario
-from scenarios.timetable import timetable_of
 from scenarios.workload.auction import Auction
 
 

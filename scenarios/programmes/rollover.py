@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 
 from nodes.ledger.transactions import Redeem
-from scenarios.genesis import make_genesis
+from scenarios.calendar.timetable import timetable_of
+from scenarios.market.genesis import make_genesis
 from scenarios.plan.order import body_of
 from scenarios.plan.submissions import of_workload
 from scenarios.schema import Scenario
-from scenarios.timetable import timetable_of
 from scenarios.validation.genesis import cheap_keys
 from scenarios.workload.auction import Auction
 from scenarios.workload.coupons import Coupons

@@ -16,9 +16,9 @@ from msgspec.structs import replace
 from nodes.ledger.calendar import add_months, business_days_before, next_business_day
 from nodes.ledger.instruments.periods import shift_months
 from nodes.ledger.instruments.schedule import payment_day
-from scenarios.business_days import Timetable
-from scenarios.genesis_series import RULE_AMOUNTS
-from scenarios.genesis_spec import SeriesSpec
+from scenarios.calendar.business_days import Timetable
+from scenarios.market.genesis_series import RULE_AMOUNTS
+from scenarios.market.genesis_spec import SeriesSpec
 from scenarios.units import Amount, parse_amount, show_amount
 from scenarios.workload.auction import Auction, Repeat
 

@@ -8,11 +8,11 @@ from typing import Final
 from msgspec.structs import replace
 
 from consensus.types import quorum_size
-from scenarios.business_days import CLOCK_DAY_US
-from scenarios.cities import client_cities
+from scenarios.calendar.business_days import CLOCK_DAY_US
 from scenarios.faults import Fault
 from scenarios.faults.network import Partition
-from scenarios.genesis import make_genesis
+from scenarios.market.genesis import make_genesis
+from scenarios.places.cities import client_cities
 from scenarios.plan.attackers import client_parties
 from scenarios.plan.submissions import context_of
 from scenarios.schema import Scenario, declared, selected

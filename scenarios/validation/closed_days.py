@@ -7,8 +7,8 @@ from itertools import islice
 from typing import Final
 
 from nodes.ledger.calendar import ONE_DAY
-from scenarios.business_days import Timetable
-from scenarios.real_weeks import RealWeeks
+from scenarios.calendar.business_days import Timetable
+from scenarios.calendar.real_weeks import RealWeeks
 from scenarios.schema import Scenario
 from scenarios.workload.script import Script
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from nodes.ledger.instruments.bonds import coupon_dates
-from scenarios.genesis import make_genesis
+from scenarios.market.genesis import make_genesis
 from scenarios.schema import Scenario
 from scenarios.short_lists import listed
 from scenarios.validation.genesis import cheap_keys

@@ -8,7 +8,6 @@ from nodes.ledger.genesis import Genesis
 from nodes.ledger.receipts import SYSTEM_TYPES
 from nodes.ledger.transactions import BODIES
 from scenarios.errors import ScenarioError, did_you_mean, quoted, unknown
-from scenarios.exchange_rates import stated_rates
 from scenarios.expect_spec import (
     MILESTONES,
     SOMETIMES,
@@ -18,6 +17,7 @@ from scenarios.expect_spec import (
     ExpectReceipts,
 )
 from scenarios.faults import FAULTS
+from scenarios.market.exchange_rates import stated_rates
 from scenarios.metrics import METRICS, comparable
 from scenarios.plan.owners import named_owners, owner_of
 from scenarios.schema import Scenario, declared, ledger_nodes, seats

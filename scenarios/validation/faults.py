@@ -9,7 +9,7 @@ from scenarios.faults import Fault, When
 from scenarios.faults.base import EVENTS
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.membership import MembershipFault, ProactiveRecovery, RotateKey
-from scenarios.genesis_merge import merged
+from scenarios.market.genesis_merge import merged
 from scenarios.schema import Scenario, declared, followers, light_observers, seats
 from scenarios.syntax.conversion import entries, whole
 from scenarios.validation.fault_budget import budget_problems

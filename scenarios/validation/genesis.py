@@ -10,13 +10,15 @@ from typing import Any, Final
 
 from nodes.ledger.currencies import CURRENCIES, PKR
 from nodes.ledger.genesis import Genesis
-from scenarios.cash_scale import with_scaled_cash
+from scenarios.calendar.weekdays import WEEKDAYS
 from scenarios.data_files import shipped_calendars
 from scenarios.errors import ScenarioError, join, unknown
-from scenarios.genesis import POLICY_AMOUNTS, home_currency, stated_genesis
-from scenarios.genesis_merge import KEYS, NOTHING, merged, shipped_geneses, unlisted
-from scenarios.genesis_series import RULE_AMOUNTS, series_currency
-from scenarios.genesis_spec import (
+from scenarios.keys import Keys
+from scenarios.market.cash_scale import with_scaled_cash
+from scenarios.market.genesis import POLICY_AMOUNTS, home_currency, stated_genesis
+from scenarios.market.genesis_merge import KEYS, NOTHING, merged, shipped_geneses, unlisted
+from scenarios.market.genesis_series import RULE_AMOUNTS, series_currency
+from scenarios.market.genesis_spec import (
     PARTY_ROLES,
     AccountSpec,
     CountryRateSpec,
@@ -30,11 +32,9 @@ from scenarios.genesis_spec import (
     TaxSpec,
     TermsSpec,
 )
-from scenarios.keys import Keys
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import entries, whole
 from scenarios.units import UnitError, as_written, parse_amount, ten_thousandths
-from scenarios.weekdays import WEEKDAYS
 
 MAX_CROWD_ID: Final = 56
 """The maximum length of a crowd's id, so that its investors' ids fit 64 characters."""

@@ -11,8 +11,8 @@ from datetime import date
 from nodes.ledger.calendar import business_days_before
 from nodes.ledger.codes import E_FX_STALE
 from nodes.ledger.currencies import USD
-from scenarios.genesis import make_genesis, new_defaults_setting
-from scenarios.genesis_merge import NOTHING
+from scenarios.market.genesis import make_genesis, new_defaults_setting
+from scenarios.market.genesis_merge import NOTHING
 from scenarios.plan.submissions import context_of, workload_name
 from scenarios.schema import Scenario
 from scenarios.validation.genesis import cheap_keys

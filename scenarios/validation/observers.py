@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from nodes.ledger.genesis import Genesis
 from scenarios.errors import ScenarioError, unknown
-from scenarios.genesis_merge import merged
+from scenarios.market.genesis_merge import merged
 from scenarios.schema import Observer, Scenario
 from scenarios.syntax.conversion import entries
 from scenarios.validation.expect import account_names

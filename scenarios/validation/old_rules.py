@@ -8,7 +8,7 @@ from nodes.ledger.codes import OK
 from nodes.ledger.later_rules import refusals
 from nodes.ledger.transactions import RulesUpgrade, decode
 from nodes.ledger.versions import LATEST_RULES
-from scenarios.genesis import make_genesis, rules_version
+from scenarios.market.genesis import make_genesis, rules_version
 from scenarios.plan.submissions import context_of
 from scenarios.schema import Scenario
 from scenarios.validation.genesis import cheap_keys

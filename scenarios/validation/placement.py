@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from scenarios.cities import client_cities, investor_cities, node_cities, party_cities
 from scenarios.errors import ScenarioError, quoted
+from scenarios.places.cities import client_cities, investor_cities, node_cities, party_cities
 from scenarios.plan.attackers import hostile_parties
 from scenarios.plan.clients import fault_selectors, sending_parties
 from scenarios.plan.submissions import plan_of

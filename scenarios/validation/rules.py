@@ -16,8 +16,14 @@ from msgspec.structs import replace
 
 from consensus.types import Bound, max_faulty
 from nodes.ledger.genesis import Genesis
-from scenarios.business_days import CLOCK_DAY_US
-from scenarios.cities import (
+from scenarios.calendar.business_days import CLOCK_DAY_US
+from scenarios.calendar.opening_hours import OpeningHours
+from scenarios.errors import ScenarioError, did_you_mean, nearest, quoted, unknown
+from scenarios.faults import Fault
+from scenarios.faults.membership import ProactiveRecovery
+from scenarios.keys import Keys
+from scenarios.market.genesis_spec import CrowdSpec, PartySpec
+from scenarios.places.cities import (
     CityMatrix,
     city_matrix,
     client_cities,
@@ -26,12 +32,7 @@ from scenarios.cities import (
     matrix_names,
     own_matrix,
 )
-from scenarios.errors import ScenarioError, did_you_mean, nearest, quoted, unknown
-from scenarios.faults import Fault
-from scenarios.faults.membership import ProactiveRecovery
-from scenarios.genesis_spec import CrowdSpec, PartySpec
-from scenarios.keys import Keys
-from scenarios.opening_hours import OpeningHours
+from scenarios.places.sites import standby_cities, stated_standbys
 from scenarios.plan.attackers import busy_problems, client_parties, client_problems
 from scenarios.plan.clients import fault_selectors
 from scenarios.plan.membership import council_secretary
@@ -46,7 +47,6 @@ from scenarios.schema import (
     light_observers,
     seats,
 )
-from scenarios.sites import standby_cities, stated_standbys
 from scenarios.syntax.conversion import entries, whole
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY
 from scenarios.syntax.toml_writer import inline

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from nodes.ledger.codes import E_DUP
-from scenarios.genesis import make_genesis
+from scenarios.market.genesis import make_genesis
 from scenarios.plan.submissions import context_of
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import entries

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from scenarios.cities import client_cities
 from scenarios.errors import ScenarioError, quoted, unknown
+from scenarios.places.cities import client_cities
+from scenarios.places.sites import NEAREST, stated_routes, stated_standbys
 from scenarios.schema import Observer, Scenario, Validator, ledger_nodes, light_observers
-from scenarios.sites import NEAREST, stated_routes, stated_standbys
 from scenarios.syntax.conversion import entries
 from scenarios.syntax.shorthands import city_key
 

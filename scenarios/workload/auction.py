@@ -27,7 +27,7 @@ from nodes.ledger.issuance.allotment import (
 from nodes.ledger.rules import RuleSet
 from scenarios.data_files import data_names, data_text
 from scenarios.errors import ScenarioError, unknown
-from scenarios.genesis_spec import AccountId, PartyId
+from scenarios.market.genesis_spec import AccountId, PartyId
 from scenarios.syntax.conversion import entries, whole
 from scenarios.units import (
     Decimals,

@@ -16,12 +16,12 @@ from nodes.ledger.records import Series
 from nodes.ledger.rules import Rule
 from nodes.ledger.transactions import TYPES, AnyBody, Transaction
 from nodes.ledger.versions import LATEST_RULES, RULES_V1
-from scenarios.business_days import Timetable
+from scenarios.calendar.business_days import Timetable
+from scenarios.calendar.opening_hours import OpeningHours
+from scenarios.calendar.real_weeks import RealWeeks
 from scenarios.errors import ScenarioError, did_you_mean, unknown
 from scenarios.keys import Keys
 from scenarios.meanings import Meanings
-from scenarios.opening_hours import OpeningHours
-from scenarios.real_weeks import RealWeeks
 from scenarios.rng import Stream
 from scenarios.units import show_duration
 from scenarios.workload.auction_book import Book, Decision

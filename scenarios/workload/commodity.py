@@ -12,7 +12,7 @@ import msgspec
 from consensus.limits import MAX_OPERATION_BYTES
 from nodes.ledger import transactions as tx
 from scenarios.errors import ScenarioError, unknown
-from scenarios.genesis_spec import AccountId
+from scenarios.market.genesis_spec import AccountId
 from scenarios.units import Time, UnitError, ten_thousandths
 from scenarios.workload.base import Context, Submission, Workload, size_problems
 

@@ -15,7 +15,7 @@ from nodes.ledger.codes import OK
 from nodes.ledger.currencies import USD
 from nodes.ledger.transactions import DayOpen, FxFixing
 from scenarios.errors import ScenarioError, unknown
-from scenarios.genesis_spec import foreign, rates_per_usd
+from scenarios.market.genesis_spec import foreign, rates_per_usd
 from scenarios.syntax.conversion import entries, whole
 from scenarios.table import Table
 from scenarios.units import Duration, Time, UnitError, ten_thousandths

@@ -9,7 +9,7 @@ from nodes.ledger import transactions as tx
 from nodes.ledger.instruments.pricing import PER_100_E4
 from nodes.ledger.records import Series
 from scenarios.errors import ScenarioError
-from scenarios.genesis_spec import PartyId
+from scenarios.market.genesis_spec import PartyId
 from scenarios.rng import Stream
 from scenarios.units import Duration, UnitError, ten_thousandths
 from scenarios.workload.base import Context, Ordering, Submission

@@ -9,7 +9,7 @@ import msgspec
 from consensus.limits import MAX_COSIGNATURES
 from nodes.ledger.approvals import approved_digest
 from nodes.ledger.transactions import Approval, Approvals, KeyRotate, Transaction
-from scenarios.genesis_spec import PartyId
+from scenarios.market.genesis_spec import PartyId
 from scenarios.table import Table
 from scenarios.units import Time
 from scenarios.workload.base import Context

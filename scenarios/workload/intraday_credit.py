@@ -22,10 +22,10 @@ from nodes.ledger.payment_lines import Holding
 from nodes.ledger.records import MAX_AMOUNT, Series
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.settlement.credit import MAX_RELEASES
-from scenarios.business_days import Timetable
+from scenarios.calendar.business_days import Timetable
+from scenarios.calendar.real_weeks import RealWeeks
 from scenarios.errors import ScenarioError, unknown
-from scenarios.genesis_spec import PartyId
-from scenarios.real_weeks import RealWeeks
+from scenarios.market.genesis_spec import PartyId
 from scenarios.syntax.conversion import whole
 from scenarios.units import Percent, UnitError, ten_thousandths
 from scenarios.workload.base import Context, Submission, Workload

@@ -15,7 +15,7 @@ from msgspec.structs import replace
 from nodes.ledger import transactions as tx
 from nodes.ledger.rules import RuleSet
 from scenarios.errors import ScenarioError
-from scenarios.party_names import matches_note
+from scenarios.market.party_names import matches_note
 from scenarios.syntax.conversion import entries, whole
 from scenarios.table import Table
 from scenarios.units import Duration, Money, show_duration, takes_file

@@ -13,9 +13,9 @@ from nodes.ledger import transactions as tx
 from nodes.ledger.issuance.offers import MAX_DEBT_PRICE_E4
 from nodes.ledger.records import MAX_AMOUNT, Account, Series
 from nodes.ledger.rules import RuleSet
+from scenarios.calendar.opening_hours import placed, total_us
 from scenarios.errors import ScenarioError, unknown
-from scenarios.genesis_spec import PartyId
-from scenarios.opening_hours import placed, total_us
+from scenarios.market.genesis_spec import PartyId
 from scenarios.syntax.conversion import whole
 from scenarios.units import Duration, Money, Time, UnitError, parse_amount, ten_thousandths
 from scenarios.workload.base import Context, Submission, Workload

@@ -9,7 +9,7 @@ import msgspec
 
 from nodes.ledger import transactions as tx
 from scenarios.errors import ScenarioError, unknown
-from scenarios.genesis_spec import PartyId
+from scenarios.market.genesis_spec import PartyId
 from scenarios.units import Duration, Time
 from scenarios.workload.base import Context, Submission, Workload
 

@@ -12,8 +12,8 @@ from nodes.ledger.codes import E_SCHEMA, OK
 from nodes.ledger.issuance.series import SeriesDefine, from_body
 from nodes.ledger.transactions import Body, Reference, Transaction, decode
 from scenarios.errors import ScenarioError, unknown
-from scenarios.genesis_spec import PartyId
 from scenarios.keys import Keys
+from scenarios.market.genesis_spec import PartyId
 from scenarios.syntax.conversion import entries, whole
 from scenarios.table import Table
 from scenarios.units import Time, takes_file

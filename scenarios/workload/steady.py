@@ -8,9 +8,9 @@ from typing import Final, Literal
 from msgspec.structs import replace
 
 from nodes.ledger.instruments.registry import LATEST_YEAR
+from scenarios.calendar.opening_hours import OpeningHours, placed, total_us
+from scenarios.calendar.real_weeks import RealWeeks
 from scenarios.errors import ScenarioError
-from scenarios.opening_hours import OpeningHours, placed, total_us
-from scenarios.real_weeks import RealWeeks
 from scenarios.units import Rate, Time, show_rate
 from scenarios.workload.base import HOUR_US, Context, Workload
 

@@ -16,7 +16,7 @@ from nodes.ledger.rules import RuleSet
 from nodes.ledger.transactions import Money as Quantity
 from nodes.ledger.transactions import PaymentQueue, Transfer
 from scenarios.errors import ScenarioError, unknown
-from scenarios.genesis_spec import AccountId
+from scenarios.market.genesis_spec import AccountId
 from scenarios.rng import Stream
 from scenarios.units import Amount, Duration, Money, parse_amount
 from scenarios.workload.base import Context, Ordering, Submission

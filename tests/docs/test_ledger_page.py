@@ -11,9 +11,9 @@ from chainsim.checks import CHECKS
 from chainsim.runs.build import build
 from nodes.ledger import codes
 from nodes.ledger.genesis import Policies
-from scenarios.genesis import _POLICY_NAMES, make_genesis
-from scenarios.genesis_spec import PolicySpec
 from scenarios.loader import load
+from scenarios.market.genesis import _POLICY_NAMES, make_genesis
+from scenarios.market.genesis_spec import PolicySpec
 from scenarios.metrics import METRICS
 from scenarios.validation.genesis import cheap_keys
 from tests.docs.code_examples import EXAMPLES

@@ -15,12 +15,12 @@ from chainsim.simulation.latency import model_of
 from chainsim.testing.generator import validated
 from nodes.byzantine import BEHAVIOURS
 from scenarios import schema
-from scenarios.cities import city_matrix
 from scenarios.faults import When
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Isolate, Link, Mangle, Partition
 from scenarios.faults.process import Crash
 from scenarios.loader import load_text
+from scenarios.places.cities import city_matrix
 from scenarios.rng import Stream
 from scenarios.schema import ConstantLatency, LatencyPair, MatrixLatency, Scenario, conduct
 from scenarios.syntax.toml_writer import to_document, to_toml

@@ -16,8 +16,8 @@ from typing import Any
 
 from chainsim.export.tables import write_tables
 from nodes.ledger import transactions as tx
-from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
+from scenarios.market.genesis import make_genesis
 from scenarios.plan.submissions import submissions
 from scenarios.schema import Scenario
 from tests.properties.settlement_markets import CURRENCIES

@@ -13,8 +13,8 @@ from chainsim.explore.sweep.strategies import STRATEGIES
 from chainsim.runs.build import build
 from chainsim.testing.generator import generate, validated
 from nodes.ledger.versions import RULES_V4
-from scenarios.genesis import rules_version
 from scenarios.loader import brief_toml, load, load_text, shipped
+from scenarios.market.genesis import rules_version
 from scenarios.schema import Scenario
 from tests.cases import sized
 

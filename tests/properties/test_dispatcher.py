@@ -20,8 +20,8 @@ from consensus.messages import Batch, Certificate, Request
 from nodes.block import block_of
 from nodes.ledger.execution import Ledger
 from nodes.ledger.transactions import Money, Transfer
-from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
+from scenarios.market.genesis import make_genesis
 from scenarios.plan.order import places
 from scenarios.workload import Submission
 from tests.simulation.market_day import pay, scenario, script

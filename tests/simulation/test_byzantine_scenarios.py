@@ -9,7 +9,7 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.forensics import investigate_scenario
-from chainsim.results.evidence import evidence_file, judge
+from chainsim.results.misbehaviour.evidence import evidence_file, judge
 from chainsim.results.run_result import RunResult
 from chainsim.runs.baseline import for_expectations
 from chainsim.runs.build import build

@@ -12,8 +12,8 @@ import chainsim
 from nodes.ledger import transactions as tx
 from nodes.ledger.issuance.sealed_bids import commitment_to
 from scenarios.errors import ScenarioErrors
-from scenarios.genesis import rules_version
 from scenarios.loader import load_text
+from scenarios.market.genesis import rules_version
 from scenarios.workload.script import Script, step
 
 MARKET = """

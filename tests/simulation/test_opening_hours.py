@@ -21,9 +21,9 @@ from chainsim.results.verdict import verdict
 from chainsim.runs.build import build
 from chainsim.runs.failover import yearly_downtime
 from chainsim.runs.recorded import run_recorded, summarise
-from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
 from scenarios.loader import ScenarioErrors, brief_toml, load, load_text, resolved_toml
+from scenarios.market.genesis import make_genesis
 from scenarios.plan.openings import hours_of
 from scenarios.plan.submissions import submissions
 from tests.simulation.opening_hours_market import market

@@ -12,11 +12,11 @@ from chainsim.report.outages import days_with_outages
 from chainsim.results.money.summary import row_wording as wording
 from chainsim.results.verdict import full_verdict
 from nodes.ledger.closed_days import ClosedDays
-from scenarios.genesis import make_genesis
+from scenarios.calendar.real_weeks import RealWeeks
+from scenarios.calendar.timetable import timetable_of
 from scenarios.loader import ScenarioErrors, load_text
+from scenarios.market.genesis import make_genesis
 from scenarios.plan.submissions import submissions
-from scenarios.real_weeks import RealWeeks
-from scenarios.timetable import timetable_of
 from scenarios.validation.genesis import cheap_keys
 from tests.simulation.euro_market import AUCTION, MARKET
 

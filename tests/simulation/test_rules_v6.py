@@ -7,8 +7,8 @@ import pytest
 
 from chainsim.runs.build import build
 from nodes.ledger.instruments.bonds import coupon_dates
-from scenarios.genesis import make_genesis, rules_version
 from scenarios.loader import ScenarioErrors, load_text, resolved_toml
+from scenarios.market.genesis import make_genesis, rules_version
 from scenarios.schema import Scenario
 from scenarios.validation.genesis import cheap_keys
 

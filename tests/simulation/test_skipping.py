@@ -20,8 +20,8 @@ from chainsim.trace.recorder import Recorder, read_trace
 from chainsim.trace.records import Reached, Skipped
 from consensus.common import back_off
 from scenarios.faults.process import Crash
-from scenarios.genesis import rules_version
 from scenarios.loader import load_text
+from scenarios.market.genesis import rules_version
 from scenarios.schema import Scenario
 from tests.cases import sized
 from tests.properties.relations import as_if_long

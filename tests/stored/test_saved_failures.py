@@ -8,8 +8,8 @@ from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.runs.build import build
 from chainsim.runs.regressions import FOLDER, keep
-from scenarios.genesis import under_rules
 from scenarios.loader import brief_toml, load, load_text, resolved_toml
+from scenarios.market.genesis import under_rules
 from tests.simulation.market_day import down, executed, pay, run, scenario, script
 from tests.stored.releases import STORED
 

@@ -24,8 +24,8 @@ from typing import Any
 import pytest
 
 from chainsim.cli.scenario_argument import load_recorded
-from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
+from scenarios.market.genesis import make_genesis
 from tests.cases import sized, slow_if
 from tests.stored.releases import RULES_VERSIONS
 from tests.stored.runs import (

@@ -16,7 +16,7 @@ from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.faults.drawing import draw_faults
 from chainsim.explore.generate.model import FaultModel, cast_of, resized
 from chainsim.forensics import investigate_scenario
-from chainsim.results.evidence import evidence_file, judge
+from chainsim.results.misbehaviour.evidence import evidence_file, judge
 from consensus.types import max_faulty, quorum_size
 from scenarios.faults import FAULTS, Fault
 from scenarios.loader import load_text

@@ -20,8 +20,8 @@ from nodes.block import Block
 from nodes.ledger.codes import OK
 from nodes.ledger.receipts import Receipt
 from nodes.ledger.versions import LATEST_RULES
-from scenarios.genesis import under_rules
 from scenarios.loader import load
+from scenarios.market.genesis import under_rules
 from scenarios.schema import Scenario
 from scenarios.workload.market.features import GENERATORS
 from tests.unit.scenarios.bare_market import receipts_of

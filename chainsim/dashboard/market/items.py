@@ -10,7 +10,7 @@ from chainsim.results.money.movement import Movement
 from chainsim.results.money.summary.obligations import FAILURES
 from chainsim.results.money.summary.values import COLUMN_OF, Sum
 from chainsim.results.money.valuation import Valuation
-from chainsim.results.request_log import RequestRow
+from chainsim.results.transactions.request_log import RequestRow
 
 COLLECTIVE: Final = ("allotment", "buy-back", "refund", "coupon", "redemption")
 """The kinds whose rows form one item if they have the same subject and ending."""

@@ -20,12 +20,12 @@ from chainsim.results.money.summary.value_date import value_date
 from chainsim.results.money.summary.values import Settlements
 from chainsim.results.money.table import SettlementTable
 from chainsim.results.money.valuation import Valuation
-from chainsim.results.request_log import RequestRow
 from chainsim.results.story.names import unique_roles
 from chainsim.results.tables import Tables
+from chainsim.results.transactions.request_log import RequestRow
 from consensus.types import NodeId
-from scenarios.genesis_merge import merged
-from scenarios.party_names import distinct_names
+from scenarios.market.genesis_merge import merged
+from scenarios.market.party_names import distinct_names
 
 ROWS_PER_FRAME: Final = 100
 """While a run advances, the market is read so rarely that a frame averages this many rows."""

@@ -10,8 +10,8 @@ from chainsim.dashboard.market.reader import Market
 from chainsim.dashboard.market.standing import State
 from chainsim.results.money.summary import row_wording, wording
 from chainsim.results.money.summary.subjects import summarise
-from chainsim.results.request_log import RequestRow
 from chainsim.results.story.names import party_of
+from chainsim.results.transactions.request_log import RequestRow
 from chainsim.text.prose import first_few, listed
 from chainsim.text.quantities import long_duration, plural
 from chainsim.text.refusals import REFUSALS

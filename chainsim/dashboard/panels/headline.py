@@ -15,11 +15,11 @@ from chainsim.dashboard.rows import Row, cells, row, span, wrapped
 from chainsim.dashboard.scene import Scene, most_common_view
 from chainsim.dashboard.view_causes import causes, fault_words, why
 from chainsim.dashboard.wording import stamp, with_names
-from chainsim.results.coalitions import Coalition
 from chainsim.results.measured import Measured
 from chainsim.results.money.summary import credit_wording, wording
 from chainsim.results.money.summary.values import Column
 from chainsim.results.service.periods import LABELS, OUTAGE_STATES, Service, State
+from chainsim.results.validators.coalitions import Coalition
 from chainsim.text.quantities import plural, seconds
 
 NO_PROPOSALS: Final = "nothing is proposed until the view changes"

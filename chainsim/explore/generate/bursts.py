@@ -20,7 +20,7 @@ from chainsim.explore.generate.environment import STEADY, with_faults
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, cast_of
 from scenarios.faults import Fault
 from scenarios.faults.windows import windows
-from scenarios.genesis import make_genesis
+from scenarios.market.genesis import make_genesis
 from scenarios.plan.submissions import submissions
 from scenarios.rng import Stream
 from scenarios.schema import Scenario, is_long

@@ -14,7 +14,7 @@ from consensus.external import Packet
 from nodes.hostile_clients import ATTACKS
 from scenarios.faults import FAULTS
 from scenarios.faults.membership import LASTING
-from scenarios.genesis import has_assets
+from scenarios.market.genesis import has_assets
 from scenarios.schema import Scenario, declared
 
 

@@ -15,9 +15,9 @@ from scenarios.expect_spec import Expect
 from scenarios.explore_spec import Policy
 from scenarios.faults import Fault
 from scenarios.faults.network import Mangle
-from scenarios.genesis import has_assets, home_currency, plain_clients
-from scenarios.genesis_merge import merged
-from scenarios.genesis_spec import GenesisSpec
+from scenarios.market.genesis import has_assets, home_currency, plain_clients
+from scenarios.market.genesis_merge import merged
+from scenarios.market.genesis_spec import GenesisSpec
 from scenarios.rng import Stream
 from scenarios.schema import Scenario, UniformLatency
 from scenarios.units import parse_amount

@@ -9,8 +9,8 @@ from typing import Final
 from chainsim.runs.settings import chain_spec
 from consensus.protocol import PROTOCOLS, Environment
 from nodes.validator import Validator
-from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
+from scenarios.market.genesis import make_genesis
 from scenarios.schema import Scenario, declared
 
 DEPTH: Final = 5

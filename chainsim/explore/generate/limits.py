@@ -14,9 +14,9 @@ from chainsim.explore.generate.model import FaultModel, cast_of, is_slow
 from consensus.parameters import DEFAULT_LIMITS, Parameters
 from nodes.ledger.genesis import Policies
 from nodes.snapshots import STABLE_KEPT
-from scenarios.cities import investor_cities
-from scenarios.genesis_merge import merged
-from scenarios.genesis_spec import GenesisSpec
+from scenarios.market.genesis_merge import merged
+from scenarios.market.genesis_spec import GenesisSpec
+from scenarios.places.cities import investor_cities
 from scenarios.rng import PPM, Stream
 from scenarios.schema import ConsensusLimits, Scenario, declared
 from scenarios.syntax.settings import settings_of

@@ -16,11 +16,11 @@ from consensus.types import FaultBound, max_faulty
 from nodes.byzantine import BEHAVIOURS, IN_COMPANY
 from scenarios.explore_spec import Explore
 from scenarios.faults.byzantine import ALTER, ON_OPAQUE, STALL
-from scenarios.genesis import has_assets
-from scenarios.genesis_merge import merged
-from scenarios.genesis_spec import PARTY_ROLES
+from scenarios.market.genesis import has_assets
+from scenarios.market.genesis_merge import merged
+from scenarios.market.genesis_spec import PARTY_ROLES
+from scenarios.places.sites import without_lost_entry_nodes
 from scenarios.schema import Scenario, UniformLatency, Validator, declared
-from scenarios.sites import without_lost_entry_nodes
 
 BYZANTINE: Final = "byzantine"
 BY_ROUND: Final = ("mutate-round", STALL)

@@ -25,10 +25,10 @@ from scenarios.expect_spec import Expect
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ALTER, ByzantineFault
 from scenarios.faults.disk import TornWrite
-from scenarios.genesis_spec import GenesisSpec
+from scenarios.market.genesis_spec import GenesisSpec
+from scenarios.places.sites import without_lost_entry_nodes
 from scenarios.rng import PPM, Stream
 from scenarios.schema import Cpu, Scenario
-from scenarios.sites import without_lost_entry_nodes
 from scenarios.validation.rules import problems
 from scenarios.workload.base import HOUR_US
 from scenarios.workload.requests import Requests

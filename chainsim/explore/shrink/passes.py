@@ -16,9 +16,9 @@ from chainsim.explore.generate.faults.rare_faults import without_idle_intruder
 from chainsim.explore.generate.faults.reconfiguration import without_idle_observers
 from consensus.types import max_faulty
 from scenarios.faults import Fault
-from scenarios.genesis import has_assets, make_genesis
-from scenarios.implied import with_workloads
 from scenarios.keys import Keys
+from scenarios.market.genesis import has_assets, make_genesis
+from scenarios.market.implied import with_workloads
 from scenarios.plan.submissions import of_workload, submissions
 from scenarios.schema import Consensus, ConsensusLimits, Disk, Scenario, declared
 from scenarios.workload.base import HOUR_US

@@ -26,8 +26,8 @@ from chainsim.explore.generate.market.small_market import few_deals, small_marke
 from chainsim.explore.sweep.coverage import Transactions
 from chainsim.explore.sweep.outcome import DETAIL, Found, Outcome, broken, unexpected
 from chainsim.explore.sweep.watchdog import watchdog
-from chainsim.results.final_state import balances_of
 from chainsim.results.money.rows.register import Register
+from chainsim.results.validators.final_state import balances_of
 from chainsim.runs.bare_chain import BareChain
 from consensus.messages import Batch, CoSignature, Request
 from consensus.protocol import Parameters
@@ -36,9 +36,9 @@ from nodes.ledger.genesis import Genesis
 from nodes.ledger.replies import MAX_NUMBER
 from nodes.ledger.succession import opening_balances
 from nodes.ledger.transactions import decode
-from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
 from scenarios.loader import resolved_toml
+from scenarios.market.genesis import make_genesis
 from scenarios.plan.submissions import context_of
 from scenarios.rng import PPM, Stream
 from scenarios.schema import Scenario, declared

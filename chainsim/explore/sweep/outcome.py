@@ -27,8 +27,8 @@ from chainsim.simulation.status import Progress
 from chainsim.stopping import Abandoned, checkpoint
 from chainsim.trace.recorder import Recorder
 from consensus.protocol import declaration_of
-from scenarios.genesis import has_assets
 from scenarios.loader import resolved_toml
+from scenarios.market.genesis import has_assets
 from scenarios.schema import Scenario
 
 BROKEN: Final = "internal-error"

@@ -21,8 +21,8 @@ from consensus.external import Packet
 from consensus.protocol import PROTOCOLS
 from consensus.types import max_byzantine
 from scenarios.faults.byzantine import ALTER
-from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
+from scenarios.market.genesis import make_genesis
 from scenarios.plan.submissions import context_of
 from scenarios.schema import Scenario, declared
 from scenarios.workload.base import Context

@@ -38,7 +38,7 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Installed, NodeChanged, Record, Signed, Submitted
 from consensus.types import NodeId
 from nodes.block import Block
-from scenarios.business_days import CLOCK_DAY_US
+from scenarios.calendar.business_days import CLOCK_DAY_US
 from scenarios.schema import Scenario, client_id
 
 ORDERED: Final = ("validity", "chain-integrity", "true-votes", "durability", "client-history")

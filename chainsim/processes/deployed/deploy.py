@@ -23,11 +23,11 @@ from consensus.protocol import PROTOCOLS, declaration_of
 from consensus.types import NodeId
 from nodes.durable import formats
 from scenarios.expect_spec import Expect
-from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
 from scenarios.loader import resolved_toml
+from scenarios.market.genesis import make_genesis
+from scenarios.places.sites import simulated_sites
 from scenarios.schema import Scenario, ledger_nodes
-from scenarios.sites import simulated_sites
 
 
 class Site(NamedTuple):

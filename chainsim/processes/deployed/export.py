@@ -9,7 +9,7 @@ from chainsim import __version__
 from chainsim.export.sqlite import BalanceKey, write_chain
 from chainsim.processes.deployed.folder import DATA, Unusable
 from chainsim.processes.deployed.stored_chain import StoredChain
-from chainsim.results.final_state import balances_of
+from chainsim.results.validators.final_state import balances_of
 from nodes.ledger.execution import Ledger
 
 

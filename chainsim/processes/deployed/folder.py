@@ -27,7 +27,7 @@ from consensus.types import NodeId
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.versions import LATEST_RULES
 from scenarios import loader
-from scenarios.genesis import under_rules
+from scenarios.market.genesis import under_rules
 from scenarios.schema import Observer, ledger_nodes
 from scenarios.table import Name
 

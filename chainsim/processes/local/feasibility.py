@@ -9,8 +9,8 @@ import msgspec
 from chainsim.exit_codes import Refused
 from scenarios.expect_spec import Expect
 from scenarios.faults import Fault
+from scenarios.places.sites import simulated_sites
 from scenarios.schema import Scenario, ledger_nodes, own_values
-from scenarios.sites import simulated_sites
 from scenarios.validation.fault_budget import is_foreseen
 
 MAX_VALIDATORS: Final = 32

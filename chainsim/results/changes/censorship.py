@@ -7,9 +7,9 @@ from collections.abc import Iterator, Sequence
 from functools import cache
 from typing import Final, NamedTuple
 
-from chainsim.results.request_log import RequestRow
-from chainsim.results.requests import Requests
 from chainsim.results.spans import NEVER_US, Spans
+from chainsim.results.transactions.request_log import RequestRow
+from chainsim.results.transactions.requests import Requests
 from consensus.types import NodeId
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ByzantineFault

@@ -22,10 +22,10 @@ from chainsim.results.changes.funds import Funds
 from chainsim.results.changes.outcomes import NEVER
 from chainsim.results.changes.pairs import Pair
 from chainsim.results.changes.values import Cause, joint
-from chainsim.results.request_log import RequestRow
-from chainsim.results.requests import Requests
 from chainsim.results.service.periods import OUTAGE_STATES
 from chainsim.results.spans import Spans
+from chainsim.results.transactions.request_log import RequestRow
+from chainsim.results.transactions.requests import Requests
 from nodes.ledger.receipts import Posting
 
 

@@ -8,8 +8,8 @@ from typing import Final, NamedTuple
 
 from chainsim.checks.context import BalanceKey
 from chainsim.checks.results import all_receipts, body_in
-from chainsim.results.request_log import RequestRow
-from chainsim.results.requests import Requests
+from chainsim.results.transactions.request_log import RequestRow
+from chainsim.results.transactions.requests import Requests
 from consensus.messages import Request
 from nodes.block import Block
 from nodes.ledger import receipts

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from chainsim.results.changes.outcomes import NEVER, Outcome, Outcomes
-from chainsim.results.request_log import RequestRow
+from chainsim.results.transactions.request_log import RequestRow
 from scenarios.plan.order import Place, body_of, subjects_of
 from scenarios.plan.remedies import Key
 from scenarios.workload import Submission

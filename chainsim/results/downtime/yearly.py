@@ -10,14 +10,14 @@ from typing import Final, Literal, TypeVar
 import msgspec
 from msgspec.structs import replace
 
-from chainsim.results.coalitions import to_halt
 from chainsim.results.downtime import exact, sampling
 from chainsim.results.downtime.model import STEP, YEAR_HOURS, Layout, Outage, Unit, units_of
 from chainsim.results.downtime.standby import Case, cases
+from chainsim.results.validators.coalitions import to_halt
 from consensus.types import Bound
+from scenarios.places.standby_spec import Standby
 from scenarios.reliability_spec import Kind, Reliability
 from scenarios.schema import Validator
-from scenarios.standby_spec import Standby
 
 MAX_CONTRIBUTORS: Final = 10
 RECOVERY_PER_OUTAGE: Final = 1 / log(2)

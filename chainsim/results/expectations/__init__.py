@@ -12,13 +12,13 @@ import msgspec
 
 from chainsim.checks import CheckResult
 from chainsim.exit_codes import ExitCode, decisive
-from chainsim.results import placement
 from chainsim.results.expectations import bounds, ledger, properties
 from chainsim.results.expectations.bounds import metric_wanted
 from chainsim.results.expectations.facts import Facts, unjudged
 from chainsim.results.expectations.ledger import receipts_wanted
 from chainsim.results.outcome import SAFETY_KINDS
 from chainsim.results.summary import CheckLine, ExpectationLine, Subject
+from chainsim.results.validators import placement
 from scenarios.expect_spec import Expect
 from scenarios.schema import Scenario
 

@@ -11,7 +11,7 @@ from chainsim.results.measured import FORMATS, Measured
 from chainsim.results.money.figures import money_figure
 from chainsim.results.summary import ExpectationLine, Shown
 from scenarios.expect_spec import ExpectMetric
-from scenarios.genesis import decimals_of
+from scenarios.market.genesis import decimals_of
 from scenarios.metrics import METRICS, NUMBER, Unit, comparable, shown
 from scenarios.schema import Scenario
 from scenarios.units import parse_amount, show_duration

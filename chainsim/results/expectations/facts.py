@@ -13,8 +13,8 @@ from chainsim.results.money.movement import Movement
 from chainsim.results.money.summary.obligations import Obligations, ValueDate
 from chainsim.results.money.summary.values import Settlements
 from chainsim.results.outcome import SAFETY_KINDS
-from chainsim.results.requests import Requests
 from chainsim.results.summary import ExpectationLine, Shown
+from chainsim.results.transactions.requests import Requests
 from consensus.types import Committee
 from nodes.ledger.receipts import Receipt
 from scenarios.workload import Submission

@@ -15,9 +15,9 @@ from nodes.ledger.calendar import ONE_DAY, next_business_day
 from nodes.ledger.closed_days import ClosedDays
 from nodes.ledger.instruments.schedule import payment_day
 from nodes.ledger.transactions import DayOpen, decode
-from scenarios.business_days import DayGrid
-from scenarios.opening_hours import OpeningHours
-from scenarios.real_weeks import RealWeeks
+from scenarios.calendar.business_days import DayGrid
+from scenarios.calendar.opening_hours import OpeningHours
+from scenarios.calendar.real_weeks import RealWeeks
 from scenarios.workload import Submission
 
 

@@ -17,9 +17,9 @@ from chainsim.results.money.summary.totals import usage
 from chainsim.results.money.summary.values import Impact
 from chainsim.results.money.table import SettlementTable
 from chainsim.results.money.valuation import Valuation
-from chainsim.results.request_log import RequestRow
-from chainsim.results.requests import Requests
 from chainsim.results.spans import NEVER_US, Spans
+from chainsim.results.transactions.request_log import RequestRow
+from chainsim.results.transactions.requests import Requests
 from nodes.ledger.currencies import USD
 from scenarios.plan.attackers import client_parties
 from scenarios.plan.owners import owners

@@ -12,7 +12,7 @@ from msgspec.structs import replace
 
 from chainsim.results.money.ending import Ending
 from chainsim.results.money.summary.obligations import BREACHES, Comparison, Kind, Outcome
-from chainsim.results.request_log import RequestRow
+from chainsim.results.transactions.request_log import RequestRow
 from consensus.types import Digest
 from nodes.ledger.codes import E_CAP
 

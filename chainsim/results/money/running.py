@@ -17,8 +17,8 @@ from chainsim.results.money.rows.requested import PAYMENTS
 from chainsim.results.money.summary.totals import condense
 from chainsim.results.money.summary.values import COLUMNS, Line, Part, Settlements
 from chainsim.results.money.table import SettlementLog, SettlementTable
-from chainsim.results.request_log import RequestLog, RequestRow, waited_for
-from chainsim.results.requests import Requests
+from chainsim.results.transactions.request_log import RequestLog, RequestRow, waited_for
+from chainsim.results.transactions.requests import Requests
 
 LOOK_AHEAD: Final = 20
 """The number of payments that have a row before they are due."""

@@ -28,7 +28,7 @@ from chainsim.results.money.summary.credit import CreditDay, credit_totals
 from chainsim.results.money.summary.obligations import Obligations
 from chainsim.results.money.summary.subjects import summarise
 from chainsim.results.money.summary.values import Curve, HoldUp, Impact, Settlements, TotalHarm
-from chainsim.results.requests import Requests
+from chainsim.results.transactions.requests import Requests
 from chainsim.text.amounts import tokens_of, unit_of
 from chainsim.text.moments import clock_of
 from consensus.lazy import lazy

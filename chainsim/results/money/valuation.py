@@ -9,7 +9,7 @@ from typing import Final
 from chainsim.results.money.movement import Movement
 from chainsim.text.amounts import tokens_of
 from nodes.ledger.genesis import Genesis
-from scenarios.exchange_rates import stated_rates
+from scenarios.market.exchange_rates import stated_rates
 from scenarios.schema import Scenario
 from scenarios.units import places_of
 

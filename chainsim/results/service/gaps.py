@@ -17,7 +17,6 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.checks.liveness.cluster import ClusterState
-from chainsim.results.request_log import Agreement, RequestLog
 from chainsim.results.service.absences import Absences
 from chainsim.results.service.blockages import Blockages
 from chainsim.results.service.elections import explained, is_planned
@@ -25,6 +24,7 @@ from chainsim.results.service.periods import Period, append_uncovered, overlay
 from chainsim.results.service.reasons import Kind, Reason
 from chainsim.results.service.saturation import Saturation
 from chainsim.results.spans import NEVER_US
+from chainsim.results.transactions.request_log import Agreement, RequestLog
 from chainsim.trace.availability import Availability
 from chainsim.trace.records import Reached
 from consensus.types import NodeId

@@ -14,7 +14,7 @@ from chainsim.results.service.reasons import NO_REASON, Reason, recorded_reason
 from chainsim.results.spans import Spans
 from chainsim.text.names import shown_node
 from chainsim.text.quantities import long_duration, seconds
-from scenarios.opening_hours import OpeningHours
+from scenarios.calendar.opening_hours import OpeningHours
 from scenarios.rng import PPM
 
 State = Literal["serving", "unknown", "saturated", "stalled", "changing-leader", "no-quorum"]

@@ -16,7 +16,6 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.checks.liveness.cluster import ClusterState
-from chainsim.results.request_log import RequestLog, RequestRow
 from chainsim.results.service.absences import Absences
 from chainsim.results.service.blockages import Blockages
 from chainsim.results.service.gaps import Gaps
@@ -24,14 +23,15 @@ from chainsim.results.service.periods import Period, Service, append_uncovered, 
 from chainsim.results.service.reasons import Reason
 from chainsim.results.service.saturation import Saturation
 from chainsim.results.spans import NEVER_US, Spans
+from chainsim.results.transactions.request_log import RequestLog, RequestRow
 from chainsim.trace import records
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Reached
 from consensus.declaration import LEADER_ELECTED
 from consensus.types import NodeId
 from nodes.ledger.transactions import DayOpen, decode
+from scenarios.calendar.opening_hours import OpeningHours
 from scenarios.faults import Fault
-from scenarios.opening_hours import OpeningHours
 
 DEGRADING: Final = ("mangle", "link", "slow", "slow-fsync", "byzantine")
 """The kinds of fault that may stop the service without a blockage to show it."""

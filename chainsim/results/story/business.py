@@ -6,7 +6,6 @@ from collections import Counter
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from chainsim.results.highlight_values import Highlights
 from chainsim.results.money.summary import wording
 from chainsim.results.money.summary.obligations import Kind, Total
 from chainsim.results.money.summary.row_wording import is_exchange
@@ -16,6 +15,7 @@ from chainsim.results.outcome import Outcome
 from chainsim.results.story.alarms import has_only_false_receipts
 from chainsim.results.story.names import Names
 from chainsim.results.summary import RunSummary
+from chainsim.results.summary_parts.highlight_values import Highlights
 from chainsim.text.amounts import OUNCES
 from chainsim.text.prose import first_few, listed
 from chainsim.text.quantities import plural

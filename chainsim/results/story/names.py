@@ -15,8 +15,8 @@ from chainsim.results.summary import FaultLine, RunSummary
 from chainsim.text.parties import labelled
 from chainsim.text.prose import first_few, listed
 from scenarios.faults import traits_of
-from scenarios.genesis_merge import merged
-from scenarios.party_names import distinct_names
+from scenarios.market.genesis_merge import merged
+from scenarios.market.party_names import distinct_names
 from scenarios.schema import Scenario
 
 ROLES: Final = {

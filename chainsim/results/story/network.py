@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from chainsim.results.highlight_values import Highlights, Reconfiguration
 from chainsim.results.outcome import Outcome
 from chainsim.results.story.business import noun_of
 from chainsim.results.story.faults import moment
 from chainsim.results.story.names import Names
 from chainsim.results.summary import RunSummary
+from chainsim.results.summary_parts.highlight_values import Highlights, Reconfiguration
 from chainsim.text.prose import MAX_NAMED, listed
 from chainsim.text.quantities import plural
 from scenarios.units import PPM

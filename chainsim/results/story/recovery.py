@@ -11,10 +11,10 @@ from typing import Final, NamedTuple
 
 import msgspec
 
-from chainsim.results.highlight_values import Completion
 from chainsim.results.outcome import LONG_OUTAGE_US, Outcome
 from chainsim.results.service.periods import DECISIVE, OUTAGE_STATES, Outage, State
 from chainsim.results.summary import RunSummary
+from chainsim.results.summary_parts.highlight_values import Completion
 from chainsim.results.verdict import while_closed
 from chainsim.text.quantities import long_duration
 

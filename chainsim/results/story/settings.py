@@ -11,8 +11,8 @@ from chainsim.text.moments import Clock
 from chainsim.text.prose import first_few, listed
 from chainsim.text.quantities import long_duration
 from chainsim.text.scales import spoken
-from scenarios.party_names import distinct_names
-from scenarios.raw_genesis import Raw, RawGenesis, named_tables
+from scenarios.market.party_names import distinct_names
+from scenarios.market.raw_genesis import Raw, RawGenesis, named_tables
 from scenarios.syntax.minor_units import token_decimals
 from scenarios.syntax.overrides import parse_path
 from scenarios.units import UnitError, parse_amount, parse_duration, parse_moment, show_amount

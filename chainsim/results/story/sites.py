@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from chainsim.results.highlight_values import Move
 from chainsim.results.service.periods import ClientDowntime
 from chainsim.results.story.faults import moment
 from chainsim.results.story.names import Names, city_name, own_system, party_of
 from chainsim.results.story.recovery import interruptions
 from chainsim.results.summary import RunSummary
+from chainsim.results.summary_parts.highlight_values import Move
 from chainsim.text.prose import MAX_NAMED, first_few, listed
 from chainsim.text.quantities import long_duration, plural
 

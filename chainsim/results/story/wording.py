@@ -6,11 +6,11 @@ from collections.abc import Iterator
 from typing import Final
 
 from chainsim.results.money.summary import wording
-from chainsim.results.outcome_values import Concern
 from chainsim.results.service.periods import State
 from chainsim.results.story.cost import added_by_faults, own_setbacks
 from chainsim.results.story.facts import Story
 from chainsim.results.story.recovery import Recovery
+from chainsim.results.summary_parts.outcome_values import Concern
 from chainsim.text.prose import listed, sentences
 from chainsim.text.quantities import long_duration, plural
 

@@ -19,8 +19,8 @@ from consensus.protocol import Environment, find_protocol
 from consensus.types import ZERO_DIGEST, NodeId
 from nodes.host import Disk, Host
 from nodes.mempool import Mempool
-from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
+from scenarios.market.genesis import make_genesis
 
 CLIENT: Final = "client"
 

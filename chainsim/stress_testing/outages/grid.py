@@ -26,8 +26,8 @@ from chainsim.stress_testing.outages.targets import PAIRED, is_pairs, selectors_
 from chainsim.stress_testing.outages.variants import MINUTE_US, WITHOUT_FAULTS, Varied, business_of
 from chainsim.text.moments import clock_of
 from chainsim.text.quantities import long_duration
-from scenarios.cities import stated_cities
-from scenarios.genesis import has_assets
+from scenarios.market.genesis import has_assets
+from scenarios.places.cities import stated_cities
 from scenarios.schema import Scenario
 from scenarios.units import UnitError, show_duration
 

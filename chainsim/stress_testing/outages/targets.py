@@ -10,10 +10,10 @@ from chainsim.exit_codes import Refused
 from chainsim.results.story.names import city_name
 from chainsim.stress_testing.outages.planned import CITY
 from chainsim.stress_testing.outages.ranges import EVERY, TARGETS
-from scenarios.cities import node_cities, party_cities
 from scenarios.errors import did_you_mean
-from scenarios.genesis_merge import merged
-from scenarios.party_names import distinct_names
+from scenarios.market.genesis_merge import merged
+from scenarios.market.party_names import distinct_names
+from scenarios.places.cities import node_cities, party_cities
 from scenarios.plan.attackers import client_parties
 from scenarios.schema import Scenario, ledger_nodes, light_observers
 from scenarios.units import UnitError

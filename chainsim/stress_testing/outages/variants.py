@@ -22,7 +22,7 @@ from chainsim.stress_testing.screening.refusals import obstacle_in
 from chainsim.text.quantities import long_duration, plural
 from scenarios.errors import did_you_mean
 from scenarios.faults.base import Fault
-from scenarios.genesis import has_assets
+from scenarios.market.genesis import has_assets
 from scenarios.metrics import METRICS, MONEY_FIGURES
 from scenarios.moved_outages import with_moved_outages
 from scenarios.plan.submissions import plan_of

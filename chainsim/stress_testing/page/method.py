@@ -16,7 +16,7 @@ from chainsim.stress_testing.ranking import Ranking
 from chainsim.text.moments import clock_of
 from chainsim.text.prose import first_few, listed, sentences
 from chainsim.text.quantities import long_duration, plural
-from scenarios.cities import node_cities
+from scenarios.places.cities import node_cities
 from scenarios.schema import Scenario, seats
 from scenarios.validation.placement import city_warnings
 from scenarios.workload import Workload

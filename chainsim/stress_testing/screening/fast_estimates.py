@@ -16,8 +16,8 @@ from chainsim.results.money.ending import Ending
 from chainsim.results.money.movement import Movement
 from chainsim.results.money.rows import deals
 from chainsim.results.money.turns import Turns
-from chainsim.results.request_log import Agreement, RequestRow
 from chainsim.results.spans import NEVER_US
+from chainsim.results.transactions.request_log import Agreement, RequestRow
 from chainsim.stopping import checkpoint
 from chainsim.stress_testing.screening.estimates import Undisturbed, Window, highest, state_of
 from chainsim.stress_testing.screening.fast_market import EXPIRED, QUEUED, FastMarket, Fate

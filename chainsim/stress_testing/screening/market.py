@@ -19,10 +19,10 @@ from chainsim.results.money.liquidity import Peaks
 from chainsim.results.money.movement import Movement
 from chainsim.results.money.table import SettlementLog, SettlementTable
 from chainsim.results.money.turns import Hold, Turns
-from chainsim.results.request_log import RequestLog, RequestRow
-from chainsim.results.requests import Requests, read_requests
 from chainsim.results.service.periods import Period, Service
 from chainsim.results.spans import NEVER_US, Spans
+from chainsim.results.transactions.request_log import RequestLog, RequestRow
+from chainsim.results.transactions.requests import Requests, read_requests
 from chainsim.runs.bare_chain import BareChain
 from chainsim.runs.build import Simulation
 from chainsim.simulation.dispatch.driver import drive

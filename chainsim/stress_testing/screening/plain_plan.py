@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from chainsim.results.requests import Requests
+from chainsim.results.transactions.requests import Requests
 from nodes.ledger.codes import E_CAP, E_DEADLINE, OK
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.payment_lines import Holding

@@ -18,10 +18,10 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from chainsim.results.request_log import RequestRow
-from chainsim.results.requests import Requests
 from chainsim.results.service.periods import OUTAGE_STATES
 from chainsim.results.spans import NEVER_US, Membership, Spans
+from chainsim.results.transactions.request_log import RequestRow
+from chainsim.results.transactions.requests import Requests
 from chainsim.runs.build import Simulation
 from chainsim.simulation.dispatch.driver import conditions_of
 from chainsim.simulation.dispatch.interface import Conditions

@@ -15,7 +15,7 @@ from consensus.protocol import is_external
 from scenarios.faults import Fault
 from scenarios.faults.network import Isolate, Partition
 from scenarios.faults.process import Crash, Pause
-from scenarios.genesis import has_assets
+from scenarios.market.genesis import has_assets
 from scenarios.metrics import MONEY_FIGURES
 from scenarios.schema import Scenario
 from scenarios.workload.base import HOUR_US

@@ -9,8 +9,8 @@ import pytest
 from rich.console import Console
 
 from chainsim.report.differences import compare
-from chainsim.results.seats import terms
 from chainsim.results.summary import RunSummary, Term
+from chainsim.results.validators.seats import terms
 from chainsim.runs.recorded import run_recorded
 from chainsim.terminal.summary import print_summary
 from consensus.types import Committee, Member

@@ -20,8 +20,8 @@ from chainsim.runs.build import build
 from chainsim.terminal.summary import print_summary
 from scenarios import loader
 from scenarios.errors import ScenarioErrors
-from scenarios.genesis import has_assets, make_genesis
 from scenarios.keys import Keys
+from scenarios.market.genesis import has_assets, make_genesis
 from scenarios.plan.submissions import submissions
 from scenarios.schema import Scenario
 from scenarios.validation.rules import problems

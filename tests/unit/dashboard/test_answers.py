@@ -6,7 +6,7 @@ import pytest
 
 from chainsim.dashboard.app import App
 from chainsim.dashboard.panels.headline import summarise_roles
-from chainsim.results.coalitions import smallest
+from chainsim.results.validators.coalitions import smallest
 from consensus.types import quorum_size, weak_quorum_size
 from scenarios.loader import load
 from tests.unit.dashboard.support import label, live, screen, until

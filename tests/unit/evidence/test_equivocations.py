@@ -6,9 +6,9 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.checks import CheckContext
-from chainsim.results.equivocation import Equivocations
-from chainsim.results.evidence import evidence_file
 from chainsim.results.history import History
+from chainsim.results.misbehaviour.equivocation import Equivocations
+from chainsim.results.misbehaviour.evidence import evidence_file
 from chainsim.runs.build import build
 from chainsim.runs.investigation import origin_of
 from chainsim.trace.records import Proposed

@@ -19,9 +19,9 @@ from nodes.ledger import kinds
 from nodes.ledger import transactions as tx
 from nodes.ledger.execution import Ledger
 from nodes.ledger.settlement import restraint
-from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
 from scenarios.loader import load, load_text
+from scenarios.market.genesis import make_genesis
 from scenarios.rng import Stream
 from scenarios.workload.base import Submission
 

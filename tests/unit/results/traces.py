@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from chainsim.results.history import History
 from chainsim.results.measures import Measures
-from chainsim.results.request_log import RequestLog
-from chainsim.results.requests import read_requests
 from chainsim.results.service.periods import Period, Service, overlay
 from chainsim.results.tables import Tables
+from chainsim.results.transactions.request_log import RequestLog
+from chainsim.results.transactions.requests import read_requests
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Final, NodeChanged, Offered, Submitted
 from consensus.protocol import declaration_of

@@ -9,8 +9,8 @@ from consensus.messages import Batch, CoSignature, Request
 from nodes.ledger.execution import Ledger
 from nodes.ledger.receipts import BlockOutcome, Receipt
 from nodes.ledger.transactions import decode
-from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
+from scenarios.market.genesis import make_genesis
 from scenarios.plan.submissions import submissions
 from scenarios.rng import Stream
 from scenarios.schema import Scenario

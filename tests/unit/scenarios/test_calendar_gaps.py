@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 import QuantLib as ql  # noqa: N813
 
-from scenarios.genesis import closed_days
 from scenarios.loader import load_text
+from scenarios.market.genesis import closed_days
 
 YEAR = [date(2025, 1, 1) + timedelta(day) for day in range(365)]
 """A past year, because both sources only guess at future lunar and bridge holidays."""

@@ -10,9 +10,9 @@ from chainsim.exit_codes import ExitCode
 from chainsim.results.run_result import RunResult
 from chainsim.runs.build import build
 from nodes.ledger.transactions import CouponDeclare, CouponPay, Redeem, decode
-from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
 from scenarios.loader import ScenarioErrors, load_text
+from scenarios.market.genesis import make_genesis
 from scenarios.plan.submissions import submissions
 
 TEXT = """

@@ -7,9 +7,9 @@ import datetime
 import pytest
 
 from nodes.ledger.transactions import DayOpen, FxFixing
-from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
 from scenarios.loader import ScenarioErrors, load_text, resolved_toml
+from scenarios.market.genesis import make_genesis
 from scenarios.plan.order import body_of
 from scenarios.plan.submissions import submissions
 from tests.unit.scenarios.bare_market import bodies, plan

@@ -8,11 +8,11 @@ import pytest
 
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.records import Rules
-from scenarios.cities import client_cities
-from scenarios.genesis import make_genesis
-from scenarios.genesis_merge import shipped_geneses
 from scenarios.keys import Keys
 from scenarios.loader import load, load_text
+from scenarios.market.genesis import make_genesis
+from scenarios.market.genesis_merge import shipped_geneses
+from scenarios.places.cities import client_cities
 from scenarios.schema import client_id
 
 BASE = """

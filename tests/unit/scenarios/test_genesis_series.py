@@ -11,9 +11,9 @@ from nodes.ledger.genesis import Genesis
 from nodes.ledger.instruments.registry import auction_rules
 from nodes.ledger.terms import CountryRate, Tax
 from nodes.ledger.transactions import Money, decode
-from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
 from scenarios.loader import ScenarioErrors, load, load_text, resolved_toml
+from scenarios.market.genesis import make_genesis
 from scenarios.schema import Scenario
 from scenarios.workload.base import Context
 from scenarios.workload.bodies import read_body, write_body

@@ -13,8 +13,8 @@ import pytest
 
 import chainsim
 from chainsim.explore.shrink.passes import drop_workload
-from chainsim.results import final_state
 from chainsim.results.log_table import log_lines
+from chainsim.results.validators import final_state
 from chainsim.runs.build import build
 from chainsim.terminal.log_delays import delay_lines
 from scenarios.loader import ScenarioErrors, load_text, resolved_toml

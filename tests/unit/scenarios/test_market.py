@@ -13,9 +13,9 @@ from chainsim.runs.build import build
 from nodes.ledger.instruments.registry import INSTRUMENTS
 from nodes.ledger.transactions import BODIES
 from scenarios.errors import ScenarioErrors
-from scenarios.genesis import make_genesis, rules_version, under_rules
 from scenarios.keys import Keys
 from scenarios.loader import load, load_text, resolved_toml
+from scenarios.market.genesis import make_genesis, rules_version, under_rules
 from scenarios.plan.probe import user_receipts
 from scenarios.plan.submissions import submissions
 from scenarios.rng import PPM

@@ -9,9 +9,9 @@ import pytest
 from chainsim.runs.build import build
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.transactions import DvpPropose, decode
-from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
 from scenarios.loader import ScenarioErrors, load_text
+from scenarios.market.genesis import make_genesis
 from scenarios.plan.submissions import submissions
 from scenarios.schema import Scenario
 from scenarios.workload import Submission

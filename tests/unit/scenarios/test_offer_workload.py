@@ -8,9 +8,9 @@ from chainsim.runs.build import build
 from chainsim.selftest.bench import retail
 from nodes.ledger.issuance import offer_settlement
 from scenarios import loader
-from scenarios.genesis import make_genesis
-from scenarios.genesis_spec import CrowdSpec
 from scenarios.keys import Keys
+from scenarios.market.genesis import make_genesis
+from scenarios.market.genesis_spec import CrowdSpec
 from scenarios.plan.submissions import submissions
 from scenarios.syntax.conversion import Converter
 

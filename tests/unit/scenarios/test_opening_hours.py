@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from scenarios.opening_hours import OpeningHours
+from scenarios.calendar.opening_hours import OpeningHours
 from scenarios.units import UNITS, UnitError
 
 HOURS = OpeningHours("09:00-15:00", 24, (5, 53))

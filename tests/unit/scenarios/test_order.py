@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from nodes.ledger.transactions import TYPES
-from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
+from scenarios.market.genesis import make_genesis
 from scenarios.plan import order
 from scenarios.plan.order import places
 from scenarios.plan.submissions import submissions

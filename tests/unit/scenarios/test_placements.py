@@ -7,9 +7,9 @@ import pytest
 from chainsim.runs.build import build
 from nodes.ledger.transactions import decode
 from scenarios.errors import ScenarioErrors
-from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
 from scenarios.loader import load_text
+from scenarios.market.genesis import make_genesis
 from scenarios.plan.submissions import submissions
 
 HEAD = """

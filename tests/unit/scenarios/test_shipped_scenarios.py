@@ -24,9 +24,9 @@ from nodes.ledger.issuance.auction_report import auction_reports
 from nodes.ledger.receipts import Receipt
 from scenarios.expect_spec import Expect, ExpectMetric, ExpectReceipts
 from scenarios.faults.byzantine import ByzantineFault
-from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
 from scenarios.loader import load, load_text, resolved_toml, shipped
+from scenarios.market.genesis import make_genesis
 from scenarios.metrics import DURATION, METRICS
 from scenarios.plan.submissions import submissions
 from scenarios.schema import Scenario

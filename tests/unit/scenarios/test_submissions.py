@@ -8,9 +8,9 @@ import pytest
 from msgspec.structs import replace
 
 from nodes.ledger.transactions import LicenceSet, decode
-from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
 from scenarios.loader import ScenarioErrors, load, load_text, shipped
+from scenarios.market.genesis import make_genesis
 from scenarios.plan.submissions import submissions
 from tests.unit.scenarios.bare_market import number, plan
 

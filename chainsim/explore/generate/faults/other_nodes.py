@@ -22,8 +22,8 @@ from scenarios.faults import FAULTS, Fault, When
 from scenarios.faults.base import SENT
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Mangle
-from scenarios.genesis import plain_clients
-from scenarios.genesis_merge import merged
+from scenarios.market.genesis import plain_clients
+from scenarios.market.genesis_merge import merged
 from scenarios.plan.attackers import client_parties, hostile_parties
 from scenarios.rng import PPM, Stream
 from scenarios.schema import Observer, Scenario, followers, ledger_nodes, light_observers

@@ -18,9 +18,9 @@ from nodes.hostile_clients import ATTACKS
 from nodes.ledger.compliance.parties import SUPERVISORS
 from scenarios.faults import FAULTS, Fault
 from scenarios.faults.client import FASTEST_US, ClientFault
-from scenarios.genesis import home_currency
-from scenarios.genesis_merge import merged
-from scenarios.genesis_spec import PARTY_ROLES, AccountSpec, PartySpec
+from scenarios.market.genesis import home_currency
+from scenarios.market.genesis_merge import merged
+from scenarios.market.genesis_spec import PARTY_ROLES, AccountSpec, PartySpec
 from scenarios.rng import PPM, Stream
 from scenarios.schema import Scenario
 from scenarios.units import Amount, show_amount

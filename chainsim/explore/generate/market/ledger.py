@@ -22,9 +22,10 @@ from nodes.ledger.currencies import MAX_DECIMALS
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.versions import RULES_V1, RULES_V4
 from scenarios.expect_spec import Expect
-from scenarios.genesis import make_genesis
-from scenarios.genesis_merge import by_key, merged
-from scenarios.genesis_spec import (
+from scenarios.keys import Keys
+from scenarios.market.genesis import make_genesis
+from scenarios.market.genesis_merge import by_key, merged
+from scenarios.market.genesis_spec import (
     PARTY_ROLES,
     BalanceSpec,
     GenesisSpec,
@@ -32,8 +33,7 @@ from scenarios.genesis_spec import (
     TaxSpec,
     TermsSpec,
 )
-from scenarios.implied import uncounted_series, with_workloads
-from scenarios.keys import Keys
+from scenarios.market.implied import uncounted_series, with_workloads
 from scenarios.plan.submissions import context_of, of_workload
 from scenarios.rng import PPM, Stream
 from scenarios.schema import Scenario

@@ -7,12 +7,12 @@ from typing import Final
 from msgspec.structs import replace
 
 from nodes.ledger.versions import LATEST_RULES
-from scenarios.genesis import first_business_day
-from scenarios.genesis_merge import NOTHING, merged
-from scenarios.genesis_spec import AccountSpec
+from scenarios.calendar.weekdays import WEEKDAYS, Weekday
+from scenarios.market.genesis import first_business_day
+from scenarios.market.genesis_merge import NOTHING, merged
+from scenarios.market.genesis_spec import AccountSpec
 from scenarios.rng import Stream
 from scenarios.schema import Scenario
-from scenarios.weekdays import WEEKDAYS, Weekday
 
 WEEKENDS: Final[tuple[tuple[Weekday, ...], ...]] = (
     ("saturday", "sunday"),

@@ -13,9 +13,9 @@ from nodes.ledger.calendar import add_months
 from nodes.ledger.records import Rules
 from nodes.ledger.transactions import SeriesDefine
 from nodes.ledger.versions import RULES_V1, RULES_V3, RULES_V5
-from scenarios.genesis import first_business_day, rules_version, under_rules
-from scenarios.genesis_merge import merged
-from scenarios.genesis_spec import (
+from scenarios.market.genesis import first_business_day, rules_version, under_rules
+from scenarios.market.genesis_merge import merged
+from scenarios.market.genesis_spec import (
     PARTY_ROLES,
     GenesisSpec,
     PartySpec,

@@ -8,7 +8,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.results.money.movement import Movement
-from chainsim.results.request_log import RequestRow
+from chainsim.results.transactions.request_log import RequestRow
 from consensus.types import Digest
 from nodes.ledger import transactions as tx
 from nodes.ledger.codes import E_CAP, E_FUNDS

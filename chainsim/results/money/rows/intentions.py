@@ -6,8 +6,8 @@ from functools import cached_property
 from typing import Final
 
 from chainsim.results.money.ending import Ending, refusal
-from chainsim.results.request_log import RequestRow
-from chainsim.results.requests import Requests
+from chainsim.results.transactions.request_log import RequestRow
+from chainsim.results.transactions.requests import Requests
 from nodes.ledger.codes import OK
 from nodes.ledger.references import REPEAT, content_of
 from nodes.ledger.transactions import decode

@@ -13,7 +13,7 @@ from chainsim.results.money.ending import Ending
 from chainsim.results.money.movement import Movement, Plan
 from chainsim.results.money.rows.intentions import Intentions, refusal_of
 from chainsim.results.money.rows.requested import REQUESTING, row_of
-from chainsim.results.request_log import RequestRow
+from chainsim.results.transactions.request_log import RequestRow
 from scenarios.plan.order import body_of
 from scenarios.plan.remedies import TOO_LATE
 

@@ -24,7 +24,7 @@ from chainsim.results.money.movement import Due, Movement, Plan
 from chainsim.results.money.rows import deals
 from chainsim.results.money.rows.intentions import Intentions, refusal_of
 from chainsim.results.money.rows.offers import filled
-from chainsim.results.request_log import RequestRow
+from chainsim.results.transactions.request_log import RequestRow
 from nodes.ledger import transactions as tx
 from nodes.ledger.records import Series
 from scenarios.plan.order import body_of

@@ -29,7 +29,7 @@ from nodes.ledger.issuance.auction_report import (
 from nodes.ledger.receipts import Receipt
 from nodes.ledger.transactions import types_with
 from scenarios.data_files import data_text
-from scenarios.genesis import decimals_of
+from scenarios.market.genesis import decimals_of
 from scenarios.schema import Scenario
 from scenarios.workload.auction import Auction as AuctionWorkload
 

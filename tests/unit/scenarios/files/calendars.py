@@ -6,8 +6,8 @@ from datetime import date
 from pathlib import Path
 
 from scenarios.files.summary import FileSummary
-from scenarios.genesis import holidays
 from scenarios.loader import load_text, resolved_toml
+from scenarios.market.genesis import holidays
 from tests.unit.scenarios.small_scenarios import BARE
 
 DAYS = (date(2021, 3, 23), date(2021, 5, 13), date(2021, 5, 14))

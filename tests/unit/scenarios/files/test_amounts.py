@@ -11,8 +11,8 @@ from pathlib import Path
 import pytest
 
 from scenarios.files.formats import Numbers
-from scenarios.files.money_words import MoneyUnit, unit_of
 from scenarios.files.number_formats import format_unit
+from scenarios.files.quantities.money_words import MoneyUnit, unit_of
 from scenarios.files.records import Entry, Table
 from scenarios.files.sheets import FileError, trimmed
 from scenarios.loader import ScenarioErrors, load_text

@@ -12,11 +12,11 @@ from hypothesis import strategies as st
 
 from chainsim.terminal.data_files import Preview
 from scenarios.files.directory import Directory
-from scenarios.files.log_parties import resolve_parties
+from scenarios.files.logs.log_parties import resolve_parties
 from scenarios.files.options import Reading
-from scenarios.genesis_merge import merged
 from scenarios.loader import ScenarioErrors, load_text
-from scenarios.party_names import name_key
+from scenarios.market.genesis_merge import merged
+from scenarios.market.party_names import name_key
 from scenarios.schema import Scenario
 from tests.unit.scenarios.files.samples import HEADER, NEW, PAY, STEPS, write
 from tests.unit.scenarios.registers import AUCTION, MARKET, holdings

@@ -7,12 +7,12 @@ from pathlib import Path
 
 import pytest
 
-from scenarios.files.icalendar import from_icalendar
+from scenarios.files.calendars.icalendar import from_icalendar
 from scenarios.files.options import FileTable, OptionNeeded
 from scenarios.files.sheets import FileError
-from scenarios.genesis import make_genesis
 from scenarios.keys import Keys
 from scenarios.loader import ScenarioErrors
+from scenarios.market.genesis import make_genesis
 from tests.unit.scenarios.files.calendars import DAYS, EVENT, calendar_days
 from tests.unit.scenarios.files.sovereign_market import sovereign
 

@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from chainsim.runs.build import build
-from scenarios.cities import client_cities, own_matrix
 from scenarios.loader import ScenarioErrors, load_text, resolved_toml
+from scenarios.places.cities import client_cities, own_matrix
 from scenarios.schema import MatrixLatency, Scenario
 from tests.unit.scenarios.files.answers import followed, refused
 from tests.unit.scenarios.files.readings import (

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from scenarios.files.icalendar import from_icalendar
+from scenarios.files.calendars.icalendar import from_icalendar
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.loader import ScenarioErrors
 from tests.unit.scenarios.files.answers import followed, refused

@@ -1,0 +1,1 @@
+"""Measures what Byzantine validators did, and keeps the proofs of it."""

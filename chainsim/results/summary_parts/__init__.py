@@ -1,0 +1,1 @@
+"""The typed values of which a run's ``summary`` consists."""

@@ -1,0 +1,1 @@
+"""Follows each transaction from its planned time to its result, and explains its wait."""

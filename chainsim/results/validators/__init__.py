@@ -1,0 +1,1 @@
+"""The validators and observers of a run: their membership, placement and final state."""

@@ -1,0 +1,83 @@
+"""Judges the expectations about validators' roles, cities and owners, which need no run."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+from typing import Final, Literal
+
+import msgspec
+
+from chainsim.results.downtime.model import HOUR_US, YEAR_HOURS
+from chainsim.results.downtime.wording import cause, length
+from chainsim.results.downtime.yearly import Downtime
+from chainsim.results.summary import ExpectationLine, Shown
+from chainsim.results.validators.coalitions import closest, to_fork, to_halt
+from chainsim.text.quantities import plural
+from consensus.types import Committee
+from scenarios.expect_spec import Group
+from scenarios.reliability_spec import OVERRIDES
+from scenarios.schema import Scenario
+from scenarios.table import ROLES
+from scenarios.units import show_duration
+
+NEEDED: Final = {"halt": to_halt, "fork": to_fork}
+
+
+def alone(
+    scenario: Scenario, harm: Literal["halt", "fork"], group: Group, committees: Sequence[Committee]
+) -> ExpectationLine:
+    """Check that no single role, city or owner can halt or fork the network (``harm``) alone."""
+    share = closest(scenario, group, committees, NEEDED[harm])
+    wanted, got = f"fewer than {plural(share.needed, 'validator')}", str(share.have)
+    if len(committees) > 1:
+        wanted += f" (of {share.n} in epoch {share.epoch}, the closest)"
+    if group not in ROLES:
+        ranked = share.counts.most_common()
+        named = [it for it in ranked if it[1] >= share.needed] or ranked[:1]
+        word = "in" if group == "city" else "of"
+        got = ", ".join(f"{count} {word} {name}" for name, count in named)
+    if harm == "fork" and share.spare <= 0 and committees[0].fault_model == "crash":
+        got += "; the protocol tolerates only crashes, so any one validator can fork it"
+    name = f"{harm}_alone_never {group}"
+    covered = f"among {plural(share.n, 'validator')}"
+    if group not in ROLES:
+        groups = {"city": "cities", "owner": "owners"}[group] if len(share.counts) > 1 else group
+        covered += f" and {len(share.counts)} {groups}"
+    return ExpectationLine(name=name, ok=share.spare > 0, wanted=wanted, got=got, covered=covered)
+
+
+def downtime_within(downtime: Downtime, bound_us: int) -> ExpectationLine:
+    """Checks that the expected downtime per year is certainly within a bound. An incomplete total
+    fails, and so do an estimate whose confidence interval exceeds the bound, and a network in which
+    nothing can fail."""
+    hours, quorum = downtime.hours_per_year, downtime.no_quorum
+    error = quorum.error_hours
+    error += error * downtime.recovery_hours_per_year / (quorum.hours_per_year or 1)
+    got = length(hours) + (f" ± {length(error)}" if error else "")
+    parts = [(it.hours_per_year, cause(it)) for it in quorum.contributors]
+    parts.append((downtime.failover_hours_per_year or 0, "failovers"))
+    parts.append((downtime.recovery_hours_per_year, "recovery after the quorum returns"))
+    largest, name = max(parts)
+    if largest:
+        got += f", of which {length(largest)} from {name}"
+    if downtime.failover_problem:
+        got = f"at least {got}; the total is unknown: {downtime.failover_problem}"
+    if not downtime.units:
+        got = "nothing measured: no time in [reliability] applies to a validator"
+    is_known = bool(downtime.units) and not downtime.failover_problem
+    counts = Counter(unit.kind for unit in downtime.units)
+    units = (
+        f"{counts[kind]} {kind if counts[kind] == 1 else it}" for kind, it in OVERRIDES.items()
+    )
+    when = "; only opening hours count" if downtime.counted_hours_per_year < YEAR_HOURS else ""
+    wanted, excess = f"at most {show_duration(bound_us)}", hours - bound_us / HOUR_US
+    is_missed = is_known and excess > 0
+    return ExpectationLine(
+        name="max_downtime_per_year",
+        ok=is_known and (hours + error) * HOUR_US <= bound_us,
+        covered=f"failures of {', '.join(units)}{when}",
+        wanted=wanted,
+        got=got,
+        readable=Shown(wanted, f"{got}; {length(excess)} too much") if is_missed else msgspec.UNSET,
+    )

@@ -1,0 +1,120 @@
+"""Warns of days on which a market may differ from the named calendar of its country.
+
+The tables come from a comparison with QuantLib (``tests/unit/scenarios/test_calendar_gaps.py``).
+Banks and exchanges don't always close together, so the user decides, and no day changes.
+"""
+
+from __future__ import annotations
+
+import warnings
+from collections.abc import Iterable, Iterator
+from datetime import date, timedelta
+from typing import Any, Final
+
+from nodes.ledger.closed_days import ClosedDays
+from scenarios.calendar.weekdays import show_days
+from scenarios.files.calendars.bank_holidays import whole_days
+from scenarios.files.calendars.countries import YEARS_AHEAD
+from scenarios.files.references import is_country_or_market
+from scenarios.files.summary import FileSummary
+from scenarios.market.genesis import closed_days, first_business_day
+from scenarios.market.genesis_merge import merged
+from scenarios.schema import Scenario
+from scenarios.short_lists import listed
+
+_EXCHANGES: Final = {
+    "CH": "XSWX",
+    "DE": "XETR",
+    "DK": "XCSE",
+    "HR": "XZAG",
+    "ID": "XIDX",
+    "IN": "XNSE",
+    "MX": "XMEX",
+    "MY": "XKLS",
+    "SA": "XSAU",
+    "SI": "XLJU",
+    "TW": "XTAI",
+}
+"""Country -> an exchange with closing days that QuantLib confirms and the country lacks."""
+
+_YEARLY_CLOSURES: Final = {
+    "AR": ((12, 24), (12, 31)),
+    "IN": ((2, 19), (4, 1)),
+    "MT": ((12, 24), (12, 31)),
+    "NO": ((12, 24),),
+    "RS": ((12, 31),),
+    "XBOM": ((2, 19), (4, 1)),
+    "XNSE": ((2, 19), (4, 1)),
+}
+"""Country or market -> the month and day of further dates that QuantLib closes."""
+
+_MOVING_CLOSURES: Final = {
+    "IL": dict.fromkeys(("Pesach", "Shavuot", "Rosh", "Yom Kippur", "Sukkot", "Simchat"), -1),
+    "MT": {"Good Friday": 3},
+}
+"""Country -> part of a holiday's name -> the days from it to a further day that QuantLib closes."""
+
+_Gaps = Iterator[tuple[str, list[date]]]
+"""Warnings, each with the days that it concerns."""
+
+
+def warn_of_calendar_gaps(scenario: Scenario, read: Iterable[FileSummary | str]) -> None:
+    """Add to the summary of each named calendar the gaps that the scenario has not filled."""
+    for summary in read:
+        if isinstance(summary, FileSummary) and is_country_or_market(summary.file):
+            genesis = merged(scenario)
+            closed, first = closed_days(genesis), first_business_day(scenario, genesis)
+            for find in (_exchange_holidays, _further_closures, _weekend_workdays):
+                for text, days in find(_code_of(summary.file), closed, first):
+                    summary.caution(text, days)
+
+
+def _exchange_holidays(code: str, closed: ClosedDays, first: date) -> _Gaps:
+    names = whole_days(_calendar(_EXCHANGES[code], first)) if code in _EXCHANGES else {}
+    if days := [day for day in names if day >= first and day not in closed]:
+        example = f"{days[0]} ({names[days[0]]})"
+        text = f"the country's exchange closes on days that stay open here, such as {example}"
+        remedy = f'add "market:{_EXCHANGES[code]}" or their dates to genesis.calendar'
+        yield f"{text}; to close on them, {remedy}", days
+
+
+def _further_closures(code: str, closed: ClosedDays, first: date) -> _Gaps:
+    dates = {date(year, *day) for day in _YEARLY_CLOSURES.get(code, ()) for year in _years(first)}
+    for name, offset in _MOVING_CLOSURES.get(code, {}).items():
+        dates.update(day + timedelta(offset) for day in _calendar(code, first).get_named(name))
+    if days := [day for day in sorted(dates) if day >= first and day not in closed]:
+        text = f"settlement may stop on days that stay open here: {listed(days)}"
+        yield f"{text}; to close on them, add their dates to genesis.calendar", days
+
+
+def _weekend_workdays(code: str, closed: ClosedDays, first: date) -> _Gaps:
+    calendar = _calendar(code, first)
+    if getattr(calendar, "market", None):
+        return  # an exchange may inherit its country's workdays, but doesn't trade on them
+    worked = sorted(calendar.weekend_workdays)
+    if days := [day for day in worked if day >= first and closed.is_weekend(day)]:
+        example = f"{show_days([days[0].weekday()])} {days[0]}"
+        text = f"the country works on weekend days that stay closed here, such as {example}"
+        remedy = "set genesis.weekend = [] and add the closed weekend days to genesis.calendar"
+        yield f"{text}; to open on them, {remedy}", days
+
+
+def _code_of(name: str) -> str:
+    """The main code of a valid calendar's country or market: ``DE`` for ``country:deu-he``."""
+    from holidays.registry import COUNTRIES, FINANCIAL
+
+    kind, _, codes = name.partition(":")
+    alias = codes.strip().partition("-")[0].upper()
+    entries = (COUNTRIES if kind == "country" else FINANCIAL).values()
+    return next(entry[1] for entry in entries if alias in map(str.upper, entry))
+
+
+def _years(first: date) -> range:
+    return range(first.year, first.year + YEARS_AHEAD + 1)
+
+
+def _calendar(code: str, first: date) -> Any:
+    import holidays
+
+    with warnings.catch_warnings(action="ignore"):  # loading has reported the years it lacks
+        return getattr(holidays, code)(years=_years(first), language="en_US")

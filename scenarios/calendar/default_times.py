@@ -1,0 +1,60 @@
+"""Sets the omitted times of a scenario's workloads so that they fall within opening hours.
+
+The loaded scenario states them like any other time, so a stored copy of it plans the same.
+"""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+import msgspec
+
+from scenarios.calendar.business_days import DayGrid
+from scenarios.calendar.opening_hours import OpeningHours
+from scenarios.market.raw_genesis import tables
+from scenarios.schema import Calendar
+from scenarios.units import UnitError, parse_hours
+from scenarios.workload import WORKLOADS
+from scenarios.workload.steady import Steady
+
+ALL_DAY: Final = "00:00-24:00"
+FROM_MIDNIGHT: Final = {
+    "coupons": ("declare_after", "pay_after", "redeem_after"),
+    "offer": ("settle_after",),
+}
+"""For each kind of workload, the time fields that count from the start of a day. Their defaults are
+shifted all together or not at all, which keeps their order."""
+STARTS_LATER: Final = ("offer", "onboarding")
+"""The kinds of workload without a rate whose default ``start`` moves into the opening hours."""
+
+
+def fill_in(document: dict[str, Any], text: str, days: DayGrid) -> None:
+    """Fill in the workloads' omitted times, in place, to suit the opening hours ``text``.
+
+    A default time counts from the opening. Hours that are shorter than the default day shrink it.
+    """
+    try:
+        parse_hours(text)
+    except UnitError:  # the conversion reports it
+        text = ALL_DAY
+    opens_us, closes_us = OpeningHours(text, days.day_us, days.openings_us).of_day(0)
+    usual_us, offset_us = Calendar().day, OpeningHours(text, days.day_us).of_day(0)[0]
+
+    def after(since_us: int, kind: str, name: str) -> str:
+        [default_us] = (
+            it.default for it in msgspec.structs.fields(WORKLOADS[kind]) if it.name == name
+        )
+        return f"{since_us + default_us * min(usual_us, closes_us - opens_us) // usual_us}us"
+
+    for table in tables(document, "workload"):
+        kind = str(table.get("kind"))
+        if kind in WORKLOADS and issubclass(WORKLOADS[kind], Steady):
+            if not {"start", "stop"} <= table.keys():
+                table.setdefault("within_hours", True)
+            if table.get("within_hours"):
+                table.setdefault("start", f"{opens_us}us")
+            table.setdefault("stop", document.get("duration"))
+        if kind in STARTS_LATER:
+            table.setdefault("start", after(opens_us, kind, "start"))
+        if kind in FROM_MIDNIGHT and table.keys().isdisjoint(FROM_MIDNIGHT[kind]):
+            table |= {name: after(offset_us, kind, name) for name in FROM_MIDNIGHT[kind]}

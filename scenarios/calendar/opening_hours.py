@@ -1,0 +1,101 @@
+"""A market's opening hours (``calendar.hours``) as periods of virtual time."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from itertools import count
+
+import msgspec
+
+from consensus.lazy import lazy
+from scenarios.calendar.business_days import CLOCK_DAY_US, DayGrid
+from scenarios.calendar.real_weeks import StoredWeeks
+from scenarios.units import parse_hours
+
+
+class OpeningHours(msgspec.Struct, frozen=True, dict=True):
+    """The period of each business day in which the market is open; it doesn't include the close.
+
+    A compressed day scales it.
+    """
+
+    text: str
+    """The clock times, such as ``09:00-15:00``."""
+    day_us: int
+    day_starts_us: tuple[int, ...] = ()
+    """The times at which the first days begin, as in ``DayGrid``."""
+    real_weeks: StoredWeeks | msgspec.UnsetType = msgspec.UNSET
+    """Set if closed days take time."""
+
+    @property
+    def clock_us(self) -> int:
+        """The length of a day's opening hours in real time, even if days are compressed."""
+        opens_us, closes_us = self._times_us
+        return closes_us - opens_us
+
+    def of_day(self, number: int) -> tuple[int, int]:
+        """The opening and the close of the business day with this number, from 0."""
+        start_us, length_us = self._days.span_us(number)
+        opens_us, closes_us = (start_us + us * length_us // CLOCK_DAY_US for us in self._times_us)
+        return opens_us, closes_us
+
+    def of_day_at(self, at_us: int) -> tuple[int, int]:
+        """The opening and the close of the last business day that begins by a time."""
+        return self.of_day(self._days.number_at(at_us))
+
+    def __contains__(self, at_us: int) -> bool:
+        opens_us, closes_us = self.of_day_at(at_us)
+        return opens_us <= at_us < closes_us
+
+    def close_after(self, at_us: int) -> int:
+        """The first time after ``at_us`` at which the market closes."""
+        number = self._days.number_at(at_us)
+        return self.of_day(number + (at_us >= self.of_day(number)[1]))[1]
+
+    def extended(self, close_us: int, extension_us: int = CLOCK_DAY_US) -> int:
+        """A close, postponed by some time on the market's clock, but at most until midnight."""
+        start_us, length_us = self._days.span_us(self._days.number_at(close_us - 1))
+        clock_us = min(self._times_us[1] + extension_us, CLOCK_DAY_US)
+        return start_us + clock_us * length_us // CLOCK_DAY_US
+
+    def extension_until(self, close_us: int, at_us: int) -> int:
+        """The shortest extension that postpones a close until ``at_us``; see ``extended``."""
+        start_us, length_us = self._days.span_us(self._days.number_at(close_us - 1))
+        return max(0, -((start_us - at_us) * CLOCK_DAY_US // length_us) - self._times_us[1])
+
+    def periods(self, from_us: int, until_us: int) -> Iterator[tuple[int, int]]:
+        """Yield the start and the end of each open period between two times."""
+        for opens_us, closes_us in map(self.of_day, count(self._days.number_at(from_us))):
+            if opens_us >= until_us:
+                return
+            if max(opens_us, from_us) < min(closes_us, until_us):
+                yield max(opens_us, from_us), min(closes_us, until_us)
+
+    def within(self, from_us: int, until_us: int) -> int:
+        """The time for which the market is open between two times."""
+        return total_us(self.periods(from_us, until_us))
+
+    @lazy
+    def _times_us(self) -> tuple[int, int]:
+        return parse_hours(self.text)
+
+    @lazy
+    def _days(self) -> DayGrid:
+        if self.real_weeks:
+            return self.real_weeks.timetable(self.day_starts_us)
+        return DayGrid(self.day_us, self.day_starts_us)
+
+
+def total_us(periods: Iterable[tuple[int, int]]) -> int:
+    """The total length of some periods."""
+    return sum(until_us - from_us for from_us, until_us in periods)
+
+
+def placed(offsets_us: Iterable[int], periods: Iterable[tuple[int, int]]) -> Iterator[int]:
+    """Convert ascending offsets, which count only time within ``periods``, to virtual times."""
+    remaining, passed_us, until_us = iter(periods), 0, 0
+    for offset_us in offsets_us:
+        while offset_us >= passed_us:
+            from_us, until_us = next(remaining)
+            passed_us += until_us - from_us
+        yield until_us - (passed_us - offset_us)

@@ -1,0 +1,84 @@
+"""The timetable of ``day = "24h"`` under schema 3, whose clock runs through closed days.
+
+Business days keep their numbers and their 24 hours. Weekends and holidays lie between them, so a
+timer or a repair that begins on Friday evening may end on Saturday.
+"""
+
+from __future__ import annotations
+
+import datetime
+from collections.abc import Iterator
+
+import msgspec
+
+from nodes.ledger.closed_days import ClosedDays, Weekend
+from scenarios.calendar.business_days import CLOCK_DAY_US, LAST_DAY, TICK, Timetable
+
+
+class RealWeeks(Timetable):
+    """A timetable in which each closed day takes 24 hours.
+
+    If a script opens the next business day sooner than that, the closed days are cut short.
+    """
+
+    def number_at(self, at_us: int) -> int:
+        if at_us < self.openings_us[-1]:
+            return super().number_at(at_us)
+        passed = (at_us - self.openings_us[-1]) // CLOCK_DAY_US
+        return self._number_from(self._ordinal_of(len(self.openings_us) - 1) + passed + 1) - 1
+
+    def span_us(self, number: int) -> tuple[int, int]:
+        last = len(self.openings_us) - 1
+        if number >= last:
+            passed = self._ordinal_of(number) - self._ordinal_of(last)
+            return self.openings_us[-1] + passed * CLOCK_DAY_US, CLOCK_DAY_US
+        start_us, gap_us = super().span_us(number)
+        closed_us = (self._ordinal_of(number + 1) - self._ordinal_of(number) - 1) * CLOCK_DAY_US
+        return start_us, min(gap_us, max(CLOCK_DAY_US, gap_us - closed_us))
+
+    def __contains__(self, at_us: int) -> bool:
+        return at_us < self.end_of(self.number_at(at_us))
+
+    def periods(self, from_us: int, until_us: int) -> Iterator[tuple[int, int]]:
+        """Yield the start and the end of each run of business days between two times."""
+        while (from_us := self._open_from(from_us)) < until_us:
+            close_us = from_us
+            while close_us < until_us and close_us in self:
+                close_us = self.end_after(close_us)
+            yield from_us, min(close_us, until_us)
+            from_us = close_us
+
+    def within(self, from_us: int, until_us: int) -> int:
+        return sum(end_us - start_us for start_us, end_us in self.periods(from_us, until_us))
+
+    def day_at(self, at_us: int) -> tuple[datetime.date, int, int]:
+        number = self.number_at(at_us)
+        if at_us < (end_us := self.end_of(number)):
+            return super().day_at(at_us)
+        passed = (at_us - end_us) // CLOCK_DAY_US
+        ordinal = min(self._ordinal_of(number) + 1 + passed, LAST_DAY.toordinal())
+        start_us = end_us + passed * CLOCK_DAY_US
+        length_us = min(CLOCK_DAY_US, self.span_us(number + 1)[0] - start_us)
+        return datetime.date.fromordinal(ordinal), start_us, length_us
+
+    def _open_from(self, at_us: int) -> int:
+        """The first time from ``at_us`` on that belongs to a business day."""
+        return at_us if at_us in self else self.span_us(self.number_at(at_us) + 1)[0]
+
+    def _time_on_closed_day(self, moment: datetime.datetime) -> int:
+        following = self._number_from(moment.toordinal())
+        closed_since = datetime.datetime.fromordinal(self._ordinal_of(following - 1) + 1)
+        at_us = self.end_of(following - 1) + (moment - closed_since) // TICK
+        return min(at_us, self.span_us(following)[0])
+
+
+class StoredWeeks(msgspec.Struct, frozen=True):
+    """The dates of a ``RealWeeks``, in the form that a run's summary stores."""
+
+    first: datetime.date
+    holidays: tuple[datetime.date, ...]
+    weekend: Weekend
+
+    def timetable(self, openings_us: tuple[int, ...]) -> RealWeeks:
+        closed = ClosedDays(frozenset(self.holidays), self.weekend)
+        return RealWeeks(self.first, closed, CLOCK_DAY_US, openings_us)

@@ -1,0 +1,31 @@
+"""The ``Timetable`` of a scenario, which converts between its virtual time and business dates."""
+
+from __future__ import annotations
+
+from scenarios.calendar.business_days import CLOCK_DAY_US, Timetable
+from scenarios.keys import Keys
+from scenarios.market.genesis import make_genesis
+from scenarios.plan.openings import planned_days, real_weeks_of
+from scenarios.plan.submissions import context_of
+from scenarios.schema import Scenario
+from scenarios.workload.days import Days
+from scenarios.workload.market import Market
+
+__all__ = ["CLOCK_DAY_US", "Timetable", "timetable_of"]
+
+
+def timetable_of(scenario: Scenario, *, drawn: bool = True) -> Timetable:
+    """The timetable of a scenario, whose days a ``days``, ``market`` or ``script`` workload opens.
+
+    The random holidays of a ``market`` workload are included only if ``drawn`` is set.
+    """
+    if weeks := real_weeks_of(scenario):
+        return weeks
+    first, closed, openings_us = planned_days(scenario)
+    workloads = scenario.workload
+    market = next((it for it in workloads if isinstance(it, Market)), None)
+    if drawn and market is not None and not any(isinstance(it, Days) for it in workloads):
+        keys = Keys(scenario.seed, "fast")
+        context = context_of(scenario, make_genesis(scenario, keys), keys, workloads.index(market))
+        closed = market.plan(context).closed
+    return Timetable(first, closed, scenario.calendar.day, openings_us)

@@ -1,0 +1,163 @@
+"""Calendars of countries and markets from the ``holidays`` package: ``country:DE-HE``.
+
+They are replaced by their dates when a scenario loads, so a stored run doesn't depend on the
+package's version.
+"""
+
+from __future__ import annotations
+
+import warnings
+from collections import Counter
+from datetime import date, timedelta
+from itertools import chain
+from typing import Any, Final
+
+from nodes.ledger.instruments.registry import EARLIEST_YEAR, LATEST_YEAR
+from scenarios.errors import did_you_mean, quoted
+from scenarios.files.calendars.bank_holidays import (
+    Named,
+    estimates,
+    further_bank_holidays,
+    possible_bank_holidays,
+    whole_days,
+)
+from scenarios.files.calendars.holidays import extent
+from scenarios.files.calendars.weekends import Weekends, weekly_closures
+from scenarios.files.sheets import FileError
+from scenarios.files.summary import FileSummary
+from scenarios.meanings import Meanings
+from scenarios.short_lists import listed
+
+YEARS_AHEAD: Final = 30
+"""The years after the first business day that a calendar covers: the life of a long bond."""
+
+_SAMPLE_YEARS: Final = range(2023, 2026)
+_ESTIMATE_ERRORS: Final = range(-2, 3)
+"""The days by which an estimated holiday may move, and so fall into a run."""
+
+
+def named_holidays(
+    name: str,
+    first_year: int,
+    summary: FileSummary,
+    meanings: Meanings,
+    weekends: Weekends | None = None,
+) -> list[date]:
+    """The holidays of ``country:CODE[-REGION]`` or ``market:CODE``, from the year before
+    ``first_year``. Warnings go to ``summary``, and the weekend to ``weekends``.
+    Raises ``FileError``."""
+    if not EARLIEST_YEAR <= first_year <= LATEST_YEAR:
+        return []  # validation reports calendar.start
+    is_country = name.startswith("country:")
+    with warnings.catch_warnings(record=True) as caught:
+        warnings.simplefilter("always")
+        calendar = _calendar(name, range(first_year - 1, first_year + YEARS_AHEAD + 1))
+        further = further_bank_holidays(calendar) if is_country else {}
+        possible = possible_bank_holidays(calendar) if is_country else {}
+        estimated = [it for it in estimates(calendar).items() if it[0].year >= first_year]
+    days = sorted(whole_days(calendar) | (further if meanings.bank_holidays else {}))
+    if not any(day.year == first_year for day in days):
+        known = f"{calendar.start_year} to {calendar.end_year}"
+        raise FileError(f"{name} has no holidays in {first_year}; it covers {known}")
+    summary.rows = len(days)
+    summary.note(extent(days))
+    if estimated:
+        day, title = estimated[0]
+        summary.caution(
+            f"{len(estimated)} dates are estimated, the first being {day}, "
+            f"{title}; check them against the official list",
+            (day + timedelta(error) for day, _ in estimated for error in _ESTIMATE_ERRORS),
+        )
+    if weekends:
+        closures = weekly_closures(calendar.is_weekend, first_year, days[-1].year)
+        weekends.add(closures, summary, lambda: _or_market(calendar) if is_country else "")
+    for warning in caught:
+        if warning.category is UserWarning:
+            summary.caution(str(warning.message))
+    if not meanings.bank_holidays and (example := _example(further, first_year)):
+        text = f"banks also close on days that stay open here, such as {example}"
+        summary.caution(f"{text}; to close on them, set schema = 3{_or_market(calendar)}", further)
+    if example := _example(possible, first_year):
+        text = f"banks may also close on optional or government holidays, such as {example}"
+        summary.caution(
+            f"{text}; to close on them, add their dates{_or_market(calendar)}", possible
+        )
+    if is_country and not calendar.subdiv:
+        _warn_of_regions(calendar, {*calendar, *days}, range(first_year, first_year + 2), summary)
+    return days
+
+
+def _example(days: Named, first_year: int) -> str:
+    """The date and name of the first of some holidays from a year on; empty if there is none."""
+    return next((f"{day} ({name})" for day, name in days.items() if day.year >= first_year), "")
+
+
+def _or_market(country: Any) -> str:
+    """The end of a remedy that suggests the calendars of a country's markets, if it has any."""
+    markets = _markets_of(country)
+    return f", or name a market ({listed(markets, 4)})" if markets else ""
+
+
+def _warn_of_regions(national: Any, closed: set[date], years: range, summary: FileSummary) -> None:
+    """Warn if regions close on further weekdays. If all do, the national calendar is right nowhere,
+    so the closing line of a run repeats the warning."""
+    further: dict[str, list[tuple[date, str]]] = {}
+    for region in national.subdivisions:
+        name = f"country:{national.country}-{region}"
+        days = sorted(_calendar(name, years).items())
+        if own := [it for it in days if it[0] not in closed and not national.is_weekend(it[0])]:
+            further[name] = own
+    if not further:
+        return
+    (day, title), _ = Counter(chain(*further.values())).most_common(1)[0]
+    is_everywhere = len(further) == len(national.subdivisions)
+    text = f"{'all' if is_everywhere else 'some'} regions have further holidays, such as {day} "
+    text += f"({title}); to close on them, name a region ({listed(further, 4)})"
+    if markets := _markets_of(national):
+        text += f" or a market ({listed(markets, 4)})"
+    if is_everywhere:
+        summary.warn(text)
+    else:
+        summary.caution(text, (day for day, _ in chain(*further.values())))
+
+
+def _markets_of(national: Any) -> list[str]:
+    """The markets that the package derives from a country. It doesn't link all of them, so without
+    any, those that are closed on all the country's holidays in a sample of years."""
+    import holidays
+
+    codes = (entry[1] for entry in holidays.registry.FINANCIAL.values())
+    markets = {f"market:{code}": getattr(holidays, code)() for code in codes}
+    parents = {name: getattr(it, "parent_entity", None) or () for name, it in markets.items()}
+    if derived := [name for name, parent in parents.items() if isinstance(national, parent)]:
+        return derived
+    days = [day for day in type(national)(years=_SAMPLE_YEARS) if not national.is_weekend(day)]
+    return [name for name, market in markets.items() if all(day in market for day in days)]
+
+
+def _calendar(name: str, years: range) -> Any:
+    """Build the calendar of public holidays, and of bank holidays where these are listed apart."""
+    import holidays
+
+    kind, _, codes = name.partition(":")
+    code, _, region = codes.strip().partition("-")
+    is_country = kind == "country"
+    known = holidays.registry.COUNTRIES if is_country else holidays.registry.FINANCIAL
+    names = {alias.upper(): entry[1] for entry in known.values() for alias in entry}
+    if code.upper() not in names:
+        example = "an ISO 3166 code, like DE" if is_country else "a code like ECB, NYSE or XLON"
+        hint = did_you_mean(code.upper(), names)
+        raise FileError(f"unknown {kind} {quoted(code)}{hint}; expected {example}")
+    build = getattr(holidays, names[code.upper()])
+    plain = build()
+    regions = {it.upper(): it for it in (*plain.subdivisions, *plain.subdivisions_aliases)}
+    if region and region.upper() not in regions:
+        there = ", ".join(plain.subdivisions) or "none"
+        raise FileError(f"{code} has no region {quoted(region)}; it has {there}")
+    bank = ("bank",) if "bank" in plain.supported_categories else ()
+    return build(
+        years=years,
+        subdiv=regions.get(region.upper()),
+        categories=(plain.default_category, *bank),
+        language="en_US",
+    )

@@ -1,0 +1,182 @@
+"""Holidays from a table with a column of dates, or a bare list of dates."""
+
+from __future__ import annotations
+
+import datetime
+import re
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
+from typing import Final
+
+from msgspec.structs import replace
+
+from scenarios.files import table
+from scenarios.files.calendars import regions
+from scenarios.files.formats import AmbiguousOrder, Dates, Unclear
+from scenarios.files.header import Column, Header, find
+from scenarios.files.options import OptionNeeded, Reading
+from scenarios.files.records import SECTION, Record, Table
+from scenarios.files.remedies import converted
+from scenarios.files.sheets import Cell, FileError, Remedy, Sheet, same, words
+from scenarios.files.unused import account_for
+from scenarios.syntax.toml_writer import inline
+
+LONGEST: Final = 60
+"""The maximum length of one holiday in days; a longer one is treated as an input error."""
+
+Days = list[tuple[datetime.date, int]]
+"""Holiday dates, each with its line number in the source file."""
+
+_COLUMNS: Final = (
+    Column("date", ("date", "dates", "holiday date", "start date", "start", "from", "from date")),
+    Column(
+        "until",
+        ("end date", "end", "to", "until", "to date"),
+        required=False,
+        meaning="its last day",
+    ),
+)
+_OF_KIND: Final = re.compile(r"\b(types?|typ|tipo|kind|category|status|class)\b")
+_NAMES: Final = (
+    r"((public|bank) )?holidays?( name| description)?|((local|english) )?name|event|occasion|title"
+    r"|summary|(week ?)?days?( name| of( the)? week)?|month|year"
+)
+"""The headers of columns that only name a holiday or repeat its date."""
+
+
+def holidays(sheets: list[Sheet], options: Reading) -> Days:
+    """Read holiday dates from a table, in file order. Raises ``FileError``."""
+    try:
+        header = find(sheets, _COLUMNS, options)
+    except FileError as error:
+        bare = _bare_list(sheets, has_remedy=isinstance(error, OptionNeeded))
+        if bare is None:
+            raise
+        header = bare
+    chosen = _chosen_regions(header, options)
+    others = {name: it for name, it in options.where.items() if name not in chosen}
+    found = table.read(header, _COLUMNS, replace(options, where=others))
+    records, summary = list(found.records), options.summary
+    for name, index in chosen.items():
+        wanted = options.where[name]
+        regions.check_choice(name, [it.at(index) for it in records], wanted, options)
+        regions.question_general(name, list(_dated(found, records, index)), options)
+        records = [it for it in records if regions.applies(it.at(index), wanted)]
+    if not records:
+        raise FileError("no holiday is left; choose another region in where", remedy=Remedy.STATED)
+    summary.rows = len(records)
+    found = replace(found, records=tuple(records))
+    for index in account_for(found, _COLUMNS, options, harmless=_NAMES):
+        _doubt_flag(found, index, options)
+
+    def days_of(record: Record) -> Days:
+        if "date" not in record.cells and record.at(0) and not any(record.row[1:]):
+            text = "the date is missing; if this is a heading, select its rows with where = "
+            raise FileError(text + inline({SECTION: record.at(0)}), record.line)
+        first = found.date(record.required("date"))
+        last = found.date(record.cells["until"]) if "until" in record.cells else first
+        if options.ends == "exclusive" and "until" in record.cells:
+            if last <= first:
+                text = 'with ends = "exclusive", a holiday must end after its first day'
+                raise FileError(
+                    f"{text}; correct the row or the option", record.line, 0, Remedy.STATED
+                )
+            last -= datetime.timedelta(1)
+        return list(span(first, last, record.line))
+
+    entries = converted(found, days_of, options, records)[0]
+    # Most holidays last one day, so a calendar without any probably names the day after each.
+    if options.ends is None and all(len(entry) > 1 for entry in entries):
+        cause = "no holiday ends on its first day, and each end date is taken to be closed too"
+        question = 'if it is, write "inclusive"; if it is the day after the holiday'
+        options.warn(cause, question, records[0].line, ends="exclusive")
+    days = [day for entry in entries for day in entry]
+    summary.note(extent(day for day, _ in days))
+    for line, cause in closed_weeks(days, options):
+        if str(line) not in options.lines:
+            question = "list only holidays, or select them with where; if the market does close"
+            options.warn(cause, question, line, lines={str(line): "record"})
+    return days
+
+
+def _doubt_flag(found: Table, index: int, options: Reading) -> None:
+    """Warn of an unread column with two values, unless they only repeat a part of the date."""
+    rows, header = list(_dated(found, list(found.records), index)), found.unread[index]
+    values = sorted({it.casefold() for it, _ in rows})
+    repeats_date = all(it.title() in f"{day:%Y %B %b %A %a}".split() for it, day in rows)
+    if len(values) == 2 < len(rows) and not repeats_date:
+        cause = f'every row closes the market, whether "{header}" is "{values[0]}" or "{values[1]}"'
+        question = f"select the holidays with where = {inline({header: 'VALUE'})}; if all rows are"
+        options.warn(cause, f"{question} holidays", found.records[0].line, ignore=[header])
+
+
+def closed_weeks(days: Days, options: Reading) -> Iterator[tuple[int, str]]:
+    """Yield the first line and a description of the first two weeks without a business day."""
+    lines = {day.toordinal(): line for day, line in days}
+    for day, line in sorted(days):
+        weekdays = (n for n in range(14) if (day.weekday() + n) % 7 not in options.weekend)
+        if all(day.toordinal() + n in lines for n in weekdays):
+            yield line, f"the file closes the market for two weeks or more from {day}"
+            return
+
+
+def _dated(found: Table, records: list[Record], index: int) -> Iterator[tuple[str, datetime.date]]:
+    """Yield the cell at ``index`` and the date of each record that has a readable one."""
+    for record in records:
+        with suppress(FileError):
+            yield record.at(index), found.date(record.required("date"))
+
+
+def _chosen_regions(header: Header, options: Reading) -> dict[str, int]:
+    """The indexes of the region columns that the option ``where`` filters by."""
+    rows, chosen = header.sheet.rows[header.index + 1 :], {}
+    for name in options.where:
+        for index in (n for n, cell in enumerate(header.title) if same(cell, name)):
+            cells = [str(row.cells[index]) for row in rows if index < len(row.cells)]
+            has_general = not _OF_KIND.search(words(name)) and any(map(regions.is_all, cells))
+            if has_general or regions.names_regions(name, cells):
+                chosen[name] = index
+    return chosen
+
+
+def _bare_list(sheets: list[Sheet], *, has_remedy: bool) -> Header | None:
+    """Detect a headerless list with one date per row below any titles. Raises ``FileError``."""
+    for sheet in sheets:
+        dates = [[n for n, cell in enumerate(row.cells) if _is_date(cell)] for row in sheet.rows]
+        first = next((index for index, found in enumerate(dates) if found), None)
+        above = (str(cell) for row in sheet.rows[:first] for cell in row.cells)
+        if first is None or any(re.search(r"(?<!\d)\d\d?(?!\d)", text) for text in above):
+            continue  # a line with a day number is an unreadable date, not a title
+        for row, found in zip(sheet.rows, dates, strict=True):
+            if len(found) > 1 and first and has_remedy:
+                return None  # a table whose headers are unknown
+            if len(found) > 1:
+                text = 'a second date; put one in each row, or add the header "date, end date"'
+                raise FileError(text, row.line, found[1] + 1, Remedy.STATED)
+        return Header(sheet, first - 1, {dates[first][0]: ("date", "")})
+    return None
+
+
+def _is_date(cell: Cell) -> bool:
+    try:
+        Dates((str(cell), "31/1/2000"), None).date(str(cell))  # day first, unless it can't be
+    except Unclear as error:
+        return isinstance(error, AmbiguousOrder)
+    return True
+
+
+def extent(days: Iterable[datetime.date]) -> str:
+    """Describe a calendar by its number of holidays, and its first and last."""
+    found = sorted(set(days))
+    return f"closed days: {len(found):,}" + (f", from {found[0]} to {found[-1]}" if found else "")
+
+
+def span(
+    first: datetime.date, last: datetime.date, line: int
+) -> Iterator[tuple[datetime.date, int]]:
+    """Yield (date, line) for each day from ``first`` to ``last``. Raises ``FileError``."""
+    length = (last - first).days + 1
+    if not 1 <= length <= LONGEST:
+        raise FileError(f"a holiday of {length} days ({first} to {last}) is implausible", line)
+    for number in range(length):
+        yield first + datetime.timedelta(number), line

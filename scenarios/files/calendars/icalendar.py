@@ -1,0 +1,348 @@
+"""Reads the days on which a market is closed from an iCalendar file (RFC 5545).
+
+Public calendars also list observances, half days and regional holidays. The first two leave the
+market open; for the last, the scenario must say which apply.
+"""
+
+from __future__ import annotations
+
+import re
+import warnings
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator
+from datetime import date, datetime, time, timedelta, tzinfo
+from itertools import starmap
+from typing import Any, Final
+from zoneinfo import ZoneInfo
+
+from msgspec.structs import asdict
+
+from scenarios.errors import WithRemedy, quoted
+from scenarios.files.calendars import regions
+from scenarios.files.calendars.holidays import Days, closed_weeks, extent, span
+from scenarios.files.calendars.recurrence import LAST_YEAR, Timing, Zones, listed
+from scenarios.files.options import FileTable, OptionNeeded, Reading
+from scenarios.files.sheets import FileError, Remedy
+from scenarios.files.unused import question
+from scenarios.short_lists import listed as first_few
+from scenarios.syntax.toml_writer import inline
+
+__all__ = ["ICALENDAR", "LAST_YEAR", "from_icalendar"]
+
+ICALENDAR: Final = ("begin:vcalendar", "begin:vevent")
+"""The prefixes, in lower case, by which an iCalendar file is recognised."""
+MAX_LINES: Final = 200_000
+MAX_DAYS: Final = 200_000
+"""The maximum number of occurrences and days that all events expand to."""
+MAX_TITLES: Final = 500
+"""The number of holiday titles to list, so that a reader can spot events that are no holidays."""
+MAX_PROPERTIES: Final = 100
+"""The maximum number of distinct properties that are checked for regions and kinds of event."""
+BUSINESS_HOURS: Final = (time(9), time(16))
+"""An event with start and end times closes the market only if it covers these hours."""
+
+_OBSERVANCE: Final = re.compile(
+    r"(?im)(?:^|\()(?:observances?|(?:optional|restricted) holiday|not a public holiday|season"
+    r"|gedenktag|journée d.observance|célébration|celebración|ricorrenza|data comemorativa)"
+    r"(?:$|[).:]| in\b)|补班|補班"
+)
+_HALF_DAY: Final = re.compile(r"(?i)half[- ]day|early clos(?:e|ing|ure)|clos(?:es?|ing) early")
+_REGIONAL: Final = re.compile(r"(?im)^(?:public )?holiday in:? |regional holiday|local holiday")
+_CODES_IN_TITLE: Final = re.compile(r"\(([A-Z][A-Z-]{1,5}(?:[,/] ?[A-Z][A-Z-]{1,5})*)\)")
+
+
+def from_icalendar(text: str, options: FileTable | None = None) -> Days:
+    """The closed dates, each with the line of its event. Raises ``FileError``."""
+    if not isinstance(options, Reading):
+        options = Reading(**asdict(options or FileTable(file="")), currencies={})
+    options.refuse_others("iCalendar", "encoding", "timezone", "closed", "open", "where", "ignore")
+    events = list(_events(text, options))
+    reader = _Reader(options, [event for event, _, _ in events])
+    for (event, zones, line), places in zip(events, reader.places, strict=True):
+        try:
+            reader.read(event, places, zones, line)
+        except (ValueError, OverflowError, TypeError, IndexError) as error:
+            raise FileError(
+                f"the event {quoted(_title(event))} {error}",
+                line,
+                remedy=Remedy.EVENT.unless_stated(error),
+            ) from None
+    if not events:
+        raise FileError("the calendar has no events", remedy=Remedy.EXPORT)
+    reader.check_properties()
+    days, summary = reader.days(), options.summary
+    summary.rows = len(events)
+    summary.note(extent(day for day, _ in days))
+    for line, cause in closed_weeks(days, options):
+        event = next(it for it, _, start in events if start == line)
+        if not _mentions(event, options.closed):
+            question = "name the events that are no holidays in open; if the market does close"
+            options.warn(cause, question, line, closed=[_title(event)])
+    if reader.closing:
+        summary.note(f"closed on: {first_few(map(inline, reader.closing), MAX_TITLES)}")
+    for why, names in reader.left_open.items():
+        summary.note(f"open on {why}: {first_few(map(quoted, names))}")
+    summary.note('to correct an event, add the option open = ["its title"] or closed = [...]')
+    return days
+
+
+def _events(text: str, options: FileTable) -> Iterator[tuple[Any, Zones, int]]:
+    """Yield each VEVENT with its calendar's time zones and its line."""
+    from icalendar import Calendar
+
+    lines = text.replace("\r\n", "\n").replace("\r", "\n").split("\n")
+    if len(lines) > MAX_LINES:
+        raise FileError(
+            f"the calendar has more than {MAX_LINES:,} lines; export fewer years",
+            remedy=Remedy.STATED,
+        )
+    starts = (n for n, line in enumerate(lines, 1) if line.strip().upper() == "BEGIN:VEVENT")
+    # Hand-edited files have spaces after BEGIN and END lines.
+    lines = [it.rstrip() if it.upper().startswith(("BEGIN:", "END:")) else it for it in lines]
+    try:
+        with warnings.catch_warnings(action="ignore"):
+            calendars: Any = Calendar.from_ical("\r\n".join(lines).strip().encode(), multiple=True)
+        walked = [(it, it.walk("VEVENT"), it.walk("VTIMEZONE")) for it in calendars]
+    except MemoryError:
+        raise
+    except Exception as error:  # the library raises various types for malformed input
+        raise FileError(
+            f"the file can't be read as iCalendar: {str(error)[:200]}", remedy=Remedy.EXPORT
+        ) from None
+    if not calendars or text.upper().count("BEGIN:VCALENDAR") > len(calendars):
+        raise FileError(
+            "the calendar is truncated: END:VEVENT or END:VCALENDAR is missing",
+            remedy=Remedy.EXPORT,
+        )
+    chosen = _zone(options.timezone or "")
+    if options.timezone and chosen is None:
+        raise FileError(
+            f'unknown timezone {quoted(options.timezone)}; expected one like "Asia/Dubai"'
+        )
+    for calendar, events, defined in walked:
+        only = defined[0].get("TZID", "") if len(defined) == 1 else ""
+        zones = Zones(chosen, _zone(str(calendar.get("X-WR-TIMEZONE", only))))
+        for event in events:
+            yield event, zones, next(starts, 0)
+
+
+def _zone(name: str) -> tzinfo | None:
+    try:
+        return ZoneInfo(name.strip())
+    except (KeyError, ValueError, OSError):
+        return None
+
+
+def _title(event: Any) -> str:
+    return " ".join(map(str, listed(event, "SUMMARY"))).strip() or "without a title"
+
+
+def _identity(event: Any) -> tuple[str, str]:
+    """The UID and RECURRENCE-ID, which all revisions of an event share."""
+    changed = "".join(str(it.to_ical()) for it in listed(event, "RECURRENCE-ID"))
+    return str(event.get("UID", "")), changed
+
+
+def _revision(event: Any) -> int:
+    number = event.get("SEQUENCE", 0)
+    return number if isinstance(number, int) else 0
+
+
+_TIMES: Final = ("DTSTART", "DTEND", "DURATION", "RRULE", "RDATE", "EXDATE", "RECURRENCE-ID")
+_BOOKKEEPING: Final = ("UID", "DTSTAMP", "CREATED", "LAST-MODIFIED", "SEQUENCE")
+_ABSENT: Final = "(none)"
+"""The value of a label that an event lacks. An empty value would mean all regions."""
+_FEW: Final = 12
+
+
+class _Reader:
+    """Collects the closed days of a file's events, and the events that leave the market open."""
+
+    def __init__(self, options: Reading, events: list[Any]) -> None:
+        self._options: Final = options
+        self._single: Days = []
+        self._recurring: Days = []
+        self._count = 0
+        self._latest: Final[dict[tuple[str, str], int]] = defaultdict(int)
+        self._replaced: Final[dict[str, list[date]]] = defaultdict(list)
+        self._series: Final[set[str]] = set()
+        has_codes = any(regions.is_code(name) for it in events for name in _categories(it))
+        self._labels: Final[set[str]] = set()
+        self.places: Final = list(map(_places, events))
+        """For each event, the properties that it has and that may select it."""
+        for event, places in zip(events, self.places, strict=True):
+            labels = _labels(event, places, has_codes)
+            places.update(sorted(labels.items()))
+            self._labels.update(labels)
+        self._kept: Final[list[dict[str, str]]] = []
+        """For each holiday, the event properties that may select it."""
+        self._unselected: Final[list[dict[str, str]]] = []
+        self.closing: Final[dict[str, None]] = {}
+        self.left_open: Final[dict[str, dict[str, None]]] = defaultdict(dict)
+        """The titles of the events on which the market stays open, grouped by the reason."""
+        for event in events:
+            key = _identity(event)
+            self._latest[key] = max(self._latest[key], _revision(event))
+            if "RRULE" in event:
+                self._series.add(key[0])
+            if key[1] and not any(name == "RECURRENCE-ID" for name, _ in event.errors):
+                self._replaced[key[0]] += [it.dt for it in listed(event, "RECURRENCE-ID")]
+
+    def days(self) -> Days:
+        """All closed days. If there are one-off events, recurrences are limited to their years, so
+        that a year whose movable holidays are missing does not appear covered."""
+        years = {day.year for day, _ in self._single}
+        return self._single + [it for it in self._recurring if not years or it[0].year in years]
+
+    def read(self, event: Any, places: dict[str, str], zones: Zones, line: int) -> None:
+        """Add the days of an event. Raises ``ValueError`` and ``FileError``."""
+        for name, problem in event.errors:
+            if name in _TIMES:
+                raise ValueError(f"has an invalid {name}: {problem[:120]}")
+        uid, changed = key = _identity(event)
+        if any("RANGE" in it.params for it in listed(event, "RECURRENCE-ID")):
+            raise WithRemedy("changes all later occurrences: end the rule, and start another")
+        forced = _mentions(event, self._options.closed)
+        if uid and _revision(event) < self._latest[key]:
+            why = "dates that were revised"
+        elif str(event.get("STATUS", "")).strip().upper() == "CANCELLED":
+            why = "cancelled events"
+        else:
+            why = "" if forced else self._why_open(event, line)
+        if "CATEGORIES" in self._labels:
+            places["CATEGORIES"] = places["CATEGORIES"] or _ABSENT
+        chosen = ((self._cell(places, k.upper()), it) for k, it in self._options.where.items())
+        if not (why or forced or all(starmap(regions.applies, chosen))):
+            why = "holidays of other regions or kinds"
+            self._unselected.append(places)
+        if why:
+            self.left_open[why][_title(event)] = None
+            return
+        recurs = "RRULE" in event
+        replaced = self._replaced[uid] if not changed and (recurs or "RDATE" in event) else ()
+        found = self._recurring if recurs or (changed and uid in self._series) else self._single
+        before = len(found)
+        for start, end in Timing(event, zones).periods(replaced):
+            days = _covered(start, end, line, partly=forced)
+            if days:
+                self.closing[_title(event)] = None
+            else:
+                self.left_open["part days"][_title(event)] = None
+            found += days
+            self._count += len(days) or 1
+            if self._count > MAX_DAYS:
+                raise FileError(
+                    f"has more than {MAX_DAYS:,} days; end its rules with UNTIL",
+                    line,
+                    remedy=Remedy.STATED,
+                )
+        if len(found) > before and not forced:
+            self._kept.append(places)
+
+    def check_properties(self) -> None:
+        """Report the properties that may limit holidays to some regions or kinds of event."""
+        options, unused = self._options, {}
+        chosen = {name.upper(): wanted for name, wanted in options.where.items()}
+        titles = len(self.closing)
+        for name in dict.fromkeys([*chosen, *self._properties()]):
+            cells = [self._cell(places, name) for places in self._kept]
+            is_text = name in self._labels and not name.endswith(("CATEGORIES", "TRANSP", "CLASS"))
+            most = min(titles - 1, max(_FEW, titles // 2)) if is_text else len(cells)
+            if name in chosen:
+                cells += [self._cell(places, name) for places in self._unselected]
+                regions.check_choice(name, cells, chosen[name], options)
+            elif 1 < len(set(cells)) <= most:
+                unused[name] = cells
+        remark = '; these may name regions or kinds of event; "only A|B" closes the market for '
+        remark += "those values, and for the holidays of all regions"
+        remark += "; SUMMARY stands for the brackets in titles" if "SUMMARY" in unused else ""
+        question(unused, options, (), remark)
+
+    def _properties(self) -> list[str]:
+        """The holidays' properties that aren't ignored. If there are too many to ask about, a
+        warning names the rarest instead."""
+        uses = Counter(name for it in self._kept for name in it)
+        names = [it for it in uses if not self._options.ignores(it)]
+        least = max(sorted(uses[it] for it in names)[:-MAX_PROPERTIES], default=0)
+        if rare := [it for it in names if uses[it] <= least]:
+            text = "there are too many properties to ask what each means; these were not checked"
+            self._options.summary.warn(f"{text}: {first_few(rare)}")
+        return [it for it in names if uses[it] > least]
+
+    def _cell(self, places: dict[str, str], name: str) -> str:
+        """The value of a property among those of one event, which may lack it."""
+        return places.get(name, _ABSENT if name in self._labels else "")
+
+    def _why_open(self, event: Any, line: int) -> str:
+        """Why an event leaves the market open; "" if it doesn't. Raises ``FileError``."""
+        if _mentions(event, self._options.open):
+            return "events listed as open"
+        text = _text(event)
+        if _OBSERVANCE.search(text):
+            return "observances"
+        if _HALF_DAY.search(_title(event)) or _HALF_DAY.match(text):
+            if re.search(r"(?i)\bclosed\b", _title(event)):
+                raise _unclear(event, "is both a closed day and a half day", _title(event), line)
+            return "half days"
+        if regional := _REGIONAL.search(text):
+            raise _unclear(event, "is a holiday in some regions only", regional[0].strip(), line)
+        return ""
+
+
+def _places(event: Any) -> dict[str, str]:
+    """The properties that may name an event's regions; for SUMMARY, the codes in its brackets."""
+    places = defaultdict(str, SUMMARY=",".join(_CODES_IN_TITLE.findall(_title(event))))
+    for name in event:
+        is_own = name.startswith("X-") and not name.startswith(("X-APPLE", "X-MICROSOFT"))
+        if name == "LOCATION" or (is_own and regions.names_regions(name, ())):
+            places[name] = ",".join(map(str, listed(event, name))).strip()
+    places["CATEGORIES"] = ",".join(it for it in _categories(event) if regions.is_code(it))
+    return places
+
+
+def _labels(event: Any, places: Iterable[str], has_codes: bool) -> dict[str, str]:
+    """The properties that may state an event's kind. If the file ``has_codes`` of regions in its
+    categories, the remaining categories have a name of their own."""
+    others = {*event} - {*_TIMES, *_BOOKKEEPING, *places}
+    labels = {name: " ".join(",".join(map(str, listed(event, name))).split()) for name in others}
+    kinds = ",".join(it for it in _categories(event) if not regions.is_code(it))
+    labels["OTHER CATEGORIES" if has_codes else "CATEGORIES"] = kinds
+    return {name: it for name, it in labels.items() if it}
+
+
+def _categories(event: Any) -> list[str]:
+    return [str(name) for it in listed(event, "CATEGORIES") for name in getattr(it, "cats", ())]
+
+
+def _unclear(event: Any, problem: str, phrase: str, line: int) -> OptionNeeded:
+    choice = 'to close on some such days, add closed = ["a word of theirs"]; to stay open'
+    message = f"the event {quoted(_title(event))} {problem}; {choice}"
+    return OptionNeeded(message, line, open=[phrase])
+
+
+def _text(event: Any) -> str:
+    """An event's description, categories and title, each on its own line."""
+    texts = (*listed(event, "DESCRIPTION"), *_categories(event), _title(event))
+    return "\n".join(str(text).strip() for text in texts)
+
+
+def _mentions(event: Any, phrases: Iterable[str]) -> bool:
+    """Whether an event contains one of the phrases, other than inside a longer Latin word."""
+    return any(
+        not phrase or re.search(rf"(?i)(?<![a-z]){re.escape(phrase)}(?![a-z])", _text(event))
+        for phrase in phrases
+    )
+
+
+def _covered(start: datetime, end: datetime, line: int, *, partly: bool) -> Days:
+    """The days whose business hours lie within a period; with ``partly``, all that it overlaps."""
+    if start == end and (partly or start.time() == time()):
+        return [(start.date(), line)]
+    if start == end:
+        raise WithRemedy('has a time but no end; list it in closed = ["…"] or open = ["…"]')
+    opens, closes = BUSINESS_HOURS
+    first, last = start.date(), (end - timedelta(seconds=1)).date()
+    if not partly:
+        first += timedelta(start.time() > opens)
+        last = end.date() - timedelta(end.time() < closes)
+    return list(span(first, last, line)) if first <= last else []

@@ -1,0 +1,96 @@
+"""Determines the asset of each row of a balances file, so that no security is read as cash."""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+from scenarios.files import names
+from scenarios.files.options import OptionNeeded, Reading
+from scenarios.files.quantities.amounts import in_notation
+from scenarios.files.records import SECTION, Entry, Record, Table
+from scenarios.files.sheets import FileError, words
+from scenarios.units import CURRENCIES
+
+_FACE_VALUE: Final = re.compile(r"\b(face|nominal\w*|par|nennwert|shares)\b")
+CASH: Final = re.compile(
+    r"\b(amount|amt|balance|value|cash|betrag|saldo|montant|solde|importe|importo|valor)\b"
+)
+"""The headers that the option ``columns`` may name as the amount without naming an asset."""
+_OF_SECURITIES: Final = re.compile(r"maturity|coupon|tenor|isin|securit(y|ies) (name|desc)")
+
+
+class Assets:
+    """The assets of one table's rows, from their cells, headings and titles."""
+
+    def __init__(self, found: Table, options: Reading) -> None:
+        self._found, self._options = found, options
+        self._directory = directory = options.directory
+        self._has_column = bool(found.headers.keys() & {"asset", "isin"})
+        self._is_face_value = bool(_FACE_VALUE.search(words(found.headers.get("amount", ""))))
+        headings = {record.section for record in found.records}
+        self._headed = {it: series for it in headings if (series := names.series_in(it, directory))}
+        titles = (row.text for row in found.remarks if row.line < found.records[0].line)
+        self._titled = [it for title in titles for it in names.series_in(title, directory)]
+        below = {it.text for it in found.remarks if it.line > found.records[0].line} & headings
+        self.used = [SECTION] if all(it in self._headed or it in CURRENCIES for it in below) else []
+        """``[SECTION]`` if the headings between the rows all name assets, and so count as read."""
+
+    def of(self, record: Record) -> str:
+        """A row's series or currency; empty if only its amount names one. Raises ``FileError``."""
+        cells = [(key, record.cells[key]) for key in names.ASSET_KEYS if key in record.cells]
+        own = [(key, cell) for key, cell in cells if cell.line]
+        if not own and in_notation(record.required("amount"), self._options):
+            return ""
+        series, code = names.series_and_currency(dict(own), record.line, self._options)
+        is_stated = any(key != "currency" for key, _ in own)
+        if not series and not is_stated:
+            series = self._from_titles(record)
+        if not series and not is_stated:
+            defaults = {key: cell for key, cell in cells if not cell.line}
+            series, default = names.series_and_currency(defaults, record.line, self._options)
+            code = code or (record.section if record.section in CURRENCIES else default)
+            if not series and "asset" not in self._options.defaults:
+                self._check_is_cash(record, code)
+        if series and code and code != (currency := self._options.currencies[series]):
+            raise FileError(f"the row is in {code}, but {series} is in {currency}", record.line)
+        return series or code
+
+    def _from_titles(self, record: Record) -> str:
+        """The series in a row's heading or, if no heading names one, in the table's titles."""
+        named = self._headed.get(record.section, []) if self._headed else self._titled
+        series = list(dict.fromkeys(self._options.names.get(it, it) for it in named))
+        is_grouped = len(self._headed) > 1
+        if not series or self._has_column or ("asset" in self._options.defaults and not is_grouped):
+            return ""
+        if series[0] not in self._directory.series:
+            raise names.unknown_security(series[0], Entry("", record.line, 0), self._directory)
+        if len(series) > 1 or not (self._is_face_value or is_grouped):
+            text = f"the title names {' and '.join(series)}; if the amounts are {series[0]}"
+            raise OptionNeeded(text, record.line, defaults={"asset": series[0]})
+        return series[0]
+
+    def _check_is_cash(self, record: Record, code: str) -> None:
+        """Raises ``OptionNeeded`` if the file contradicts the default that amounts are cash."""
+        if "account" in record.cells and str(record.cells["account"].value).endswith("/cash"):
+            return
+        options, unread = self._options, self._found.unread.values()
+        ignored = (it for it in unread if options.is_strict or not options.ignores(it))
+        column = next((it for it in ignored if _OF_SECURITIES.search(words(it))), "")
+        has_unit = code or re.search(r"[^\d\s.,']", str(record.required("amount").value))
+        likely = [*self._directory.series, code or self._options.currencies[""]]
+        header = self._found.headers.get("amount", "")
+        if self._is_face_value:
+            cause = f'"{header}" is an amount of securities, but the row names none'
+        elif column and not self._has_column:
+            cause = f'the column "{column}" describes securities, but the row names none'
+        elif (self._has_column or self._headed) and not has_unit:
+            cause, likely = "the row names no asset", likely[-1:]
+        else:
+            is_cash = CASH.search(words(header)) or has_unit
+            if "amount" in self._options.columns and not (is_cash or "amount" in self._found.units):
+                cause = f'"{header}" names no asset, and is taken for {likely[-1]}'
+                self._options.doubt(cause, "if so", defaults={"asset": likely[-1]})
+            return
+        text = f"{cause}; if such rows are {likely[0]}"
+        raise OptionNeeded(text, record.line, defaults={"asset": likely[0]})

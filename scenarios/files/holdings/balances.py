@@ -1,0 +1,262 @@
+"""Reads opening balances: a register of holdings, or the balances that chainsim exported."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from decimal import Decimal
+from typing import Final
+
+import msgspec
+
+from nodes.ledger.currencies import Units
+from scenarios.files import names, table
+from scenarios.files.header import Column, find
+from scenarios.files.holdings.balance_assets import Assets
+from scenarios.files.holdings.holder_cities import city_column, place_holders
+from scenarios.files.options import OptionNeeded, Reading
+from scenarios.files.quantities.amounts import FACE_VALUE, UNIT_COLUMN, money
+from scenarios.files.quantities.money_words import MONEY
+from scenarios.files.records import Entry, Record, Table
+from scenarios.files.remedies import converted
+from scenarios.files.sheets import FileError, Remedy, Sheet, words
+from scenarios.files.unused import account_for, refuse_contradictions
+from scenarios.market.genesis_spec import PARTY_ROLES
+from scenarios.market.raw_genesis import Raw
+from scenarios.short_lists import listed
+from scenarios.units import CURRENCIES, UnitError, parse_amount, places_of
+
+COLUMNS: Final = (
+    Column("account", ("account", "account id", "account name", "account no", "account number",
+                       "securities account", "a c no", "ips account"), alternative="owner",
+           ranked=True),
+    Column("amount", ("amount", "balance", "opening balance", "holding", "holdings", "quantity",
+                      *FACE_VALUE), numeric=True, units=MONEY, summed=True, doubtful=FACE_VALUE),
+    *names.ASSET_COLUMNS,
+    Column("owner", ("owner", "party", "holder", "holder name", "account holder", "investor",
+                     "investor name", "beneficial owner", "name of investor", "name of holder",
+                     "owner name"),
+           required=False, ranked=True, meaning="the holder"),
+    Column("custodian", ("custodian", "custodian bank", "custodian name"), required=False,
+           ranked=True),
+    Column("partition", ("partition",), required=False, meaning="free or frozen"),
+    Column("role", (), required=False),
+    UNIT_COLUMN,
+)  # fmt: skip
+
+_EXPORTED: Final = {key: key for key in ("account", "asset", "partition", "amount")}
+"""The headers of the balances that ``chainsim export`` writes."""
+_FROZEN: Final = ("frozen", "blocked", "pledged", "encumbered")
+_FREE: Final = ("free", "available", "active", "unencumbered")
+_BIC: Final = re.compile(r"[A-Z]{6}[A-Z0-9]{2}([A-Z0-9]{3})?")
+_KIND_OF_NAME: Final = re.compile(r"\b(bic|swift|code|name)\b")
+
+
+def balances(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
+    """Read the rows of ``genesis.balances``; add new holders. Raises ``FileError``."""
+    columns = (*COLUMNS, city_column(options))
+    found = table.read(find(sheets, columns, options), columns, options)
+    if _EXPORTED.items() <= found.headers.items() and "amount" not in found.units:
+        found = msgspec.structs.replace(found, units={"amount": "minor"})
+        options.summary.note("recognised as an export of chainsim")
+    refuse_contradictions(found, options, options.currencies[""], "currency", "asset", "unit")
+    assets, directory = Assets(found, options), options.directory
+    other, bics_and_names = _second_name(found, options)
+    account_for(found, columns, options, used=(*assets.used, *other))
+    holders = _Holders(options, bics_and_names)
+    names.refuse_unknown_assets(found, options)
+
+    def row(record: Record) -> Raw:
+        amount = money(found, record, options, "amount", assets.of(record))
+        asset = parse_amount(amount, options.decimals).asset
+        if asset in CURRENCIES and asset not in options.currencies:
+            codes = ", ".join(f'"{code}"' for code in (*directory.currencies, asset))
+            text = f"the amount is in {asset}, which the ledger lacks; set genesis.currencies"
+            raise FileError(
+                f"{text} = [{codes}]", record.line, record.cells["amount"].column, Remedy.STATED
+            )
+        holder = holders.of(record, "bonds" if asset in directory.series else "cash")
+        return holder | {"amount": amount} | _freeze(record, options)
+
+    rows, found = converted(found, row, options)
+    holders.question_conflicts()
+    place_holders(rows, found, options)
+    check_denominations(rows, found, options)
+    balances = Counter((it["account"], it["amount"].split()[-1], "frozen_by" in it) for it in rows)
+    if added := [f"{key[0]} ({count:,} rows)" for key, count in balances.items() if count > 1]:
+        options.summary.note(f"rows added to one balance: {listed(added)}")
+    headers = {key: words(it) for key, it in found.headers.items()}
+    options.earlier.add_register(headers, adds_parties=bool(holders.owners or holders.custodians))
+    names.note_created("new holders", holders.owners, options)
+    names.note_created("new custodians", holders.custodians, options)
+    return rows, found
+
+
+def check_denominations(rows: list[Raw], found: Table, options: Reading) -> None:
+    """Raises ``OptionNeeded`` for a face value that is no multiple of its series' denomination."""
+    tokens = options.decimals
+    for row, record in zip(rows, found.records, strict=True):
+        held = parse_amount(row["amount"], tokens)
+        series = options.directory.series.get(held.asset)
+        if series is None or "metal" in series:
+            continue
+        try:
+            step = parse_amount(series.get("denomination"), tokens).minor
+        except UnitError:
+            continue  # reported by the validation
+        if step > 0 and held.minor % step:
+            code = options.currencies[held.asset]
+            face, bond = (Units(decimals=tokens).text(it, code) for it in (held.minor, step))
+            size = Decimal(step).scaleb(-places_of(code, tokens))
+            text = f"{face} is not a multiple of {bond}, the denomination of "
+            text += f"{held.asset}; correct the amounts or the denomination, or, if the column "
+            place, unit = (record.line, record.cells["amount"].column), f"{size.normalize():f}"
+            raise OptionNeeded(f"{text}counts bonds", *place, units={"amount": unit})
+
+
+class _Holders:
+    """Resolves the accounts, owners and custodians of one file, and lists the new parties."""
+
+    def __init__(self, options: Reading, bics_and_names: dict[str, tuple[str, str]]) -> None:
+        self._options, self._directory = options, options.directory
+        self._bics_and_names: Final = bics_and_names
+        self.owners: Final[list[str]] = []
+        self.custodians: Final[list[str]] = []
+        self._owner_of: dict[str, str] = {}
+        self._stated: Final[dict[tuple[str, str], str]] = {}
+        self._conflicts: Final[dict[int, str]] = {}
+
+    def of(self, record: Record, kind: str) -> Raw:
+        """A row's account, owner and custodian. Without an account, it is ``OWNER/kind``."""
+        cells, directory = record.cells, self._directory
+        row: Raw = {}
+        owner, custodian = cells.get("owner"), cells.get("custodian")
+        if owner is None and "account" not in cells:
+            raise FileError("the row names neither an account nor an owner", record.line)
+        if "account" in cells:
+            name = names.renamed(record.required("account"), self._options)
+            row["account"] = directory.account(name)
+            if directory.has_account(row["account"]):  # defaults are for new accounts
+                owner = owner if owner and owner.line else None
+            elif owner is None:
+                is_address = re.fullmatch(r"[A-Za-z0-9+/=]{40,}", name)  # Base64 has slashes
+                holder = name if is_address else name.partition("/")[0]
+                owner = Entry(holder, record.line, cells["account"].column)
+        if owner is not None:
+            row["owner"] = self._owner(owner, record)
+            if (role := cells.get("role")) and role.line:
+                self._state(row["owner"], "role", names.renamed(role, self._options), role.line)
+        party, firm = directory.parties.get(row.get("owner", ""), {}), ""
+        if custodian is not None and custodian.line:
+            firm = names.firm(custodian, self._options, self.custodians)
+            is_own = firm == row.get("owner") and firm in directory.created
+            row |= {} if is_own else {"custodian": firm}
+        elif "custodian" in party and (custodian or row["owner"] in directory.created):
+            row["custodian"] = party["custodian"]
+        if "account" not in row:
+            row["account"] = f"{row['owner']}/{kind}"
+            self._options.summary.note("default: the accounts are HOLDER/cash and HOLDER/bonds")
+        directory.accounts.setdefault(row["account"], {})
+        if firm:
+            self._state(row["account"], "custodian", firm, record.line)
+        if (
+            "owner" in row
+            and self._owner_of.setdefault(row["account"], row["owner"]) != row["owner"]
+        ):
+            earlier = self._owner_of[row["account"]]
+            text = f'the account "{row["account"]}" belongs to "{earlier}" in an earlier row'
+            raise FileError(text, record.line)
+        return row
+
+    def _state(self, subject: str, attribute: str, value: str, line: int) -> None:
+        """Record an attribute of a holder or an account, and a conflict with an earlier row."""
+        first = self._stated.setdefault((subject, attribute), value)
+        if first != value:
+            self._conflicts[line] = (
+                f'"{subject}" has the {attribute} "{value}", but "{first}" in an earlier row'
+            )
+
+    def question_conflicts(self) -> None:
+        """Report the rows that disagree with an earlier row of their holder or account."""
+        if lines := list(self._conflicts):
+            cause = f"{self._conflicts[lines[0]]} (such rows: line {listed(lines)})"
+            question = "give each holder one role and, in a column account, an account for each "
+            question += "of its custodians; or, to leave those rows out"
+            self._options.doubt(cause, question, lines[0], skip=lines)
+
+    def _owner(self, cell: Entry, record: Record) -> str:
+        directory, options = self._directory, self._options
+        name, custodian = names.renamed(cell, options), record.cells.get("custodian")
+        bic, name = self._bics_and_names.get(name, ("", name))
+        if party := directory.coded_party(bic, name) if bic else directory.party(name):
+            if directory.is_only_node(party) and "role" in record.cells:
+                self._give_role(party, record.cells["role"])
+            return party
+        role = (
+            names.renamed(record.cells["role"], options) if "role" in record.cells else "investor"
+        )
+        fields = {}
+        if role == "investor" and custodian is None:
+            near = directory.misspelt(name)
+            text = f'unknown party "{name}"' + (f' (did you mean "{near}"?)' if near else "")
+            firms = directory.with_role("dealer") or directory.with_role("vasp")
+            text += "; a new holder needs a custodian or a role; to add such holders as "
+            text += f"clients of {firms[0]}" if firms else "dealers"
+            remedy = {"custodian": firms[0]} if firms else {"role": "dealer"}
+            raise OptionNeeded(text, record.line, cell.column, defaults=remedy)
+        if role == "investor" and custodian is not None:
+            fields["custodian"] = names.firm(custodian, options, self.custodians)
+            if party := directory.party(name):  # the custodian's own holding
+                return party
+        self.owners.append(directory.add_party(name, role, bic, **fields))
+        return self.owners[-1]
+
+    def _give_role(self, node: str, cell: Entry) -> None:
+        """Declare a holder that is so far only a validator, and so could make no payment."""
+        role = names.renamed(cell, self._options)
+        if not cell.line:  # a default for all rows says less than the node's own role
+            role = self._directory.node_roles.get(node, role)
+        if role in PARTY_ROLES and role != "investor":
+            self._directory.declare(node, role=role)
+
+
+def _second_name(found: Table, options: Reading) -> tuple[list[str], dict[str, tuple[str, str]]]:
+    """Find a second owner column (BICs or names); return its header and each (BIC, name).
+
+    A BIC beside an investor may be that of its bank. So the columns must match one to one, and
+    either have like headers ("Participant BIC", "Participant name") or describe institutions.
+    """
+    own = _KIND_OF_NAME.sub("", words(found.headers.get("owner", ""))).strip()
+    are_firms = options.defaults.get("role", "investor") != "investor"
+    records = [record for record in found.records if "owner" in record.cells]
+    for index, header in found.unread.items() if "owner" in found.headers else ():
+        stem, count = _KIND_OF_NAME.subn("", words(header))
+        is_like = stem.strip() == own or (are_firms and not (own and stem.strip()))
+        if not count or not is_like or options.ignores(header):
+            continue
+        pairs = {(str(it.cells["owner"].value), it.at(index)) for it in records}
+        owners, others = {it for it, _ in pairs}, {it for _, it in pairs} - {""}
+        are_bics = [all(map(_BIC.fullmatch, cells)) for cells in (owners, others)]
+        # Two banks may share a name, as long as the owner's column tells them apart.
+        is_unique = len(others) == len(owners) or (are_bics[0] and all(name for _, name in pairs))
+        if len(pairs) == len(owners) and is_unique and sum(are_bics) == 1:
+            options.summary.note(f'"{found.headers["owner"]}" and "{header}" both name new holders')
+            return [header], {it[0]: it if are_bics[0] else it[::-1] for it in pairs}
+    return [], {}
+
+
+def _freeze(record: Record, options: Reading) -> Raw:
+    """The ``frozen_by`` field for a row with a frozen balance; empty for a free one."""
+    cell = record.cells.get("partition")
+    partition = words(names.renamed(cell, options)) if cell else "free"
+    if cell is None or partition in _FREE:
+        return {}
+    if partition not in _FROZEN:
+        text = f'an opening balance is free or frozen, not "{cell.value}"; to make it free'
+        raise OptionNeeded(text, cell.line, cell.column, names={str(cell.value): "free"})
+    authority = options.directory.authority
+    if authority is None:
+        text = "a frozen balance needs a party with the role pvara or sbp; add one to genesis"
+        raise FileError(text, cell.line, cell.column, Remedy.STATED)
+    options.summary.note(f'frozen rows stay frozen, by the order "opening" of {authority}')
+    return {"frozen_by": authority}

@@ -1,0 +1,93 @@
+"""Places the holders of a register in the cities that its column ``city`` gives."""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import Final
+
+from scenarios.errors import quoted
+from scenarios.files import names
+from scenarios.files.options import Reading
+from scenarios.files.records import Column, Entry, Record, Table, is_placeholder
+from scenarios.files.sheets import FileError, Remedy, words
+from scenarios.market.raw_genesis import Raw
+from scenarios.short_lists import listed
+from scenarios.syntax.shorthands import city_key
+
+MAX_CITIES: Final = 50
+"""The maximum number of cities that the summary of a register lists."""
+
+
+def city_column(options: Reading) -> Column:
+    """The column of cities. Where earlier releases loaded a file without reading the header "City",
+    only an option maps it, so that those scenarios keep their results."""
+    was_unread = not options.is_strict or "city" in map(words, options.where)
+    return Column("city", () if was_unread else ("city",), required=False)
+
+
+def place_holders(rows: list[Raw], table: Table, options: Reading) -> None:
+    """Give the holder of each row the row's city. Raises ``FileError``."""
+    directory = options.directory
+    matrix = directory.shipped_cities
+    spelled = directory.city_spellings | {city_key(city): city for city in matrix}
+    owners = {row["account"]: row["owner"] for row in rows if "owner" in row}
+    stated: dict[str, str] = {}
+    defaults: dict[str, str] = {}
+    first_lines: dict[str, int] = {}
+    for row, record in zip(rows, table.records, strict=True):
+        cell = _city_cell(record, options)
+        account = row["account"]
+        holder = str(owners.get(account) or directory.accounts[account].get("owner"))
+        if holder not in directory.parties:
+            continue
+        first_lines.setdefault(holder, record.line)
+        if cell is None:
+            continue
+        name = names.renamed(cell, options)
+        city = spelled.setdefault(city_key(name), name)
+        if matrix and city not in matrix:
+            cause = f"network.latency lacks the city {quoted(city)}"
+            raise _refusal(f"{cause}; correct the name, set your own latencies", cell, table)
+        declared = directory.parties[holder].get("city")
+        if cell.line:
+            first = stated.setdefault(holder, str(declared or city))
+            if city_key(first) != city_key(city):
+                cause = f'"{holder}" is in {quoted(city)}, but already in {quoted(first)}'
+                raise _refusal(f"{cause}; give each holder one city", cell, table)
+        elif not directory.city_of(holder):
+            defaults[holder] = city
+    directory.place(defaults | stated)
+    if "city" in table.headers:
+        _note_cities(first_lines, options)
+
+
+def _city_cell(record: Record, options: Reading) -> Entry | None:
+    """A row's city. A placeholder counts as an empty cell, and so takes the default, if any."""
+    cell = record.cells.get("city")
+    if cell is None or cell.text in options.names or not is_placeholder(cell.text):
+        return cell
+    default = options.defaults.get("city")
+    return None if default is None else Entry(default, 0, 0)
+
+
+def _note_cities(first_lines: dict[str, int], options: Reading) -> None:
+    """Count the holders in each city, and give the first line of each holder that has none."""
+    counts = Counter[str]()
+    spelled: dict[str, str] = {}
+    unplaced = []
+    for holder, line in first_lines.items():
+        if city := options.directory.city_of(holder):
+            counts[spelled.setdefault(city_key(city), city)] += 1
+        else:
+            unplaced.append(f"{holder} (line {line})")
+    # Alphabetical order puts most misspellings next to the right name.
+    if cities := [f"{city} ({counts[city]:,})" for city in sorted(counts, key=city_key)]:
+        options.summary.note(f"holders by city: {listed(cities, MAX_CITIES)}")
+    if unplaced:
+        options.summary.note(f"holders without a city: {listed(unplaced)}")
+
+
+def _refusal(text: str, cell: Entry, table: Table) -> FileError:
+    if header := table.headers.get("city"):
+        text += f', or leave the column out with meanings = {{ {quoted(header)} = "ignore" }}'
+    return FileError(text, cell.line, cell.column, Remedy.STATED)

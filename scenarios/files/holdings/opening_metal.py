@@ -1,0 +1,75 @@
+"""Refuses a register with holdings of metal, before the user answers questions in vain."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from scenarios.files.formats import written
+from scenarios.files.names import series_in
+from scenarios.files.options import Reading, SkippedLines
+from scenarios.files.quantities.weight_units import header_unit, is_weight
+from scenarios.files.sheets import FileError, Remedy, Sheet
+
+
+@contextmanager
+def refusing_metal(sheets: list[Sheet], options: Reading) -> Iterator[None]:
+    """Raises ``FileError`` if the register that is read inside holds metal. Until it can be read,
+    its columns are unknown, so any mention of metal counts and replaces the question."""
+    try:
+        yield
+    except FileError as error:
+        # An option may already be meant to leave the metal out.
+        is_selected = options.where and not options.metals.intersection(options.where.values())
+        if options.metals and not is_selected and error.remedy is not Remedy.OPTION:
+            for series, line in _mentions(sheets, options):
+                raise _refusal(series, line) from None
+        raise
+    for series in sorted(options.metals.intersection(options.summary.totals)):
+        lines = (line for named, line in _mentions(sheets, options) if named == series)
+        raise _refusal(series, next(lines, 0))
+
+
+def _mentions(sheets: list[Sheet], options: Reading) -> Iterator[tuple[str, int]]:
+    """Yield the series and line of each cell that names a metal or a weight."""
+    directory = options.directory
+    if (default := directory.security(options.defaults.get("asset", ""))) in options.metals:
+        yield str(default), 0
+    skipped = SkippedLines(options)
+    # A text file has a sheet for each possible separator; the right one splits it most.
+    if sheets and sheets[0].separator:
+        sheets = [max(sheets, key=lambda sheet: sum(len(row.cells) for row in sheet.rows))]
+    for sheet in sheets:
+        ignored: set[int] = set()
+        for row in (row for row in sheet.rows if row.line not in skipped):
+            for index, text in enumerate(map(str, row.cells)):
+                if options.ignores(text):
+                    ignored.add(index)
+                if index in ignored or not text or directory.knows(text):
+                    continue
+                name = options.names.get(text, text)
+                named = [directory.security(name) or ""]
+                # Only titles and amounts are searched, since a holder may be "GOLD FUND LTD".
+                if text == row.text or text[0].isdigit():
+                    named = series_in(name, directory)
+                yield from ((series, row.line) for series in named if series in options.metals)
+                if _names_weight(text):
+                    yield min(options.metals), row.line
+
+
+def _names_weight(text: str) -> bool:
+    """Whether a cell is like "Grams", "5 kg" or "Holding (oz)", and not like "Meier KG"."""
+    if number := written(text):
+        return text[0].isdigit() and is_weight(number.unit)
+    if "(" in text:
+        return header_unit(text[text.index("(") :]).ounces is not None
+    return len(text) > 2 and is_weight(text)
+
+
+def _refusal(series: str, line: int) -> FileError:
+    text = (
+        "metal can't be an opening balance, because a vault must attest it first; mint it with a "
+        f'workload of kind = "commodity" and series = "{series}", and leave it out of this file '
+        "with the option skip, where or ignore"
+    )
+    return FileError(text, line, remedy=Remedy.STATED)

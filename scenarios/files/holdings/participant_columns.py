@@ -1,0 +1,284 @@
+"""Finds the columns of a list of participants, mainly by their cells, and asks about the rest.
+
+A column of figures is read unasked only if its whole header names cash or one series: "Bonds (KES)"
+and "Credit limit (KES)" state a currency too.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable
+from typing import Final
+
+from scenarios.errors import did_you_mean, quoted
+from scenarios.files import names
+from scenarios.files.formats import plain_sign, written
+from scenarios.files.header import DEEPEST_HEADER, Header, cells_below, find, match
+from scenarios.files.headerless import counts_rows, kind_of, numbered
+from scenarios.files.holdings import balances
+from scenarios.files.holdings.balance_assets import CASH
+from scenarios.files.meanings import meanings_needed
+from scenarios.files.options import IGNORE, SECOND_ID, OptionNeeded, Reading, SkippedLines
+from scenarios.files.quantities.money_words import MONEY, is_unit, unit_of
+from scenarios.files.records import HARMLESS, NIL, Column
+from scenarios.files.sheets import FileError, Remedy, Sheet, same, words
+from scenarios.market.genesis_spec import PARTY_ROLES
+from scenarios.syntax.shorthands import city_key
+
+AMOUNT: Final = next(column for column in balances.COLUMNS if column.key == "amount")
+FIELDS: Final = (
+    Column("name", ("name",)),
+    Column("id", ("id",), required=False, meaning="a code that other files use"),
+    Column(SECOND_ID, (), required=False),
+    Column("city", ("city",), required=False),
+    Column("role", ("role",), required=False),
+    Column("custodian", ("custodian",), required=False),
+)
+_KEYS: Final = tuple(column.key for column in FIELDS)
+_MAX_ROLES: Final = 20
+"""A column with more different values is not tried as that of the roles."""
+
+
+def assets_of(options: Reading) -> list[str]:
+    """The currencies and series that a column can hold."""
+    return [*options.directory.currencies, *options.directory.series]
+
+
+def role_key(text: str) -> str:
+    """A role as scenarios spell it: "Central Bank" is ``central-bank``."""
+    return words(text).replace(" ", "-")
+
+
+def unit_in(header: str) -> str:
+    """The words of a header that state a currency or a scale."""
+    return " ".join(word for word in words(header).split() if word in MONEY)
+
+
+def without_series(header: str, options: Reading) -> str:
+    """A header without the series that it names, since "BOND-10-M" states no scale."""
+    if options.directory.security(header):
+        return ""
+    for series in names.series_in(header, options.directory):
+        header = header.replace(series, "")
+    return names.ISIN.sub("", header).replace("()", "").strip()
+
+
+def is_list(sheets: list[Sheet], options: Reading) -> bool:
+    """Whether a file of opening balances is a list of participants, and not a register."""
+    if options.columns.keys() & {"name", *assets_of(options)}:
+        return True
+    if options.columns.keys() - {*_KEYS}:
+        return False
+    try:
+        find(sheets, (*balances.COLUMNS, Column("city", (), required=False)), options)
+    except FileError:
+        return any(_has_list_headers(header, options) for header in _headers(sheets, options))
+    return False
+
+
+def _has_list_headers(header: Header, options: Reading) -> bool:
+    """Whether a table has roles or columns for several assets, and no register's own columns."""
+    titles = header.names
+    keys = {known[0].key for title in titles if (known := match(title, balances.COLUMNS))}
+    if keys & {"account", "custodian", *names.ASSET_KEYS}:
+        return False
+    has_asset = any(_asset_in(title, options) for title in titles)
+    count = sum(bool(_asset_in(title, options) or _currency_in(title, options)) for title in titles)
+    return (has_asset and count > 1) or "role" in map(words, titles)
+
+
+def _headers(sheets: list[Sheet], options: Reading) -> list[Header]:
+    """The likely header of each sheet, the widest first: its first row that is about full."""
+    skipped = SkippedLines(options)
+    ranked = []
+    for sheet in sheets:
+        widths = {
+            index: sum(cell != "" for cell in row.cells)
+            for index, row in enumerate(sheet.rows[:DEEPEST_HEADER])
+            if row.line not in skipped
+        }
+        if not widths:
+            continue
+        widest = max(widths.values())
+        index = next(n for n in widths if widths[n] >= min(widest, max(3, widest - 1)))
+        is_text = all(kind_of(cell) == "text" for cell in sheet.rows[index].cells)
+        # A wrong separator leaves the header whole, and splits only some later rows.
+        is_whole = not any(mark in sheet.rows[index].text for mark in ";\t")
+        ranked.append(((is_whole, is_text, widths[index]), Header(sheet, index, {})))
+    return [header for _, header in sorted(ranked, key=lambda pair: pair[0], reverse=True)]
+
+
+def find_columns(sheets: list[Sheet], options: Reading) -> tuple[Header, dict[str, int]]:
+    """The list's header, and the index of each field's or asset's column. Raises ``FileError``."""
+    header = _only_header(sheets, options)
+    titles = header.names
+    places = _stated(titles, options)
+    unknown = {}
+    for index, title in enumerate(titles):
+        cells = cells_below(header.sheet, header.index, index)
+        is_unread = options.ignores(title) or HARMLESS.fullmatch(words(title))
+        if cells and index not in places.values() and not is_unread:
+            unknown[index] = cells
+
+    # A meaning that fits two columns is given to neither.
+    likely = {index: _meaning(header, index, cells, options) for index, cells in unknown.items()}
+    claims = Counter(likely.values())
+    for index, key in likely.items():
+        is_serial = titles[index] == f"column {index + 1}" and counts_rows(unknown[index])
+        if key and claims[key] == 1 and key not in places:
+            places[key] = index
+            del unknown[index]
+        elif is_serial or any(same(titles[index], name) for name in options.where):
+            del unknown[index]
+    distinct = [index for index, cells in unknown.items() if _are_names(cells)]
+    if "name" not in places and len(distinct) == 1:
+        places["name"] = distinct[0]
+        del unknown[distinct[0]]
+    asked = dict(places)  # an unknown column may yet be the name, if many names repeat
+    if "name" not in places and "id" in places and not distinct:
+        places["name"] = places.pop("id")
+    if "name" not in places and not unknown:
+        raise FileError("no column has the participants' names; add one", remedy=Remedy.STATED)
+    if "name" not in places or (unknown and not options.ignores_rest):
+        columns = {
+            titles[n]: cells_below(header.sheet, header.index, n, whole=True) for n in unknown
+        }
+        known = cells_below(header.sheet, header.index, places.get("name", 0), whole=True)
+        names_repeat = "name" in places and len(set(known)) < len(known)
+        question = _question(columns, asked, options, names_repeat=names_repeat)
+        if "name" in asked and "name" not in options.columns:
+            # A trial reads a sample, in which the names may repeat too often to be recognised.
+            for example in question.examples:
+                example["columns"] = {"name": asked["name"] + 1}
+        raise question
+    return header, places
+
+
+def _only_header(sheets: list[Sheet], options: Reading) -> Header:
+    headers = _headers(sheets, options)
+    if not headers:
+        raise FileError("is empty", remedy=Remedy.EXPORT)
+    header = headers[0]
+    if header.sheet.name and sum(len(other.title) > 1 for other in headers) > 1:
+        raise OptionNeeded("several sheets have a table; for example", sheet=header.sheet.name)
+    row = header.sheet.rows[header.index]
+    if row is header.sheet.rows[-1]:
+        raise FileError("the table has a header, but no rows", remedy=Remedy.EXPORT)
+    if any(kind_of(cell) == "number" for cell in row.cells):
+        text = "has a number in place of a header; if the file has no header"
+        raise OptionNeeded(text, row.line, header=numbered(row))
+    return header
+
+
+def _stated(titles: list[str], options: Reading) -> dict[str, int]:
+    """The columns that the options name. Raises ``FileError``."""
+    keys = [*_KEYS, *assets_of(options)]
+    places = {}
+    for meaning, name in options.columns.items():
+        key = "name" if meaning == "owner" else meaning
+        if key not in keys:
+            text = f"{quoted(key)} is no field, and not in genesis.currencies or genesis.series"
+            raise FileError(text + did_you_mean(key, keys), remedy=Remedy.OPTION)
+        indexes = [n for n, title in enumerate(titles) if name == n + 1 or same(title, str(name))]
+        if len(indexes) != 1:
+            text = f'expected one column "{name}"{did_you_mean(str(name), titles)}'
+            raise FileError(text, remedy=Remedy.OPTION)
+        places[key] = indexes[0]
+    return places
+
+
+def _meaning(header: Header, index: int, cells: list[str], options: Reading) -> str:
+    """The field or asset that a column evidently holds; otherwise empty."""
+    title = str(header.title[index]) if index < len(header.title) else ""
+    directory = options.directory
+    if known := match(title, FIELDS):
+        return known[0].key
+    if _are_figures(cells):
+        asset = _asset_in(title, options)
+        above = header.sheet.rows[: header.index]
+        is_about_series = any(names.series_in(row.text, directory) for row in above)
+        return "" if is_about_series and asset not in directory.series else asset
+    if all(role_key(cell) in PARTY_ROLES for cell in cells):
+        return "role"
+    cities = set(map(city_key, directory.cities))
+    return "city" if _mostly(cells, lambda cell: city_key(cell) in cities) else ""
+
+
+def _asset_in(title: str, options: Reading) -> str:
+    """The asset of a header that has only a series or words for cash, besides a unit."""
+    series = names.series_in(title, options.directory)
+    rest = [word for word in words(without_series(title, options)).split() if word not in MONEY]
+    is_amount = " ".join(rest) in AMOUNT.names
+    if series:
+        is_known = len(series) == 1 and series[0] in options.directory.series
+        return series[0] if is_known and (is_amount or not rest) else ""
+    if title in options.directory.currencies:
+        return title
+    if not rest:
+        return _currency_in(title, options)
+    is_balance = is_amount and CASH.search(rest[-1]) and " ".join(rest) not in AMOUNT.doubtful
+    if is_balance or all(map(CASH.fullmatch, rest)):
+        return _currency_in(title, options) or options.currencies[""]
+    return ""
+
+
+def _currency_in(title: str, options: Reading) -> str:
+    unit = unit_in(title)
+    codes = unit_of(unit).currency if is_unit(unit) else ()
+    return min(codes, key=lambda code: code not in options.currencies, default="")
+
+
+def _mostly(cells: list[str], test: Callable[[str], bool]) -> bool:
+    return 2 * sum(map(test, cells)) >= len(cells)
+
+
+def _are_figures(cells: list[str]) -> bool:
+    def is_figure(cell: str) -> bool:
+        number = written(plain_sign(cell))
+        return cell in NIL or bool(number and (not number.unit or is_unit(number.unit)))
+
+    return _mostly(cells, is_figure)
+
+
+def _are_names(cells: list[str]) -> bool:
+    """Whether nearly all cells are different texts. Some names may repeat."""
+    return 4 * len(set(cells)) >= 3 * len(cells) and not _are_figures(cells)
+
+
+def _question(
+    samples: dict[str, list[str]], places: dict[str, int], options: Reading, *, names_repeat: bool
+) -> OptionNeeded:
+    """The question about the unknown columns, with only the choices that fit their cells."""
+    figures = [title for title, cells in samples.items() if _are_figures(cells)]
+    texts = [title for title in samples if title not in figures]
+    fields = [field for field in FIELDS if texts or field.key in ("name", "id")]
+    if figures:
+        fields[:0] = [Column(asset, ()) for asset in assets_of(options)]
+    question = meanings_needed(
+        "say what these columns of the list of participants hold",
+        samples,
+        [field for field in fields if field.key not in (*places, SECOND_ID)],
+    )
+    if figures and not options.directory.series:
+        question.details.append("a column of securities needs its series in genesis.series")
+    example = dict.fromkeys(samples, IGNORE)
+    if "name" not in places:
+        example[max(texts or figures, key=lambda title: len(set(samples[title])))] = "name"
+    question.examples = [{"meanings": example}]
+    for title in samples if names_repeat and "id" not in places else ():
+        # If names repeat, only a trial with the list's codes gets to the end.
+        if example[title] == IGNORE and len(set(samples[title])) == len(samples[title]):
+            example[title] = "id"
+            break
+    # Further trials find the questions about the amounts, and about unknown names of roles.
+    for title in figures[:3]:
+        currency = _currency_in(title, options) or options.currencies[""]
+        for asset in assets_of(options):
+            if asset not in places and options.currencies[asset] == currency:
+                question.examples.append({"meanings": example | {title: asset}})
+                break
+    for title in texts[:3]:
+        is_few = len(set(samples[title])) <= _MAX_ROLES and not _are_names(samples[title])
+        if "role" not in places and is_few:
+            question.examples.append({"meanings": example | {title: "role"}})
+    return question

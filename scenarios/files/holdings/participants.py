@@ -1,0 +1,249 @@
+"""Reads a list of participants: one row for each institution, and one column for each asset.
+
+The table is read once for each asset, as a register of that asset would be, so that every column
+has its own unit, number format and check of totals.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from msgspec.structs import replace
+
+from scenarios.errors import did_you_mean, quoted
+from scenarios.files import names, table
+from scenarios.files.header import Header
+from scenarios.files.holdings.balances import check_denominations
+from scenarios.files.holdings.holder_cities import place_holders
+from scenarios.files.holdings.participant_columns import (
+    AMOUNT,
+    FIELDS,
+    find_columns,
+    role_key,
+    unit_in,
+    without_series,
+)
+from scenarios.files.options import OPEN, SECOND_ID, OptionNeeded, Reading
+from scenarios.files.quantities.amounts import money
+from scenarios.files.quantities.money_words import is_unit, unit_of
+from scenarios.files.records import Record, Table
+from scenarios.files.remedies import converted
+from scenarios.files.sheets import FileError, Remedy, Sheet
+from scenarios.files.unused import account_for, refuse_contradictions
+from scenarios.market.genesis_spec import PARTY_ROLES
+from scenarios.market.raw_genesis import Raw
+from scenarios.short_lists import listed
+from scenarios.syntax.toml_writer import inline
+
+_ROLES: Final = (
+    'a role is "bank", "central-bank", "ministry", "exchange", "licensor", "registrar", "vault" '
+    'or "investor"'
+)
+
+
+def participants(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
+    """Declare a list's parties and accounts; return their opening balances, each with its record.
+    Raises ``FileError``."""
+    # No release read such lists, so no schema needs the lenient reading.
+    options = replace(options, is_strict=True, has_strict_units=True)
+    header, assets = find_columns(sheets, options)
+    fields = {field.key: assets.pop(field.key) for field in FIELDS if field.key in assets}
+    titles = {asset: header.names[index] for asset, index in assets.items()}
+    _check_options(titles, options)
+    meanings = (f"{quoted(header.names[index])} is the {key}" for key, index in fields.items())
+    options.summary.note("; ".join(meanings))
+    fields["owner"] = fields.pop("name")  # the key by which the checks of totals know a party
+    header = replace(header, places={index: (key, "") for key, index in fields.items()})
+    readings = {asset: _for_column(title, options) for asset, title in titles.items()}
+    tables = {asset: _holdings(header, assets[asset], readings[asset]) for asset in assets}
+    _question_scales(tables, titles)
+
+    # A row that is a total in any column is no party.
+    listing, *others = tables.values() or [table.read(header, FIELDS, options)]
+    lines = {record.line for record in listing.records}
+    for other in others:
+        lines &= {record.line for record in other.records}
+    listing = replace(
+        listing,
+        records=tuple(record for record in listing.records if record.line in lines),
+        unread={n: title for n, title in listing.unread.items() if n not in assets.values()},
+    )
+    refuse_contradictions(listing, options, options.currencies[""], "currency", "asset", "unit")
+    account_for(listing, (), options)
+    owners = _declare(listing, options)
+
+    rows: list[Raw] = []
+    records: list[Record] = []
+    for asset, holdings in tables.items():
+        options.summary.note(f"{quoted(titles[asset])} holds {asset}")
+        balances, read = _balances(holdings, asset, owners, readings[asset])
+        rows += balances
+        records += read.records
+    options.summary.rows = len(owners)
+    options.earlier.add_register({}, adds_parties=True)
+    return rows, replace(listing, records=tuple(records))
+
+
+def _check_options(titles: dict[str, str], options: Reading) -> None:
+    """Raises ``FileError`` for an unknown key of an option, or a currency that the ledger lacks."""
+    known = {"units": ["amount", *titles.values()], "defaults": ["role", "city", "custodian"]}
+    for option, keys in known.items():
+        for key in sorted(getattr(options, option).keys() - keys):
+            text = f'{option} has the unknown field "{key}"{did_you_mean(key, keys)}'
+            raise FileError(text, remedy=Remedy.OPTION)
+    if lacking := [asset for asset in titles if asset not in options.currencies]:
+        codes = inline([*options.directory.currencies, *lacking])
+        text = f"the ledger lacks {listed(lacking)}; set genesis.currencies = {codes}"
+        raise FileError(text, remedy=Remedy.STATED)
+
+
+def _for_column(title: str, options: Reading) -> Reading:
+    """The options for one asset's column, whose own unit overrides ``units.amount``."""
+    unit = options.units.get(title) or options.units.get("amount")
+    return replace(options, units={"amount": unit} if unit else {})
+
+
+def _holdings(header: Header, index: int, options: Reading) -> Table:
+    """The list as a table whose amounts are in the column ``index``."""
+    title = without_series(header.names[index], options)
+    header = replace(header, places=header.places | {index: ("amount", unit_in(title))})
+    holdings = table.read(header, (*FIELDS, AMOUNT), options)
+    holdings.headers["amount"] = title
+    return holdings
+
+
+def _question_scales(tables: dict[str, Table], titles: dict[str, str]) -> None:
+    """Ask for the scale of a column without any unit, if another is in thousands or more."""
+    units = {titles[asset]: holdings.units.get("amount", "") for asset, holdings in tables.items()}
+    scaled = [
+        title for title, unit in units.items() if is_unit(unit) and (unit_of(unit).scale or 1) != 1
+    ]
+    bare = [title for title, unit in units.items() if not unit]
+    if bare and scaled:
+        text = f"{quoted(scaled[0])} has a scale, which may also apply to "
+        text += f'{listed(map(quoted, bare))}; name it, like "million", or, for no scale'
+        raise OptionNeeded(text, units=dict.fromkeys(bare, "ones"))
+
+
+def _balances(
+    holdings: Table, asset: str, owners: dict[int, str], options: Reading
+) -> tuple[list[Raw], Table]:
+    """The opening balances in one column. An empty cell gives none."""
+    kind = "bonds" if asset in options.directory.series else "cash"
+
+    def balance(record: Record) -> Raw:
+        amount = money(holdings, record, options, "amount", asset)
+        return {"account": f"{owners[record.line]}/{kind}", "amount": amount}
+
+    filled = [row for row in holdings.records if row.line in owners and "amount" in row.cells]
+    if blank := sorted(owners.keys() - {row.line for row in filled}):
+        options.summary.note(
+            f"the balance in {asset} is blank, and so zero, on line {listed(blank)}"
+        )
+    rows, read = converted(holdings, balance, options, filled)
+    check_denominations(rows, read, options)
+    return rows, read
+
+
+def _declare(listing: Table, options: Reading) -> dict[int, str]:
+    """Add the parties with their cities and accounts; return the party of each line."""
+    directory = options.directory
+    _question_roles(listing, options)
+    earlier = set(directory.parties)
+    lines: dict[str, int] = {}
+    repeats: dict[int, str] = {}
+    for record in listing.records:
+        party = _party(record, options)
+        if second := record.cells.get(SECOND_ID):
+            directory.add_names(party, names.renamed(second, options))
+        if lines.setdefault(party, record.line) != record.line:
+            repeats[record.line] = f"{directory.shown(party)} is also on line {lines[party]}"
+    if repeats:
+        coded = {record.line for record in listing.records if "id" in record.cells}
+        raise _repeated(repeats, has_ids=coded >= repeats.keys())
+    created = [party for party in lines if party not in earlier]
+    for party, record in zip(lines, listing.records, strict=True):
+        _open_accounts(party, record, created, options)
+    place_holders(
+        [{"account": f"{party}/cash", "owner": party} for party in lines], listing, options
+    )
+    names.note_created("new parties", created, options)
+    options.summary.note("default: the accounts are PARTY/cash and PARTY/bonds")
+
+    # A list of banks seldom names those who open the days and issue the securities.
+    for node, role in directory.node_roles.items():
+        is_needed = role in ("central-bank", "ministry") and directory.is_only_node(node)
+        if is_needed and not directory.with_role(PARTY_ROLES[role]):
+            directory.declare(node, role=role)
+            if role == "ministry" and not directory.has_account(f"{node}/cash"):
+                directory.add_account(f"{node}/cash", owner=node)  # for a series' issuer_account
+            options.summary.note(f"the validator {node} is also the party with the role {role}")
+    return {line: party for party, line in lines.items()}
+
+
+def _repeated(repeats: dict[int, str], *, has_ids: bool) -> FileError:
+    """The error for the lines that name an earlier row's party, each with a clause on that."""
+    first, *others = repeats
+    text = f"{repeats[first]}, but a list of participants has one row for each"
+    if others:
+        text += f" (further repeats: line {listed(others)})"
+    if has_ids:
+        return FileError(text, first)
+    # Leaving the row out is no safe advice: two banks may well have the same name.
+    text += "; if these are different institutions, give each a code in a column with the meaning "
+    text += '"id", or '
+    return FileError(
+        f"{text}make the names differ; delete only true copies", first, 0, Remedy.STATED
+    )
+
+
+def _question_roles(listing: Table, options: Reading) -> None:
+    """Raises ``OptionNeeded`` with all the roles that the ledger doesn't know."""
+    cells = listing.column("role")
+    unknown = [cell for cell in cells if role_key(names.renamed(cell, options)) not in PARTY_ROLES]
+    if unknown:
+        labels = dict.fromkeys((cell.text for cell in unknown), OPEN)
+        question = OptionNeeded(f"unknown roles; {_ROLES}", unknown[0].line, names=labels)
+        question.examples = [{"names": dict.fromkeys(labels, "bank")}]
+        raise question
+
+
+def _party(record: Record, options: Reading) -> str:
+    """The id of a row's party, which is added unless the scenario has it."""
+    directory, cells = options.directory, record.cells
+    if "owner" not in cells:
+        raise FileError("the name is missing", record.line)
+    name = names.renamed(cells["owner"], options)
+    code = names.renamed(cells["id"], options) if "id" in cells else ""
+    role = role_key(names.renamed(cells["role"], options)) if "role" in cells else ""
+    is_stated = bool(role and cells["role"].line)
+    party = directory.coded_party(code, name) if code else directory.party(name)
+    if party and not directory.is_only_node(party):
+        declared = str(directory.parties.get(party, {}).get("role", "investor"))
+        if is_stated and PARTY_ROLES[role] != PARTY_ROLES.get(declared):
+            raise FileError(f'"{party}" already has the role {declared}, not {role}', record.line)
+    else:
+        if party and not is_stated:
+            role = directory.node_roles.get(party, role)
+        if not role:
+            text = f"{quoted(name)} has no role; {_ROLES}; if all such rows are banks"
+            raise OptionNeeded(text, record.line, defaults={"role": "bank"})
+        if not party:
+            return directory.add_party(name, role, code)
+        directory.declare(party, role=role, name=cells["owner"].text)
+    directory.add_names(party, cells["owner"].text, code)
+    return party
+
+
+def _open_accounts(party: str, record: Record, created: list[str], options: Reading) -> None:
+    """Give a party its usual accounts, even empty ones, so that it can be paid and can bid."""
+    directory = options.directory
+    fields = {"owner": party}
+    if directory.parties.get(party, {}).get("role") == "investor":
+        if "custodian" not in directory.parties[party]:
+            custodian = names.firm(record.required("custodian"), options, created)
+            directory.declare(party, custodian=custodian)
+        fields["custodian"] = directory.parties[party]["custodian"]
+    for account in (f"{party}/cash", f"{party}/bonds"):
+        if not directory.has_account(account):
+            directory.add_account(account, **fields)

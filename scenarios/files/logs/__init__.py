@@ -1,0 +1,1 @@
+"""Reads logs of payments and trades. Start at ``log``."""

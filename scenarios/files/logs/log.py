@@ -1,0 +1,296 @@
+"""Reads a log of payments and trades, as an RTGS system or a securities depository exports it."""
+
+from __future__ import annotations
+
+import datetime
+from collections import Counter
+from decimal import Decimal
+from typing import Any, Final
+
+from msgspec.structs import replace
+
+from nodes.ledger.calendar import is_business_day, next_business_day
+from nodes.ledger.closed_days import ClosedDays
+from nodes.ledger.records import MAX_AMOUNT
+from scenarios.files import names
+from scenarios.files.follow_ups import PRICES
+from scenarios.files.logs.clock_times import ClockTimes
+from scenarios.files.logs.log_columns import COLUMNS, SIDES, read_table
+from scenarios.files.logs.log_parties import Sides, resolve_parties
+from scenarios.files.logs.log_priorities import priority_of, urgent_values
+from scenarios.files.logs.statements import check_signs
+from scenarios.files.options import OptionNeeded, Reading
+from scenarios.files.quantities.amounts import money
+from scenarios.files.quantities.quotes import PERCENT, factor_of, unknown_word
+from scenarios.files.quantities.weights import Weights, for_cash, for_securities, without_weights
+from scenarios.files.records import Entry, Record, Table
+from scenarios.files.remedies import converted
+from scenarios.files.sheets import FileError, Remedy, Sheet, words
+from scenarios.files.unused import account_for, refuse_contradictions
+from scenarios.short_lists import listed
+from scenarios.units import parse_amount
+
+
+def log(sheets: list[Sheet], options: Reading) -> tuple[list[dict[str, Any]], Table]:
+    """Read the ``rows`` of a ``log`` workload. Raises ``FileError``."""
+    found = read_table(sheets, options)
+    reader = _Reader(found, options)
+    rows, found = converted(found, reader.row, options)
+    if options.rounding:
+        rows, found = _without_zeros(rows, found, options)
+    reader.summarise(rows)
+    ids = resolve_parties([row[side] for row in rows for side in SIDES], options)
+    for row in rows if ids else ():
+        row.update({side: ids[row[side]] for side in SIDES if row[side] in ids})
+    return rows, found
+
+
+def _without_zeros(
+    rows: list[dict[str, Any]], found: Table, options: Reading
+) -> tuple[list[dict[str, Any]], Table]:
+    """Leave out the payments that are zero after rounding, which the ledger would refuse."""
+    pairs, tokens = list(zip(rows, found.records, strict=True)), options.decimals
+    zeros = {
+        r.line
+        for it, r in pairs
+        if "quantity" not in it and not parse_amount(it["amount"], tokens).minor
+    }
+    if len(zeros) == len(rows):
+        text = "all amounts round to zero; give their scale with units, or name a token with more "
+        raise FileError(
+            f'{text}decimals in defaults = {{ currency = "CODE" }}', remedy=Remedy.STATED
+        )
+    if not zeros:
+        return rows, found
+    summary = options.summary
+    summary.rows = len(rows) - len(zeros)
+    summary.totals = {asset: total for asset, total in summary.totals.items() if total}
+    summary.note(f"skipped as zero after rounding: line {listed(sorted(zeros))}")
+    kept = tuple(record for record in found.records if record.line not in zeros)
+    return [row for row, record in pairs if record.line not in zeros], replace(found, records=kept)
+
+
+class _Reader:
+    """Converts the records of one log."""
+
+    def __init__(self, found: Table, options: Reading) -> None:
+        self._weights: Final = Weights(found, options)
+        found, options = without_weights(found, options)
+        self._closed = ClosedDays(weekend=options.weekend)
+        if options.weekends == "next-business-day":
+            self._closed = ClosedDays(options.directory.genesis.holidays(), options.weekend)
+        self._found: Final = found
+        self._options: Final = options
+        self._directory: Final = options.directory
+        self._times: Final = ClockTimes(found, options)
+        self._assets: Final[dict[tuple[object, ...], tuple[str, str]]] = {}
+        self._earlier: Final[dict[str, list[int]]] = {}
+        """For each column of dates, the lines on which its date is before the row is sent."""
+        self._sides: Final = Sides(found, options)
+        refuse_contradictions(found, options, options.currencies[""], "currency", "asset", "unit")
+        if (
+            "side" in found.headers
+            and not self._sides.has_sides
+            and (sides := found.column("side"))
+        ):
+            found.unread[sides[0].column - 1] = found.headers["side"]
+        account_for(found, COLUMNS, options)
+        names.refuse_unknown_assets(found, options)
+        check_signs(found, options)
+        self._urgent: Final = urgent_values(found, options)
+        if word := unknown_word(found.units.get("price", ""), {*PERCENT, "clean", "dirty"}):
+            cause = f'unknown unit "{word}" of the price'
+            options.doubt(cause, f"{PRICES}; for example", units={"price": "clean per 100"})
+
+    def row(self, record: Record) -> dict[str, Any]:
+        row = self._when(record) | self._what(record)
+        reference = record.cells.get("reference")
+        row["reference"] = reference.text if reference else f"line {record.line}"
+        row["from"], row["to"] = self._sides.parties(
+            record, has_securities="quantity" in row, is_trade=_kind(row) == "trades"
+        )
+        if priority_of(record) in self._urgent:
+            if _kind(row) == "payments":
+                row["urgent"] = True
+            else:
+                self._options.summary.note("the priority of trades and deliveries has no effect")
+        return row
+
+    def _when(self, record: Record) -> dict[str, Any]:
+        cells, times = record.cells, self._times
+        stated, due = (
+            times.day(cells[k]) if k in cells else None for k in ("date", "settlement_date")
+        )
+        day, clock = times.moment(record.required("time"), stated or due, cells.get("zone"))
+        for each in filter(None, (day, stated, due)):
+            self._options.require_near(each, record.line)
+        if day and min(stated or day, due or day) < day:
+            key = "settlement_date" if due and due < day else "date"
+            self._earlier.setdefault(key, []).append(record.line)
+        if day and (moved := self._moved(day)) != day:
+            kind = "weekends" if day.weekday() in self._closed.weekend else "holidays"
+            day = moved
+            clock = datetime.time()
+            self._options.summary.note(f"rows on {kind} are sent as the next {day:%A} begins")
+        when: dict[str, Any] = {"time": clock.isoformat()}
+        if clock.microsecond:
+            when["time"] = when["time"].rstrip("0")
+        if day is not None:
+            when["date"] = day
+            due = due or (stated if times.had_date else None)  # an evening's next business day
+            if due and due > day:
+                when["settlement_date"] = self._moved(due)
+                if when["settlement_date"] != due:
+                    self._options.summary.note("settlement dates on closed days are moved forward")
+        return when
+
+    def _moved(self, day: datetime.date) -> datetime.date:
+        """The day to which the option ``weekends`` moves ``day``, or else that day itself."""
+        if not self._options.weekends or is_business_day(day, self._closed):
+            return day
+        return next_business_day(day, self._closed)
+
+    def _what(self, record: Record) -> dict[str, Any]:
+        """A row's amount, quantity and price."""
+        found, options, cells = self._found, self._options, record.cells
+        series, code = self._asset(record)
+        if "quantity" not in cells:
+            if series and "quantity" not in found.headers:
+                text = (
+                    f"the row names {series}, but no column has its quantity; if the amount is that"
+                )
+                remedy: dict[str, Any] = {"defaults": {"amount": "0"}}
+                remedy = {} if "price" in found.headers else remedy
+                header = found.headers.get("amount", "Nominal")
+                raise OptionNeeded(text, record.line, columns={"quantity": header}, **remedy)
+            paid = money(found, record, options, "amount", code)
+            if not options.rounding:
+                _check_positive(paid, cells["amount"], options)
+            return {"amount": paid}
+        if not series:
+            first = next(iter(self._directory.series), "SERIES")
+            text = f"the row has a quantity, but names no security; if it is {first}"
+            raise OptionNeeded(text, record.line, defaults={"asset": first})
+        if series in options.metals:
+            return self._metal(record, series, code)
+        self._weights.check_security(record)
+        record = for_securities(record)
+        what: dict[str, Any] = {"quantity": money(found, record, options, "quantity", series)}
+        _check_positive(what["quantity"], cells["quantity"], options)
+        own = options.currencies.get(series, "")
+        if "amount" in cells:
+            cash = money(found, record, options, "amount", code, own)
+            if parse_amount(cash, options.decimals).minor:
+                what["amount"] = cash
+                self._check_quantity(what, own, record)
+        elif "price" in cells:
+            if code not in ("", own):
+                raise FileError(f"the row is in {code}, but {series} is in {own}", record.line)
+            what |= self._price(cells["price"], series)
+        return what
+
+    def _metal(self, record: Record, series: str, code: str) -> dict[str, Any]:
+        """The quantity of a row of metal, and its cash unless it is free of payment."""
+        options = self._options
+        quantity, ounces = self._weights.quantity(record, series)
+        _check_positive(quantity, record.cells["quantity"], options)
+        what = {"quantity": quantity}
+        if "amount" in record.cells:
+            own = options.currencies[series]
+            cash = money(self._found, for_cash(record), options, "amount", code, own)
+            if parse_amount(cash, options.decimals).minor:
+                what["amount"] = cash
+        elif "price" in record.cells:
+            what["amount"] = self._weights.cost(record, ounces, series, code)
+        return what
+
+    def _asset(self, record: Record) -> tuple[str, str]:
+        """A row's series and currency; each is empty if the row doesn't name it."""
+        cells = {it: record.cells[it] for it in names.ASSET_KEYS if it in record.cells}
+        key = tuple(cell.value for cell in cells.values())
+        if key not in self._assets:
+            self._assets[key] = names.series_and_currency(cells, record.line, self._options)
+        return self._assets[key]
+
+    def _check_quantity(self, what: dict[str, Any], currency: str, record: Record) -> None:
+        """Refuse a trade whose cost suggests that its quantity counts bonds, not face value."""
+        cash = parse_amount(what["amount"], self._options.decimals)
+        face = parse_amount(what["quantity"], self._options.decimals)
+        if cash.asset != currency or "quantity" in self._options.units:
+            return
+        if cash.minor > 5 * face.minor > 0:
+            scale = 10 ** (Decimal(3 * cash.minor) / face.minor).adjusted()
+            text = (
+                f"the trade costs {cash.minor // face.minor:,} times its quantity, which is read "
+            )
+            text += 'as face value; to keep it, as for shares, write "ones"; '
+            text += f"if it counts bonds of {scale:,}"
+            raise OptionNeeded(text, record.line, units={"quantity": str(scale)})
+
+    def _price(self, cell: Entry, series: str) -> dict[str, Decimal]:
+        """A row's clean or dirty price, converted to a price per 100 of face value."""
+        found, options = self._found, self._options
+        unit, header = found.units.get("price", ""), words(found.headers.get("price", ""))
+        counted = options.units.get("quantity", "")
+        factor = factor_of(unit, counted) or factor_of(header, counted)
+        kinds = [it for it in ("clean", "dirty") if it in f"{unit} {header}"]
+        if not kinds and factor and self._directory.series[series].get("instrument") == "bill":
+            kinds = ["dirty"]  # no interest accrues
+        if len(kinds) != 1:
+            text = f"{PRICES}; if it is clean, and per 100"
+            raise OptionNeeded(text, cell.line, cell.column, units={"price": "clean per 100"})
+        price, beside = found.figure(cell)
+        if not PERCENT.issuperset(words(beside).split()):
+            cause = f'the unit "{beside}" beside a price is not understood'
+            question = "remove it and state units.price or, to leave the row out"
+            options.doubt_unit(cause, question, cell.line, skip=[cell.line])
+        if price <= 0:
+            raise FileError("expected a price above zero", cell.line, cell.column)
+        if factor is None:
+            options.summary.note("default: prices are per 100 of face value")
+            if not 2 <= price <= 300:
+                cause = "a price is far from 100, but is taken to be per 100 of face value"
+                question = f"{PRICES}; if it is per unit"
+                options.doubt(cause, question, cell.line, units={"price": f"{kinds[0]} per unit"})
+        return {f"{kinds[0]}_price": price * (factor or 1)}
+
+    def summarise(self, rows: list[dict[str, Any]]) -> None:
+        summary, headers = self._options.summary, self._found.headers
+        if self._times.has_dates_only:
+            summary.note(f'"{headers["time"]}" has no times, so rows are sent as their day begins')
+        for key, lines in self._earlier.items():
+            text = f'"{headers.get(key, key)}" is before the day on which the row is sent'
+            # A night's rows may belong to the business day before, but no money can settle then.
+            report = summary.warn if key == "settlement_date" else summary.note
+            report(f"{text}, and has no effect, on line {listed(lines)}")
+        kinds = Counter(map(_kind, rows))
+        summary.note(", ".join(f"{kind}: {count:,}" for kind, count in kinds.items()))
+        if self._options.urgent:
+            summary.note(f"urgent payments: {sum('urgent' in row for row in rows):,}")
+        if self._sides.direction:
+            summary.note(self._sides.direction)
+        first, last = (
+            pick((str(it.get("date", "")), it["time"]) for it in rows) for pick in (min, max)
+        )
+        summary.note(f"from {' '.join(first).strip()} to {' '.join(last).strip()}")
+        if self._times.remark:
+            summary.note(self._times.remark)
+        is_priced = any("clean_price" in row or "dirty_price" in row for row in rows)
+        if "price" in headers and not (is_priced or self._weights.has_read_prices):
+            summary.ignored.append(headers["price"])
+        if is_priced:
+            trades = "securities" if self._weights.has_read_prices else "trades"
+            summary.note(f"the cash of {trades} with a price is computed, and is not in the total")
+
+
+def _kind(row: dict[str, Any]) -> str:
+    if "quantity" not in row:
+        return "payments"
+    is_paid = row.keys() & {"amount", "clean_price", "dirty_price"}
+    return "trades" if is_paid else "deliveries free of payment"
+
+
+def _check_positive(amount: str, cell: Entry, options: Reading) -> None:
+    if not 0 < parse_amount(amount, options.decimals).minor <= MAX_AMOUNT:
+        text = "expected an amount above zero, of at most 10^17 minor units"
+        raise FileError(text, cell.line, cell.column)

@@ -1,0 +1,148 @@
+"""Finds the table of a log of payments and trades, and the meaning of its columns."""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+from msgspec.structs import replace
+
+from scenarios.files import names, table
+from scenarios.files.header import Column, Header, find
+from scenarios.files.logs.clock_times import DATES_ALONE, HEADER_ZONES
+from scenarios.files.logs.statements import WAYS, by_way
+from scenarios.files.options import Reading
+from scenarios.files.quantities.amounts import UNIT_COLUMN
+from scenarios.files.quantities.money_words import CURRENCY_WORDS, MONEY, is_unit
+from scenarios.files.quantities.weight_units import WEIGHT, is_weight
+from scenarios.files.records import Table
+from scenarios.files.sheets import FileError, Remedy, Sheet, same, words
+
+SIZE: Final = 20
+"""A log may have this many times the rows and cells of other files."""
+
+
+def _named(*stems: str) -> tuple[str, ...]:
+    ends = ("", " id", " name", " bic", " lei", " bank", " participant", " account")
+    return tuple(stem + end for stem in stems for end in ends)
+
+
+_NEUTRAL: Final = _named("from", "source", "sender", "sending", "transfer from")
+"""Headers of the column of the paying or delivering party, for cash and securities alike."""
+OWN: Final = _named("party", "participant", "member")
+"""Headers of a party column that doesn't show whether the party pays or receives."""
+_SELLERS: Final = _named("seller", "selling", "deliverer", "delivering")
+DELIVERS: Final = frozenset((*_NEUTRAL, *OWN, *_SELLERS))
+"""Headers of a ``from`` column that is the seller in a trade."""
+SIDES: Final = {
+    "from": (*_NEUTRAL, *_named("payer", "debtor", "debit", "originator")),
+    "to": _named("to", "target", "destination", "receiver", "receiving", "recipient", "payee",
+                 "creditor", "credit", "beneficiary", "transfer to"),
+}  # fmt: skip
+"""Headers that show the direction of a payment."""
+_DIRECTIONS: Final = ("side", "buy sell", "direction", "dr cr", "debit credit")
+_TIMES: Final = (
+    "time", "timestamp", "time stamp", "datetime", "date time", "at", "entry time", "trade time",
+    "submission time", "settlement time", "execution time", "payment time", "transaction time",
+    "submitted", "submitted at", "created at", "settled at",
+)  # fmt: skip
+_REFERENCE: Final = re.compile(
+    r"(our |payment |transaction )?ref(erence)? (no|nr|number|id|code|#)"
+)
+
+COLUMNS: Final = (
+    Column("time", _TIMES, units=(*HEADER_ZONES, "local")),
+    Column("from", (*SIDES["from"], *OWN), alternative="seller", doubtful=("debit",),
+           meaning="pays or delivers; in a statement, its own account"),
+    Column("to", (*SIDES["to"], *_named("counterparty")), alternative="buyer",
+           doubtful=("credit",), meaning="receives; in a statement, the other party"),
+    Column("amount", ("amount", "value", "payment amount", "settlement amount", "cash amount",
+                      "cash", "consideration", "net amount"),
+           numeric=True, units=MONEY, alternative="price", summed=True),
+    *(Column(key, (), required=False, numeric=True, units=MONEY, replaces="amount", summed=True,
+             meaning=f"amounts {key} by from, in a column of their own") for key in WAYS),
+    Column("seller", _SELLERS, required=False),
+    Column("buyer", _named("buyer", "buying"), required=False),
+    Column("side", _DIRECTIONS, required=False, doubtful=_DIRECTIONS,
+           meaning='add names = { VALUE = "debit" } where from pays, "credit" where it is paid; '
+                   'for trades, "buy" or "sell"'),
+    Column("quantity", ("quantity", "qty", "nominal", "nominal amount", "nominal value", "face",
+                        "face value", "face amount", "par", "par amount", "par value"),
+           required=False, numeric=True, units=MONEY, meaning="of securities"),
+    Column("price", ("price", "clean price", "dirty price", "trade price"), required=False,
+           numeric=True, units=("clean", "dirty", "%", "per", "100", "1000", "unit"),
+           meaning="per 100 or per unit"),
+    Column("date", ("date", "business date", "business day", "trade date", "transaction date",
+                    "payment date"), required=False, replaces="time",
+           meaning="or the number of the run's business day, from 1"),
+    Column("settlement_date", ("settlement date", "value date", "settle date", "isd",
+                               "intended settlement date"), required=False, replaces="time"),
+    Column("zone", ("zone", "time zone", "timezone", "tz", "utc offset"), required=False),
+    Column("reference", ("reference", "ref", "id", "trn", "uetr", "end to end id", "message id",
+                         *(f"{what} {how}" for what in ("payment", "trade", "transaction", "txn",
+                                                        "tx", "instruction")
+                           for how in ("id", "ref", "reference", "no", "number"))),
+           required=False),
+    Column("priority", (), required=False, meaning="marks urgent payments"),
+    Column("role", (), required=False),
+    *names.ASSET_COLUMNS,
+    UNIT_COLUMN,
+)  # fmt: skip
+
+
+def _with_weights(column: Column) -> Column:
+    """A column as it is recognised in a market that has metal."""
+    if column.key == "quantity":
+        return replace(column, units=MONEY | WEIGHT)
+    if column.key == "price":
+        return replace(column, units={*column.units, *CURRENCY_WORDS, *WEIGHT, "10"})
+    if column.key == "unit":
+        return replace(column, fits=lambda cell: is_unit(cell) or is_weight(cell))
+    return column
+
+
+def _take_numbered_reference(header: Header, options: Reading) -> None:
+    """Read a column such as "Ref No." as the reference. Earlier releases asked about it, so an
+    answer that leaves it out stays valid, as does the warning of schema 1."""
+    if options.ignores_rest or not options.is_strict:
+        return
+    for number, cell in enumerate(header.title):
+        is_answered = options.ignores(str(cell)) or any(same(cell, name) for name in options.where)
+        if _REFERENCE.fullmatch(words(cell)) and number not in header.places and not is_answered:
+            header.places[number] = "reference", ""
+            return
+
+
+def read_table(sheets: list[Sheet], options: Reading) -> Table:
+    """Read the log's table. The buyer and seller columns also serve as ``from`` and ``to`` if the
+    option ``columns`` says so, or if their headers are like "Debtor" and "Creditor"."""
+    mapped = options.columns
+    pairs = [(side, trader) for side in SIDES for trader in ("buyer", "seller")]
+    shared = {
+        s: t for s, t in pairs if s in mapped and same(str(mapped[s]), str(mapped.get(t, "")))
+    }
+    once = replace(options, columns={key: it for key, it in mapped.items() if key not in shared})
+    columns = tuple(map(_with_weights, COLUMNS)) if options.metals else COLUMNS
+    header = find(sheets, columns, once)
+    keys = {key: n for n, (key, _) in header.places.items()}
+    dates = keys.get("date", keys.get("settlement_date"))
+    if "time" not in keys and "time" not in options.defaults and dates is not None:
+        header.places[dates] = "time", DATES_ALONE
+    if "reference" not in keys:
+        _take_numbered_reference(header, options)
+    if keys.keys() & WAYS:
+        if both := [key for key in ("amount", "side") if key in mapped]:
+            text = f"paid and received take the place of the {both[0]}; ignore its column or theirs"
+            raise FileError(text, remedy=Remedy.STATED)
+        once = replace(once, units={k: it for k, it in once.units.items() if k != "amount"})
+    found = by_way(table.read(header, columns, once, size=SIZE), options)
+    headers = found.headers
+    for side, trader in pairs:
+        if side not in headers and words(headers.get(trader, "")) in SIDES[side]:
+            shared.setdefault(side, trader)
+    for side, trader in shared.items():
+        headers[side] = headers[trader]
+        for record in found.records:
+            if trader in record.cells:
+                record.cells[side] = record.cells[trader]
+    return found

@@ -1,0 +1,192 @@
+"""Decides which party of a log's row pays or delivers, and adds the parties that are new."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from scenarios.errors import nearest, quoted
+from scenarios.files import names
+from scenarios.files.directory import AmbiguousName
+from scenarios.files.logs.log_columns import DELIVERS, OWN, SIDES
+from scenarios.files.logs.statements import WAYS, is_debit, signs_needed
+from scenarios.files.meanings import commonest
+from scenarios.files.options import IGNORE, OPEN, OptionNeeded, Reading
+from scenarios.files.records import Entry, Record, Table
+from scenarios.files.sheets import FileError, Remedy, words
+from scenarios.short_lists import MAX_LISTED
+
+_MOVES: Final = {"deli": True, "deliver": True, "rece": False, "receive": False}
+_OF_TRADES: Final = _MOVES | {"s": True, "sell": True, "sale": True, "b": False, "buy": False}
+_OF_PAYMENTS: Final = {
+    **_MOVES,
+    **dict.fromkeys(("d", "dr", "debit", "dbit", "out"), True),
+    **dict.fromkeys(("c", "cr", "credit", "crdt", "in"), False),
+}
+_GIVES: Final = _OF_TRADES | _OF_PAYMENTS
+"""Whether ``from`` pays or delivers, by side. In a trade, a debit may be that of either leg."""
+
+
+def resolve_parties(named: list[str], options: Reading) -> dict[str, str]:
+    """Add each unknown name as a party with the default role, and two empty accounts. Without
+    ``defaults.role``, the workload's validation reports the names instead. Return the ids for
+    the names that the workload would not find in genesis, such as those of nodes."""
+    directory, role, created = options.directory, options.defaults.get("role"), []
+    before, ids = directory.ledger_names(), {}
+    _question_namesakes(named, options)
+    for name in dict.fromkeys(named):
+        is_account = name in directory.accounts and name not in directory.parties
+        if id_ := (not is_account and directory.party(name)) or directory.known_account(name):
+            ids[name] = id_
+        elif role and all(it in directory.parties for it in before.equal(name)):
+            ids[name] = id_ = directory.add_party(name, role)
+            created.append(id_)
+            for option, usual in (("cash", "cash"), ("securities", "bonds")):
+                directory.add_account(f"{id_}/{options.parent.get(option, usual)}", owner=id_)
+        elif not directory.is_complete:
+            continue  # the refused file may declare this party
+        elif not before.alike(name) and (options.is_trial or before.nearest(name)):
+            hint = nearest(name, directory.parties)
+            text = f"unknown party {quoted(name)}" + (f"{hint} Otherwise, " if hint else "; ")
+            text += "to add all such parties, without funds"
+            raise OptionNeeded(text, defaults={"role": "dealer"})
+    what = "new parties, without funds (genesis.balances gives some)"
+    names.note_created(what, created, options)
+    after = directory.ledger_names() if created else before
+    for name in [name for name, id_ in ids.items() if after.alike(name) == [id_]]:
+        del ids[name]
+        directory.matched.pop(name, None)  # the workload shows its own matches
+    return ids
+
+
+def _question_namesakes(named: list[str], options: Reading) -> None:
+    """Raises ``OptionNeeded`` with all the names that several parties have."""
+    directory = options.directory
+    namesakes = {}
+    for name in dict.fromkeys(named):
+        try:
+            if name not in directory.accounts:
+                directory.party(name)
+        except AmbiguousName as ambiguous:
+            namesakes[name] = ambiguous.ids
+    if not namesakes:
+        return
+    text = "several parties have these names; give the id that each means in all its rows, or "
+    text += "name the parties by their ids in the file"
+    question = OptionNeeded(text, names=dict.fromkeys(namesakes, OPEN))
+    question.details = [
+        f"{quoted(name)} may be {' or '.join(ids[:MAX_LISTED])}" for name, ids in namesakes.items()
+    ]
+    question.examples = [{"names": {name: ids[0] for name, ids in namesakes.items()}}]
+    raise question
+
+
+class Sides:
+    """Reads the two parties of each record of one log."""
+
+    def __init__(self, found: Table, options: Reading) -> None:
+        self._found: Final = found
+        self._options: Final = options
+        self.has_sides: Final = self._check_sides()
+        has_buys = any(it.value in ("B", "b") for it in found.column("side"))
+        self._of_payments: Final = _OF_PAYMENTS | ({} if has_buys else {"s": True})  # sent, Soll
+        self.direction = ""
+        """A note on the way in which securities go, if only the headers show it."""
+
+    def _check_sides(self) -> bool:
+        """Whether the ``side`` column says which of a row's two parties pays or delivers."""
+        headers, mapped = self._found.headers, self._options.columns
+        is_own = words(headers.get("from", "")) in OWN
+        if {"side", *WAYS} & {*mapped, *self._options.defaults} or (is_own and "side" in headers):
+            return True
+        if is_own and "from" not in mapped and not self._options.negative:
+            text = f'"{headers["from"]}" may pay or be paid; if it always pays or delivers'
+            raise OptionNeeded(text, columns={"from": headers["from"]})
+        return False
+
+    def parties(self, record: Record, *, has_securities: bool, is_trade: bool) -> tuple[str, str]:
+        """A row's (paying or selling party, receiving or buying party)."""
+        cells, headers = record.cells, self._found.headers
+        one = "seller" if "seller" in cells and (has_securities or "from" not in cells) else "from"
+        other = "buyer" if "buyer" in cells and (has_securities or "to" not in cells) else "to"
+        for key, usual in ((one, "seller"), (other, "buyer")):
+            if key not in cells:
+                raise FileError(
+                    f'"{headers.get(key) or headers.get(usual, key)}" is empty', record.line
+                )
+        pair = cells[one], cells[other]
+        if one == "seller" and not has_securities:
+            if "quantity" in headers and "asset" in cells:
+                raise FileError("the row has a seller, but its quantity is missing", record.line)
+            text = "the row has a seller, but its quantity is missing; for trades, name its column "
+            text += "with columns.quantity; only if no securities move, and it is a "
+            text += "payment by "
+            text += f'"{headers.get(other, other)}"'
+            sides = {"from": other, "to": one, one: one, other: other}
+            raise OptionNeeded(text, record.line, columns=self._columns(sides))
+        is_clear = one not in headers or not has_securities or words(headers[one]) in DELIVERS
+        if one == "from" and has_securities and not is_clear and not self.has_sides:
+            text = f'"{headers["from"]}" may be the buyer or the seller of a trade; if it is the '
+            text += "seller, swap buyer and seller in this mapping; if it is the buyer, who pays"
+            sides = {key: key for key in SIDES if key in self._options.columns}
+            sides |= {"buyer": one, "seller": other}
+            raise OptionNeeded(text, record.line, columns=self._columns(sides))
+        if has_securities and not self.has_sides and one in headers and other in headers:
+            self.direction = f'securities go from "{headers[one]}" to "{headers[other]}"'
+        if one == "from" and not self._gives(
+            record, has_securities=has_securities, is_trade=is_trade
+        ):
+            pair = pair[::-1]
+        return names.renamed(pair[0], self._options), names.renamed(pair[1], self._options)
+
+    def _gives(self, record: Record, *, has_securities: bool, is_trade: bool) -> bool:
+        """Whether a row's ``from`` pays or delivers, by its side and the sign of its amount."""
+        options = self._options
+        is_signed = options.negative not in (None, IGNORE)
+        if is_signed and has_securities:
+            text = "a sign can't give the direction of securities; only a side or a seller can"
+            raise signs_needed(text, record.cells["quantity"])
+        if not self.has_sides:
+            return not is_signed or is_debit(self._found, record, options)
+        cell = record.required("side")
+        known = _OF_TRADES if is_trade else _GIVES if has_securities else self._of_payments
+        gives = known.get(self._side(cell, known))
+        if gives is None:
+            raise self._sides_needed(cell, known, has_securities=has_securities)
+        if is_signed and gives != is_debit(self._found, record, options):
+            text = f"the side {quoted(str(cell.value))} contradicts the amount "
+            text += f'{record.cells["amount"].value} under negative = "{options.negative}"; '
+            text += "correct the row or the option, or ignore the column of sides"
+            raise FileError(text, cell.line, cell.column, Remedy.STATED)
+        return gives
+
+    def _side(self, cell: Entry, known: dict[str, bool]) -> str:
+        """A cell's side. An entry in ``names`` for trades leaves payments alone, and vice versa."""
+        side = words(names.renamed(cell, self._options))
+        return words(cell.value) if side in _GIVES and side not in known else side
+
+    def _sides_needed(
+        self, cell: Entry, known: dict[str, bool], *, has_securities: bool
+    ) -> OptionNeeded:
+        """The question about the unknown sides of all rows with securities, or of all others."""
+        rows = (it.cells for it in self._found.records if "side" in it.cells)
+        cells = [it["side"] for it in rows if ("quantity" in it) == has_securities]
+        labels = {str(it.value): it for it in cells}
+        unknown = [label for label, it in labels.items() if self._side(it, known) not in known]
+        party = quoted(self._found.headers.get("from", "from"))
+        text = f'unknown sides; answer "debit" where {party} pays, and "credit" where it is paid'
+        if has_securities:
+            text = f'unknown sides of trades; answer "sell" where {party} delivers the securities, '
+            text += 'and "buy" where it receives them'
+        question = OptionNeeded(
+            text, cell.line, cell.column, names=dict.fromkeys(unknown[:20], OPEN)
+        )
+        question.details = [
+            commonest(self._found.headers.get("side", "side"), (str(it.value) for it in cells))
+        ]
+        question.examples = [{"names": dict.fromkeys(unknown, "deliver")}]
+        return question
+
+    def _columns(self, sides: dict[str, str]) -> dict[str, str | int]:
+        """A suggested ``columns`` option that reassigns the party columns as ``sides`` says."""
+        mapped, headers = self._options.columns, self._found.headers
+        return {key: mapped.get(it, headers.get(it, it)) for key, it in sides.items()}

@@ -1,0 +1,105 @@
+"""Reads the direction of payments from a statement: signed amounts, or a column for each way."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from msgspec.structs import replace
+
+from scenarios.files.follow_ups import SIGNS
+from scenarios.files.options import IGNORE, OPEN, OptionNeeded, Reading
+from scenarios.files.quantities.amounts import readable_numbers
+from scenarios.files.quantities.money_words import is_unit, unit_of
+from scenarios.files.records import NIL, Entry, Record, Table
+from scenarios.files.sheets import FileError, Remedy
+
+WAYS: Final = {"paid": ("debit", "buy"), "received": ("credit", "sell")}
+"""The side that each column of amounts stands for: in a payment, and in a trade."""
+
+
+def by_way(found: Table, options: Reading) -> Table:
+    """Turn each amount in the columns ``paid`` and ``received`` into a record with a side."""
+    keys = [key for key in WAYS if key in found.headers]
+    if not keys:
+        return found
+    units = {unit_of(it) if is_unit(it := found.units.get(key, "")) else None for key in keys}
+    if len(units) > 1 and "amount" not in options.units:
+        raise OptionNeeded("the columns of amounts differ in their units", units={"amount": OPEN})
+    for key in keys if options.negative else ():
+        _refuse_reversal(found, key)
+    records = []
+    for record in found.records:
+        ways = [key for key in keys if key in record.cells and _sign(found, record.cells[key]) != 0]
+        is_trade = "quantity" in record.cells
+        if is_trade and len(ways) > 1:
+            raise FileError("the trade has both an amount paid and one received", record.line)
+        for key in ways:
+            cell = record.cells[key]
+            own = {"amount": cell, "side": Entry(WAYS[key][is_trade], cell.line, cell.column)}
+            records.append(replace(record, cells=record.cells | own))
+        records += [] if ways else [record]
+    unit = options.units.get("amount") or found.units.get(keys[0])
+    return replace(
+        found,
+        records=tuple(records),
+        headers=found.headers | {"amount": found.headers[keys[0]]},
+        units=found.units | ({"amount": unit} if unit else {}),
+    )
+
+
+def _refuse_reversal(found: Table, key: str) -> None:
+    """Raises ``FileError`` if a column of amounts paid or received has both signs."""
+    by_sign = {_sign(found, cell): cell for cell in reversed(found.column(key))}
+    if 1 in by_sign and (cell := by_sign.get(-1)):
+        text = f'"{found.headers[key]}" has both positive and negative amounts; '
+        text += "move each reversal to the other column, or give all one sign"
+        raise FileError(text, cell.line, cell.column, Remedy.STATED)
+
+
+def _sign(found: Table, cell: Entry) -> int | None:
+    """The sign of a cell's number as -1, 0 or 1; None if it has no number."""
+    number = 0 if cell.value in NIL else next(readable_numbers(found, [cell]), None)
+    return None if number is None else (number > 0) - (number < 0)
+
+
+def is_debit(found: Table, record: Record, options: Reading) -> bool:
+    """Whether the sign of a record's amount says that ``from`` pays."""
+    cell = record.required("amount")
+    if cell.format and options.negative == "credit" and found.figure(cell)[0] != cell.value:
+        text = f"the number format reverses the sign of {cell.value}; if from pays the amounts "
+        text += 'that are shown as negative or with "Dr"'
+        raise OptionNeeded(text, cell.line, cell.column, negative="debit")
+    return (_sign(found, cell) == -1) == (options.negative == "debit")
+
+
+def check_signs(found: Table, options: Reading) -> None:
+    """Raises ``OptionNeeded`` if nothing says what negative amounts mean, or if their signs would
+    reverse parties that already stand in the direction of the money."""
+    if options.negative is None:
+        cells = found.column("amount") + found.column("quantity")
+        marked = (it for it in cells if it.format or str(it.value).strip("0123456789.,"))
+        first = next((it for it in marked if _sign(found, it) == -1), None)
+        if first and options.unreadable and not options.is_strict:
+            options.summary.warn(f"rows with negative amounts are skipped; to read them, {SIGNS}")
+        elif first:
+            raise signs_needed(
+                f"{first.value} is shown as negative; say what the sign means", first
+            )
+    elif options.negative != IGNORE:
+        rows = [it for it in found.records if "amount" in it.cells]
+        owners = {
+            (key, cell.value)
+            for it in rows
+            if (cell := it.cells.get(key := "from" if is_debit(found, it, options) else "to"))
+            and cell.line
+        }
+        if len(owners) == 2 and len(names := {name for _, name in owners}) == 1:
+            text = f'"{names.pop()}" is the from of each debit and the to of each credit, so the '
+            raise signs_needed(f"{text}columns may give the direction", rows[0].cells["amount"])
+
+
+def signs_needed(text: str, cell: Entry) -> OptionNeeded:
+    """The question what the sign of an amount means."""
+    question = OptionNeeded(text, cell.line, cell.column, negative=OPEN)
+    question.details, question.examples = [SIGNS], [{"negative": "debit"}, {"negative": IGNORE}]
+    return question

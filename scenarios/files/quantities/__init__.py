@@ -1,0 +1,1 @@
+"""Reads amounts, prices and weights with their currencies, scales and units."""

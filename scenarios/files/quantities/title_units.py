@@ -1,0 +1,87 @@
+"""Applies the scale and the currency in a table's titles and notes to a column of amounts."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from functools import lru_cache
+from typing import Final
+
+from scenarios.files.options import OptionNeeded, Reading
+from scenarios.files.quantities.money_words import MONEY, is_unit, suggested_scale, titles
+from scenarios.files.records import Table
+from scenarios.files.sheets import FileError, Remedy, Row, words
+from scenarios.short_lists import listed
+
+_OTHER_COLUMN: Final = {"amount": "quantity", "quantity": "amount"}
+
+
+def title_scale(found: Table, key: str, options: Reading) -> int | None:
+    """The scale that a table's titles state for the column ``key``; None if they state none."""
+    told = titles(found.remarks)
+    rows = list(told.scales.values())
+    if len(rows) > 1:
+        text = f'both "{rows[0].text}" and "{rows[1].text}" may give the unit'
+        remedy = {key: suggested_scale(rows[0].text, str(next(iter(told.scales)) or "minor"))}
+        raise OptionNeeded(f"{text}; for the first", rows[1].line, units=remedy)
+    if row := told.unclear or told.multiple:
+        cause = f'"{row.text[:80]}" may give the unit'
+        question = 'name the scale with any factor in digits ("ones" for no scale)'
+        remedy = {key: suggested_scale(row.text, "million")}
+        if told.unclear:
+            raise OptionNeeded(f"{cause}; {question}", row.line, units=remedy)
+        cause += ", but the word or number before its scale is not applied"
+        options.warn(cause, f"to {question}", row.line, units=remedy)
+    if (row := told.unreadable) and not rows:
+        doubt_titles([row], key, options.doubt_unit if options.has_strict_units else options.warn)
+    elif not rows and key not in options.units:
+        doubt_titles([it for it in found.remarks if not is_unit(it.text)], key, options.warn)
+    own, other = (found.headers.get(it, "") for it in (key, _OTHER_COLUMN.get(key, "")))
+    if rows and other and _names_only(rows[0].text, other, own):
+        cause = f'the scale in "{rows[0].text[:80]}" is also applied to "{own}"'
+        question = 'name that column\'s scale, like "million"; if it has none'
+        options.doubt_unit(cause, question, rows[0].line, units={key: "ones"})
+    return next(iter(told.scales), None)
+
+
+def doubt_titles(rows: Sequence[Row], key: str, report: Callable[..., None]) -> None:
+    """Report the titles and notes, if any, of a table whose column ``key`` has no stated scale."""
+    if rows:
+        texts, verb = listed((f'"{it.text[:80]}"' for it in rows), 4), "are" if rows[1:] else "is"
+        cause = f"{texts} {verb} not understood, and may give a scale for units.{key}"
+        example, usual = ("us", "ms") if key == "latency" else ("million", "ones")
+        example = next(filter(is_unit, (suggested_scale(it.text, "") for it in rows)), example)
+        question = f'name the scale, like "{example}"; if there is none'
+        report(cause, question, rows[0].line, units={key: usual})
+
+
+@lru_cache(maxsize=8)
+def _names_only(title: str, header: str, other_header: str) -> bool:
+    """Whether a title has a word of ``header`` that is neither a unit nor in ``other_header``."""
+    said, named, other = (set(words(it).split()) for it in (title, header, other_header))
+    return bool(said & (named - other - MONEY))
+
+
+def title_currency(found: Table, key: str, own: str, usual: str, *, asks: bool) -> tuple[str, ...]:
+    """The currency that a table's titles state; ``own`` is that of the row's asset, if any."""
+    told = titles(found.remarks)
+    if not asks:
+        return next(iter(told.currencies)) if len(told.currencies) == 1 and not own else ()
+    if own:
+        if told.currencies and not any(
+            own in meant for meant in (*told.currencies, *told.mentioned)
+        ):
+            meant, title = next(iter(told.currencies.items()))
+            text = f"the title says {meant[0]}, and a row is in {own}; to read each row in its own"
+            raise OptionNeeded(f"{text} currency", title.line, units={key: "units"})
+        return ()
+    named = next(iter(told.currencies), ())
+    if not named and told.unknown is not None:
+        text = f'"{told.unknown.text[:80]}" names an unknown unit; give its currency code'
+        raise FileError(
+            f'{text}: units = {{ {key} = "CODE" }}', told.unknown.line, remedy=Remedy.STATED
+        )
+    for meant, row in (told.currencies | told.mentioned).items():
+        if not {*meant} & {*(named or (usual,))}:
+            text = f'"{row.text[:80]}" may give the currency; if the amounts are in {meant[0]}'
+            raise OptionNeeded(text, row.line, units={key: meant[0]})
+    return named

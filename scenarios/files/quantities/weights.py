@@ -1,0 +1,294 @@
+"""Reads the weights and prices of metal in a log, and the weights in a script.
+
+The ledger counts 0.001 fine ounce. A unit comes from the row (its cell or a unit column), or else
+from the column (the option ``units`` or the header). Two units at the same level must agree.
+"""
+
+from __future__ import annotations
+
+import re
+from decimal import Decimal
+from fractions import Fraction
+from typing import Final
+
+from msgspec.structs import replace
+
+from nodes.ledger.currencies import OUNCES
+from nodes.ledger.instruments.metals import UNITS_PER_OUNCE
+from nodes.ledger.records import MAX_AMOUNT
+from scenarios.errors import quoted
+from scenarios.files.extent import DIVISION
+from scenarios.files.number_formats import format_text
+from scenarios.files.options import OptionNeeded, Reading
+from scenarios.files.quantities.amounts import FACE_VALUE, ROUNDINGS, money
+from scenarios.files.quantities.money_words import MINOR, is_unit, titles
+from scenarios.files.quantities.title_units import title_currency, title_scale
+from scenarios.files.quantities.weight_units import (
+    CHOICES,
+    WEIGHT,
+    WeightUnit,
+    header_unit,
+    is_weight,
+    split_option,
+    weight_unit,
+)
+from scenarios.files.records import Entry, Record, Table
+from scenarios.files.sheets import FileError, Remedy, words
+from scenarios.units import Amount, parse_amount, places_of, show_amount
+
+_EXAMPLES: Final = {"quantity": "oz", "amount": "oz", "price": "per oz"}
+_MIXED: Final = {"quantity": "ones, g", "price": "clean per 100, per g"}
+
+
+def without_weights(found: Table, options: Reading) -> tuple[Table, Reading]:
+    """A log's table and options with only the units that apply to cash and securities."""
+    if not options.metals:
+        return found, options
+    given = dict(options.units)
+    units = dict(found.units)
+    for key in _MIXED:
+        if rest := split_option(given.pop(key, ""))[0]:
+            given[key] = rest
+            units[key] = words(rest)
+        elif key in options.units and not weight_unit(found.own_units.get(key, "")).ounces:
+            units[key] = found.own_units.get(key, "")
+        elif key in options.units or WEIGHT.intersection(units.get(key, "").split()):
+            del units[key]
+    return replace(found, units=units), replace(options, units=given)
+
+
+def for_securities(record: Record) -> Record:
+    """A record without the "nominal" by which a mixed log's unit column marks securities."""
+    if "unit" not in record.cells or words(record.cells["unit"].text) not in FACE_VALUE:
+        return record
+    return _without_unit(record)
+
+
+def for_cash(record: Record) -> Record:
+    """A record without a unit of weight in its unit column, which otherwise scales the cash."""
+    if "unit" not in record.cells or not is_weight(record.cells["unit"].text):
+        return record
+    return _without_unit(record)
+
+
+def _without_unit(record: Record) -> Record:
+    return replace(record, cells={key: cell for key, cell in record.cells.items() if key != "unit"})
+
+
+class Weights:
+    """Converts the rows of one table that deliver metal. Its methods raise ``FileError``."""
+
+    def __init__(self, found: Table, options: Reading, key: str = "quantity") -> None:
+        """``key`` is the field whose column has the weights."""
+        self._key: Final = key
+        self._found: Final = found
+        self._options: Final = options
+        self.has_read_prices = False
+
+    def quantity(self, record: Record, series: str) -> tuple[str, Fraction]:
+        """A row's quantity as a scenario amount, and in ounces before any rounding."""
+        if weighed := self.weighed(record, series):
+            return weighed
+        self._doubt_ounces(record.cells[self._key])
+        text = money(self._found, record, self._options, self._key, series)
+        return text, Fraction(parse_amount(text).minor, UNITS_PER_OUNCE)
+
+    def weighed(self, record: Record, series: str) -> tuple[str, Fraction] | None:
+        """A row's ``quantity`` if the file or an option names a unit of weight; otherwise None."""
+        cell = record.cells[self._key]
+        options = self._options
+        number, beside = self._found.figure(cell)
+        unit = self._row_unit(record, beside) or self._quantity_unit(record, beside)
+        if unit is None:
+            return None
+        assert unit.ounces
+        if options.negative:
+            number = abs(number)
+        ounces = Fraction(number) * unit.multiple * unit.ounces / 10**options.implied_decimals
+        options.summary.note(f"weights are in {_shown(unit)} of fine metal")
+        minor = self._rounded(ounces, cell, series, is_converted=unit.ounces != 1)
+        options.summary.currencies[series] = OUNCES
+        return self._counted(Amount(minor, series)), ounces
+
+    def cost(self, record: Record, ounces: Fraction, series: str, code: str) -> str:
+        """The cash for ``ounces`` at a row's price; ``code`` is the row's currency, if any."""
+        cell = record.cells["price"]
+        options = self._options
+        price, beside = self._found.figure(_with_per(cell))
+        own = weight_unit(beside or _format_text(cell))
+        if not own.is_clear:
+            raise FileError(f"the unit of {quoted(cell.text)} is unknown", cell.line, cell.column)
+        given, header = self._column_units("price", cell)
+        unit = next((place for place in (own, given, header) if place.ounces), None)
+        if unit is None and self._found.units.get("price", "").endswith("per unit"):
+            unit = self._row_unit(record, self._found.figure(record.cells[self._key])[1])
+        if unit is None or not unit.is_clear:
+            raise self._question("price", f"the price of {series} needs a unit of weight", cell)
+        assert unit.ounces
+        # Numbers multiply the weight and scales the money, as in "EUR thousand per 10 kg".
+        scale = next((place.scale for place in (own, given, header) if place.scale is not None), 1)
+        currency = self._currency((own, given, header), cell, code, options.currencies[series])
+        cash = Fraction(price) * ounces / (unit.ounces * unit.factor)
+        if scale != MINOR:
+            cash *= scale * 10 ** places_of(currency, options.decimals)
+        minor = round(cash)
+        if not 0 < minor <= MAX_AMOUNT:
+            text = "expected a price at which the trade costs from 1 to 10^17 minor units"
+            raise FileError(text, cell.line, cell.column)
+        self.has_read_prices = True
+        basis = _shown(replace(unit, scale=None))
+        options.summary.note(f"prices of {series} are per {basis}, and paid in {currency}")
+        return self._counted(Amount(minor, currency))
+
+    def check_security(self, record: Record) -> None:
+        """Refuse a unit like "million g" in a row of securities, whose scale it may mean."""
+        rest, of_metal = split_option(self._options.units.get(self._key, ""))
+        if not rest and weight_unit(of_metal).multiple != 1:
+            cause = "the log has securities too, but units.quantity is only that of metal"
+            raise self._question(self._key, cause, record.cells[self._key])
+
+    def _currency(self, places: tuple[WeightUnit, ...], cell: Entry, code: str, usual: str) -> str:
+        """The currency of a price: the row's ``code``, or the first that is stated elsewhere."""
+        named = next((place.currency for place in places if place.currency), ())
+        if code and named and code not in named:
+            text = f"the price is in {named[0]}, but its row's currency is {code}"
+            raise FileError(text, cell.line, cell.column)
+        if code:
+            return code
+        named = named or title_currency(self._found, "price", "", usual, asks=True) or (usual,)
+        return next((each for each in named if each in self._options.currencies), named[0])
+
+    def _row_unit(self, record: Record, beside: str) -> WeightUnit | None:
+        """The unit of weight that a row states for its own quantity."""
+        cell = record.cells[self._key]
+        text = beside or _format_text(cell)
+        is_stated = False
+        if "unit" in record.cells:
+            stated = record.cells["unit"].text
+            # The column may instead hold the unit of the cash.
+            if is_stated := not is_unit(stated):
+                text = f"{text} {stated}".strip()
+        unit = weight_unit(text)
+        if unit.ounces is None and not is_stated:
+            return None
+        if not is_weight(text):
+            message = f"{quoted(text)} is not one unit of weight, such as {CHOICES}"
+            raise FileError(message, cell.line, cell.column)
+        if any(place.multiple != 1 for place in self._column_units(self._key, cell)):
+            self._options.summary.warn("weights with their own unit don't take the column's scale")
+        return unit
+
+    def _column_units(self, key: str, cell: Entry) -> tuple[WeightUnit, WeightUnit]:
+        """The units that the option and the header give the metal in a column."""
+        name = self._found.headers.get(key, "")
+        header = header_unit(name)
+        if header.ounces is None and is_weight(below := self._found.own_units.get(key, "")):
+            header = weight_unit(below)
+        rest, of_metal = split_option(self._options.units.get(key, ""))
+        if not of_metal:
+            return weight_unit(rest), header
+        given = weight_unit(of_metal)
+        if not given.is_clear:
+            raise self._question(key, f"{quoted(of_metal)} is not one unit of weight", cell)
+        is_other = header.ounces != given.ounces or header.factor not in (1, given.factor)
+        if header.ounces and header.is_clear and is_other:
+            text = f"the header {quoted(name)} contradicts units.{key} = {quoted(of_metal)}"
+            raise FileError(text, remedy=Remedy.OPTION)
+        return given, header
+
+    def _quantity_unit(self, record: Record, beside: str) -> WeightUnit | None:
+        """The unit of a quantity whose row names no weight; None if the column doesn't either."""
+        cell = record.cells[self._key]
+        given, header = self._column_units(self._key, cell)
+        if not given.ounces:
+            if not header.ounces:
+                return None
+            if not (header.is_clear and given.is_clear) or MINOR in (header.scale, given.scale):
+                if header.ounces == 1:
+                    return None  # the default, whose scale is read as for money
+                name = quoted(self._found.headers[self._key])
+                raise self._question(self._key, f"the unit of {name} is unclear", cell)
+        own = weight_unit(beside)
+        if beside and not (own.is_clear and own.scale):
+            message = f"{quoted(beside)} is not a unit of weight, such as {CHOICES}"
+            raise FileError(message, cell.line, cell.column)
+        if not beside and "unit" in record.cells:
+            own = weight_unit(record.cells["unit"].text)
+        scale = (None if own.currency else own.scale) or given.scale
+        if scale is None and given.factor == 1:
+            # A scale with a currency belongs to the securities of a mixed log.
+            scale = None if header.currency else header.scale
+            if scale is None and not given.ounces:
+                scale = self._title_scale(cell)
+            if (division := DIVISION.search(cell.format)) and scale == 1000 ** len(division[1]):
+                scale = 1  # the scale describes the number as the workbook shows it
+        return replace(given, ounces=given.ounces or header.ounces, scale=scale)
+
+    def _title_scale(self, cell: Entry) -> int | None:
+        """The scale that titles give to weights. One with a currency is that of the cash."""
+        told = titles(self._found.remarks)
+        if told.scales and told.currencies:
+            return None
+        if told.scales:
+            self._doubt("the scale in the title is also applied to the weights", cell)
+        return title_scale(self._found, self._key, self._options)
+
+    def _doubt_ounces(self, cell: Entry) -> None:
+        """Question the default unit, under every schema if a title mentions another."""
+        for row in self._found.remarks:
+            if weight_unit(row.text).ounces not in (None, 1):
+                raise self._question(self._key, f"{quoted(row.text)} may give the unit", cell)
+        self._doubt("weights without a clear unit are taken for fine ounces", cell)
+
+    def _doubt(self, cause: str, cell: Entry) -> None:
+        if self._options.has_strict_weights:
+            raise self._question(self._key, cause, cell)
+        self._options.summary.warn(f"{cause}; set units.{self._key} to {CHOICES}")
+
+    def _question(self, key: str, cause: str, cell: Entry) -> OptionNeeded:
+        text = f"{cause}; name it: {CHOICES}; for ounces"
+        question = OptionNeeded(text, cell.line, cell.column, units={key: _EXAMPLES[key]})
+        if key in _MIXED and self._options.directory.series.keys() - self._options.metals:
+            question.details.append(f'for both securities and metal, write like "{_MIXED[key]}"')
+        return question
+
+    def _rounded(self, ounces: Fraction, cell: Entry, series: str, *, is_converted: bool) -> int:
+        """A weight in minor units. Grams are never whole, so converted weights need no option."""
+        options = self._options
+        exact = Decimal(ounces.numerator * UNITS_PER_OUNCE) / ounces.denominator
+        minor = exact.to_integral_value(ROUNDINGS[options.rounding or "half-even"])
+        if not 0 < minor <= MAX_AMOUNT:
+            text = f"expected a weight from 0.001 to 10^14 fine ounces, got {quoted(cell.text)}"
+            raise FileError(text, cell.line, cell.column)
+        if minor != exact:
+            if not (is_converted or options.rounding):
+                text = f"{quoted(cell.text)} is finer than 0.001 ounce; to round each weight"
+                raise OptionNeeded(text, cell.line, cell.column, rounding="half-even")
+            count, change = options.summary.rounded.get(series, (0, Decimal(0)))
+            change += round((minor - exact) / UNITS_PER_OUNCE, 9)
+            options.summary.rounded[series] = count + 1, change
+        return int(minor)
+
+    def _counted(self, amount: Amount) -> str:
+        """Add an amount to the file's totals, and write it in scenario notation."""
+        totals = self._options.summary.totals
+        totals[amount.asset] = totals.get(amount.asset, 0) + amount.minor
+        return show_amount(amount, self._options.decimals)
+
+
+def _with_per(cell: Entry) -> Entry:
+    """Spell out the slash of "82.00 EUR/g", which is no valid symbol beside other numbers."""
+    if not isinstance(cell.value, str):
+        return cell
+    return replace(cell, value=re.sub(r"/(?= ?[A-Za-z])", " per ", cell.value))
+
+
+def _format_text(cell: Entry) -> str:
+    """The text that a workbook shows beside a stored number."""
+    return format_text(cell.format, cell.value) if isinstance(cell.value, Decimal) else ""
+
+
+def _shown(unit: WeightUnit) -> str:
+    if unit.multiple == 1:
+        return unit.symbol
+    return f"{Decimal(unit.multiple.numerator) / unit.multiple.denominator:,f} {unit.symbol}"

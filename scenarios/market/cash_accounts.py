@@ -1,0 +1,58 @@
+"""Finds the account into which each securities account's coupons and redemptions are paid."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Final
+
+from scenarios.market.genesis_spec import AccountSpec
+from scenarios.workload import Workload
+from scenarios.workload.auction import Auction
+from scenarios.workload.dvp import Dvp
+from scenarios.workload.log import Log
+from scenarios.workload.script import Script
+
+USUAL_NAMES: Final = ("bonds", "cash")
+"""The workloads' default names of a party's securities account and cash account."""
+
+
+def usual_cash_accounts(accounts: Sequence[AccountSpec]) -> dict[str, str]:
+    """Map each ``NAME/bonds`` to ``NAME/cash``, where they have the same owner and custodian."""
+    by_id = {it.id: it for it in accounts}
+    return dict(it for it in _named(by_id, *USUAL_NAMES) if _belong_together(by_id, *it))
+
+
+def paying_accounts(
+    accounts: Sequence[AccountSpec], workloads: Sequence[Workload]
+) -> dict[str, list[str]]:
+    """Map securities accounts to the accounts that pay for their purchases in the workloads."""
+    by_id, found = {it.id: it for it in accounts}, dict[str, list[str]]()
+    for holding, cash in dict.fromkeys(it for load in workloads for it in _pairs(by_id, load)):
+        if _belong_together(by_id, holding, cash):
+            found.setdefault(holding, []).append(cash)
+    return found
+
+
+def _pairs(accounts: Mapping[str, AccountSpec], workload: Workload) -> Iterator[tuple[str, str]]:
+    """Yield each (securities account, cash account) with which a workload may buy."""
+    if isinstance(workload, Auction | Dvp | Log):
+        yield from _named(accounts, workload.securities, workload.cash)
+    for step in workload.steps if isinstance(workload, Script) else ():
+        match step.body:
+            case {"securities_account": str(holding), "cash_account": str(cash)}:
+                yield holding, cash
+            case {"delivery": {"target": str(holding)}, "payment": {"source": str(cash)}}:
+                yield holding, cash
+
+
+def _named(
+    accounts: Mapping[str, AccountSpec], securities: str, cash: str
+) -> Iterator[tuple[str, str]]:
+    for id_ in accounts:
+        if id_.endswith(f"/{securities}"):
+            yield id_, id_.removesuffix(securities) + cash
+
+
+def _belong_together(accounts: Mapping[str, AccountSpec], holding: str, cash: str) -> bool:
+    one, other = accounts.get(holding), accounts.get(cash)
+    return bool(one and other and (one.owner, one.custodian) == (other.owner, other.custodian))

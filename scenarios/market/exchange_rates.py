@@ -1,0 +1,30 @@
+"""The exchange rates at which the figures of a run add up its currencies."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Final
+
+from nodes.ledger.currencies import USD
+from nodes.ledger.genesis import Genesis
+from scenarios.market.genesis_spec import rates_per_usd
+from scenarios.units import ten_thousandths
+from scenarios.workload.base import Workload
+from scenarios.workload.days import Days
+
+PAR_E4: Final = 10_000
+
+
+def stated_rates(workloads: Iterable[Workload], genesis: Genesis) -> dict[str, int]:
+    """The units for a US dollar, in 10^-4, of each currency that converts to the home currency.
+
+    They are the first rates of the ``days`` workload or, for other currencies, the last in genesis.
+    """
+    fixings = sorted(genesis.fx_fixes, key=lambda fixing: fixing.date)
+    rates = {fixing.currency or genesis.currency: fixing.rate_e4 for fixing in fixings}
+    for workload in workloads:
+        if isinstance(workload, Days):
+            stated = rates_per_usd(workload.pkr_per_usd, workload.per_usd)
+            rates |= {code: ten_thousandths(rate) for code, rate in stated}
+    rates[USD] = PAR_E4
+    return rates if genesis.currency in rates else {}

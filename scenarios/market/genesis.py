@@ -1,0 +1,302 @@
+"""Builds the ledger's ``Genesis`` from the ``[genesis]`` section.
+
+``genesis_merge`` first completes the section from the genesis that it includes. The validator set
+comes from ``[[validators]]``, and keys derive from the seed.
+"""
+
+from __future__ import annotations
+
+import datetime
+from collections.abc import Iterator
+from typing import Any, Final
+
+import msgspec
+from msgspec.structs import replace
+
+from nodes.ledger.calendar import ONE_DAY
+from nodes.ledger.closed_days import USUAL_WEEKEND, ClosedDays
+from nodes.ledger.currencies import PKR, USD
+from nodes.ledger.genesis import Genesis, OpeningBalance, Policies, Seat, TrustedIssuers
+from nodes.ledger.instruments.pricing import PER_100_E4
+from nodes.ledger.instruments.registry import EARLIEST_YEAR, LATEST_YEAR
+from nodes.ledger.instruments.schedule import payment_day
+from nodes.ledger.records import (
+    MAX_AMOUNT,
+    UNKNOWN_COUNTRY,
+    Account,
+    FederalAsset,
+    FxFix,
+    Party,
+)
+from nodes.ledger.rules import RuleSet
+from nodes.ledger.terms import COUPON_TERMS
+from nodes.ledger.versions import RULES_V4, RULES_V5
+from scenarios.calendar.weekdays import weekend_of
+from scenarios.data_files import shipped_holidays
+from scenarios.keys import Keys
+from scenarios.market.cash_accounts import usual_cash_accounts
+from scenarios.market.cash_scale import with_scaled_cash
+from scenarios.market.genesis_merge import NOTHING, investors, merged, stated_fields, unlisted
+from scenarios.market.genesis_series import make_series
+from scenarios.market.genesis_spec import (
+    PARTY_ROLES,
+    AccountSpec,
+    AssetSpec,
+    GenesisSpec,
+    PartySpec,
+    PolicySpec,
+    SeriesSpec,
+    TermsSpec,
+    foreign,
+    rates_per_usd,
+)
+from scenarios.schema import Scenario, declared, ledger_nodes, seats
+from scenarios.syntax.conversion import entries, whole
+from scenarios.units import Amount, Decimals, parse_amount, ten_thousandths
+from scenarios.workload.base import Workload
+
+USUAL_START: Final = datetime.date(2026, 1, 5)
+"""The default first business date, unless the scenario or its calendar gives another."""
+
+
+def holidays(calendar: str | tuple[datetime.date, ...] | None) -> tuple[datetime.date, ...]:
+    """Bank holidays of a shipped calendar, or of the scenario's own, in order."""
+    if isinstance(calendar, str):
+        return shipped_holidays(calendar)
+    return tuple(sorted(set(calendar or ())))
+
+
+def closed_days(spec: GenesisSpec) -> ClosedDays:
+    """The weekend and the holidays of a merged genesis section."""
+    return ClosedDays(frozenset(holidays(spec.calendar)), weekend_of(spec.weekend))
+
+
+def has_assets(scenario: Scenario) -> bool:
+    """Whether the ledger has accounts, or a party that could open one. Otherwise no money or
+    security can ever exist, and checks, faults and outputs about them are left out."""
+    spec = merged(scenario)
+    roles = {PARTY_ROLES.get(party.role or "") for party in spec.parties}
+    return bool(spec.accounts or spec.crowds or roles - {"validator"})
+
+
+def plain_clients(scenario: Scenario) -> list[str]:
+    """The ids of the parties with the role ``client``."""
+    return [party.id for party in merged(scenario).parties if party.role == "client"]
+
+
+def first_business_day(scenario: Scenario, spec: GenesisSpec) -> datetime.date:
+    """The date of the run's first business day: ``calendar.start`` if set, otherwise a default
+    working day chosen to suit the genesis holiday calendar and follow its FX fixes."""
+    if scenario.calendar.start is not None:
+        return scenario.calendar.start
+    closed = closed_days(spec)
+    years = {day.year for day in closed.holidays if EARLIEST_YEAR <= day.year <= LATEST_YEAR}
+    first = USUAL_START
+    if years and first.year not in years:
+        first = datetime.date(min(years), 1, 1)
+        rated = [fix.date + ONE_DAY for fix in spec.fx if fix.date.year in years]
+        first = max([first, *(day for day in rated if payment_day(day, closed).year in years)])
+    return payment_day(first, closed)
+
+
+def make_genesis(scenario: Scenario, keys: Keys) -> Genesis:
+    """Build the ``Genesis`` of a validated scenario."""
+    return with_scaled_cash(stated_genesis(scenario, keys), scenario.genesis.cash_scale)
+
+
+def stated_genesis(scenario: Scenario, keys: Keys) -> Genesis:
+    """The ``Genesis`` with the balances as they are written, before ``cash_scale``."""
+    spec = merged(scenario)
+    rates = {
+        item.id: ten_thousandths(item.per_usd or item.pkr_per_usd or 0) for item in spec.series
+    }
+    home = home_currency(spec)
+    accounts = (*spec.accounts, *(item for crowd in spec.crowds for item in unlisted(crowd, spec)))
+    free = ((it.id, text, None) for it in accounts for text in it.balance or ())
+    frozen = ((row.account, row.amount, row.frozen_by) for row in spec.balances)
+    cash_accounts = _cash_accounts(scenario, spec)
+    return Genesis(
+        chain=scenario.name,
+        validators=tuple(
+            Seat(id=v.id, public_key=keys.validator(v.id).public_key, role=v.role)
+            for v in seats(scenario)
+        ),
+        parties=tuple(_parties(scenario, spec, keys)),
+        first_business_day=first_business_day(scenario, spec),
+        accounts=tuple(
+            Account(
+                id=item.id,
+                owner=item.owner or "",
+                custodian=item.custodian or "",
+                cash_account=cash_accounts.get(item.id, msgspec.UNSET),
+            )
+            for item in accounts
+        ),
+        series=tuple(make_series(_with_zero_coupon(scenario, item), home) for item in spec.series),
+        assets=tuple(_asset(item, home) for item in spec.assets),
+        balances=tuple(
+            OpeningBalance(
+                account=account,
+                asset=amount.asset,
+                amount=amount.minor,
+                fx_rate_e4=rates.get(amount.asset, 0),
+                frozen_by=authority or msgspec.UNSET,
+            )
+            for account, text, authority in (*free, *frozen)
+            if (amount := parse_amount(text)).minor
+        ),
+        fx_fixes=tuple(
+            FxFix(date=fix.date, rate_e4=ten_thousandths(rate), currency=foreign(currency, home))
+            for fix in sorted(spec.fx, key=lambda fix: fix.date)
+            for currency, rate in rates_per_usd(fix.pkr_per_usd, fix.per_usd)
+        ),
+        holidays=holidays(spec.calendar),
+        weekend=weekend_of(spec.weekend),
+        policies=_policies(spec.policies, home, is_neutral=is_neutral(scenario)),
+        checkpoint_interval=scenario.consensus.checkpoint_interval,
+        window=scenario.consensus.window,
+        currencies=("PKR",) if spec.currencies is None else spec.currencies,
+        regulations_commenced=bool(spec.regulations_commenced),
+        rules_version=rules_version(scenario),
+        decimals=tuple(sorted(decimals_of(scenario).items())),
+        fault_model=declared(scenario).fault_model,
+        resilience=declared(scenario).resilience or msgspec.UNSET,
+    )
+
+
+def rules_version(scenario: Scenario) -> int:
+    """The version of the ledger's rules with which the scenario's chain starts. The version is part
+    of the chain id, so a scenario gets a later one than its schema's only if it needs it."""
+    genesis = scenario.genesis
+    needed = [load.rules_needed() for _, load in entries("workload", scenario.workload, Workload)]
+    if any(_has_coupon_terms(spec) for _, spec in entries("series", genesis.series, SeriesSpec)):
+        needed.append(RuleSet.coupon_terms.since)
+    is_new = scenario.meanings.rules_v5 or weekend_of(genesis.weekend) != USUAL_WEEKEND
+    accounts = entries("accounts", genesis.accounts, AccountSpec)
+    is_new |= any(it.cash_account not in (None, it.id) for _, it in accounts)
+    needed.append(RULES_V5 if is_new else RULES_V4)
+    return genesis.rules_version or max(needed)
+
+
+def _has_coupon_terms(spec: SeriesSpec) -> bool:
+    """Whether a series, which may still have errors, uses a term of rules version 6."""
+    return any(getattr(table, name, None) for table in (spec, spec.terms) for name in COUPON_TERMS)
+
+
+def has_new_defaults(scenario: Scenario) -> bool:
+    """Whether the genesis gets the defaults of schema 3, which need rules version 5."""
+    return scenario.meanings.market_defaults and RuleSet(rules_version(scenario)).cash_accounts
+
+
+def new_defaults_setting(scenario: Scenario) -> str:
+    """The settings that a scenario lacks for ``has_new_defaults``, for a warning's remedy."""
+    version = RuleSet.cash_accounts.since
+    settings = [] if scenario.meanings.market_defaults else ["schema = 3"]
+    if (scenario.genesis.rules_version or version) < version:
+        settings.append(f"genesis.rules_version = {version}")
+    return " and ".join(settings)
+
+
+def is_neutral(scenario: Scenario) -> bool:
+    """Whether the genesis takes no policy and no party's country from Pakistan."""
+    return scenario.genesis.include == NOTHING and has_new_defaults(scenario)
+
+
+def _cash_accounts(scenario: Scenario, spec: GenesisSpec) -> dict[str, str]:
+    """Map the accounts whose income goes to another account to that one."""
+    found = usual_cash_accounts(spec.accounts) if has_new_defaults(scenario) else {}
+    found.update((it.id, it.cash_account) for it in spec.accounts if it.cash_account)
+    return {holding: cash for holding, cash in found.items() if cash != holding}
+
+
+def under_rules(scenario: Scenario, version: int) -> Scenario:
+    """The scenario with a chain that starts under the given version of the rules."""
+    if version == rules_version(scenario):
+        return scenario
+    return replace(scenario, genesis=replace(scenario.genesis, rules_version=version))
+
+
+def home_currency(spec: GenesisSpec) -> str:
+    """The chain's main currency: PKR if it is listed or none is, otherwise the first listed."""
+    return PKR if not spec.currencies or PKR in spec.currencies else spec.currencies[0]
+
+
+def decimals_of(scenario: Scenario) -> Decimals:
+    """The decimal places that the scenario gives its tokens."""
+    return scenario.genesis.decimals or {}
+
+
+def _parties(scenario: Scenario, spec: GenesisSpec, keys: Keys) -> Iterator[Party]:
+    """The declared parties, plus one with the role ``validator`` for each undeclared node."""
+    parties = {party.id: party for party in spec.parties}
+    for node in ledger_nodes(scenario):
+        parties.setdefault(node.id, PartySpec(id=node.id, role="validator"))
+    defaults: dict[str, Any] = {"country": UNKNOWN_COUNTRY} if is_neutral(scenario) else {}
+    for party in parties.values():
+        fields = defaults | stated_fields(
+            replace(party, role=PARTY_ROLES[party.role or ""], city=None, via=None, standby=None)
+        )
+        yield Party(public_key=keys.party(party.id).public_key, **fields)
+    for crowd in spec.crowds:
+        fields = {"role": "investor", "custodian": crowd.custodian or ""}
+        fields |= {"country": crowd.country} if crowd.country else defaults
+        for id_ in investors(crowd):
+            yield Party(id=id_, public_key=keys.party(id_).public_key, **fields)
+
+
+def _asset(spec: AssetSpec, home: str) -> FederalAsset:
+    value = Amount(0, home) if spec.value is None else parse_amount(spec.value)
+    currency = foreign(value.asset, home)
+    return FederalAsset(
+        id=spec.id, title=spec.title or spec.id, value=value.minor, currency=currency
+    )
+
+
+def _with_zero_coupon(scenario: Scenario, spec: SeriesSpec) -> SeriesSpec:
+    """Read a sukuk's explicit ``coupon = 0`` as a zero coupon, which is bid in prices.
+
+    Release 0.2.0 read it as a rate that an auction sets. That still holds if a script bids rates.
+    """
+    terms = spec.terms or TermsSpec()
+    is_stated = terms.coupon_type or terms.bids == "coupon"
+    if spec.instrument != "sukuk" or spec.coupon != 0 or is_stated:
+        return spec
+    workloads = scenario.workload if whole(scenario.workload) else ()
+    steps = [step for item in workloads for step in getattr(item, "steps", ())]
+    auctions = [step.body.get("id") for step in steps if step.body.get("series") == spec.id]
+    bids = [step.body for step in steps if step.body.get("auction", "") in auctions]
+    bids_rates = any("rate" in bid or "rate_e4" in bid for bid in bids)
+    if bids_rates or not RuleSet(rules_version(scenario)).zero_coupon_sukuk:
+        return spec
+    return replace(spec, terms=replace(terms, coupon_type="zero"))
+
+
+_POLICY_NAMES: Final = {"programme_cap": "programme_cap_cents", "ncb_share": "ncb_share_e4"}
+POLICY_AMOUNTS: Final = {
+    "programme_cap": USD,
+    "travel_rule_threshold": "",
+    "pro_rata_step": "",
+    "ncb_floor": "",
+    "ncb_limit": "",
+}
+"""The policies that are amounts, with the currency of each; empty for the home currency."""
+_NEUTRAL_AMOUNTS: Final = {"pro_rata_step": 1, "ncb_floor": 0, "ncb_limit": MAX_AMOUNT}
+"""The default policy amounts for a market without PKR."""
+_NO_LIMITS: Final = {"programme_cap": None, "ncb_share": PER_100_E4}
+"""The further defaults of a market that takes nothing from Pakistan."""
+
+
+def _policies(spec: PolicySpec, home: str, *, is_neutral: bool) -> Policies:
+    fields = stated_fields(spec)
+    for name, value in fields.items():
+        if name in POLICY_AMOUNTS:
+            fields[name] = parse_amount(value).minor
+        elif name == "ncb_share":
+            fields[name] = ten_thousandths(value)
+        elif name == "claim_topics":
+            fields[name] = tuple(TrustedIssuers(topic=t, issuers=ids) for t, ids in value.items())
+    if is_neutral:
+        fields = _NO_LIMITS | fields
+    if is_neutral or home != PKR:
+        fields = _NEUTRAL_AMOUNTS | fields
+    return Policies(**{_POLICY_NAMES.get(name, name): value for name, value in fields.items()})

@@ -1,0 +1,160 @@
+"""Merges the ``[genesis]`` section over the genesis that it includes, and expands its crowds.
+
+The section overrides the included genesis field by field: parties, accounts and series by id, FX
+fixes by date, and policies by name. The scenario may still have errors.
+"""
+
+from __future__ import annotations
+
+import tomllib
+from collections.abc import Iterable, Iterator
+from decimal import Decimal
+from functools import cache
+from typing import Any, Final, TypeVar
+
+import msgspec
+from msgspec.structs import asdict, replace
+
+from scenarios.data_files import data_names, data_text
+from scenarios.market.genesis_spec import (
+    AccountSpec,
+    BalanceSpec,
+    CrowdSpec,
+    GenesisSpec,
+)
+from scenarios.schema import Scenario
+from scenarios.syntax.conversion import FAILED, Converter, whole
+
+NOTHING: Final = "none"
+"""``include = "none"``: start from an empty ledger."""
+
+KEYS: Final = {
+    "parties": "id",
+    "accounts": "id",
+    "crowds": "id",
+    "series": "id",
+    "assets": "id",
+    "fx": "date",
+}
+"""The field that identifies the entries of each genesis array when merging."""
+
+S = TypeVar("S", bound=msgspec.Struct)
+
+
+def shipped_geneses() -> tuple[str, ...]:
+    """The names of the shipped genesis files, valid in ``genesis.include``."""
+    return data_names("genesis-", ".toml")
+
+
+@cache
+def shipped_genesis(name: str) -> GenesisSpec:
+    """Parse a shipped genesis file. Raises ``FileNotFoundError``."""
+    if name == NOTHING:
+        return GenesisSpec(include=NOTHING)
+    converter = Converter({})
+    text = data_text(f"genesis-{name}.toml")
+    spec = converter.struct(GenesisSpec, tomllib.loads(text, parse_float=Decimal))
+    assert not converter.errors, f"genesis-{name}: {converter.errors}"
+    assert isinstance(spec, GenesisSpec)
+    return spec
+
+
+def overlay(below: GenesisSpec, above: GenesisSpec) -> GenesisSpec:
+    """Merge two genesis sections; fields set in ``above`` override those in ``below``."""
+    tables = {
+        name: by_key(getattr(below, name), getattr(above, name), key) for name, key in KEYS.items()
+    }
+    policies = _over(below.policies, above.policies)
+    return replace(_over(below, above), include=NOTHING, balances=(), policies=policies, **tables)
+
+
+def by_key(below: Iterable[S], above: Iterable[S], key: str) -> tuple[S, ...]:
+    """Merge two arrays of tables, whose entries the field ``key`` identifies."""
+    items = {getattr(item, key): item for item in below}
+    for item in above:
+        if not whole(getattr(item, key, FAILED)):
+            continue  # reported already
+        name = getattr(item, key)
+        items[name] = _over(items[name], item) if name in items else item
+    return tuple(items.values())
+
+
+def _over(below: S, above: S) -> S:
+    return replace(below, **stated_fields(above))
+
+
+def stated_fields(table: msgspec.Struct) -> dict[str, Any]:
+    """The fields of a struct that are not None."""
+    return {name: value for name, value in asdict(table).items() if value is not None}
+
+
+def merged(scenario: Scenario) -> GenesisSpec:
+    """The scenario's genesis section merged over the one that it includes."""
+    include = scenario.genesis.include
+    below = shipped_genesis(include if include in shipped_geneses() else NOTHING)
+    spec = overlay(below, scenario.genesis)
+    return _with_balances(spec, scenario.genesis.balances) if scenario.genesis.balances else spec
+
+
+def _with_balances(spec: GenesisSpec, balances: tuple[BalanceSpec, ...]) -> GenesisSpec:
+    """Replace the opening balances of the listed accounts, creating any that are missing.
+    Frozen amounts stay in ``balances``."""
+    parties = {party.id for party in spec.parties}
+    accounts = {account.id: account for account in spec.accounts}
+    held: dict[str, tuple[str, ...]] = {}
+    for row in balances:
+        if not whole(row):
+            continue  # reported already
+        if row.account not in accounts and (member := _member_named(row.account, spec)):
+            accounts[row.account] = member
+        prefix = row.account.partition("/")[0]
+        owner = row.owner or (prefix if row.account not in accounts and prefix in parties else None)
+        written = AccountSpec(id=row.account, owner=owner, custodian=row.custodian)
+        accounts[row.account] = _over(accounts.get(row.account, written), written)
+        held[row.account] = held.get(row.account, ()) + (() if row.frozen_by else (row.amount,))
+    found = tuple(
+        replace(account, balance=held.get(id_, account.balance))
+        for id_, account in accounts.items()
+    )
+    frozen = tuple(row for row in balances if whole(row) and row.frozen_by)
+    return replace(spec, accounts=found, balances=frozen)
+
+
+def _member_named(account: str, spec: GenesisSpec) -> AccountSpec | None:
+    """The account with this id from a batch of identical accounts (a crowd), if there is one."""
+    name, _, number = account.rpartition("/")
+    for crowd in spec.crowds:
+        if crowd.id == name and number.isdecimal() and 0 < int(number) <= (crowd.count or 0):
+            member = _member(crowd, int(number))
+            return member if member.id == account else None
+    return None
+
+
+def members(crowd: CrowdSpec) -> Iterator[AccountSpec]:
+    """Expand a batch of identical accounts (a crowd) into its numbered accounts."""
+    return (_member(crowd, number) for number in range(1, (crowd.count or 0) + 1))
+
+
+def unlisted(crowd: CrowdSpec, spec: GenesisSpec) -> Iterator[AccountSpec]:
+    """The accounts of a batch (a crowd) that the genesis doesn't also list individually."""
+    listed = {account.id for account in spec.accounts}
+    return (member for member in members(crowd) if member.id not in listed)
+
+
+def _member(crowd: CrowdSpec, number: int) -> AccountSpec:
+    return AccountSpec(
+        id=f"{crowd.id}/{number:05d}",
+        owner=_investor(crowd, number) if crowd.investors else crowd.owner,
+        custodian=crowd.custodian,
+        balance=crowd.balance,
+    )
+
+
+def _investor(crowd: CrowdSpec, number: int) -> str:
+    return f"{crowd.id}-{number:05d}"
+
+
+def investors(crowd: CrowdSpec) -> Iterator[str]:
+    """The ids of the investors that own the accounts of a batch (a crowd), one each."""
+    count = (crowd.count or 0) if crowd.investors else 0
+    return (_investor(crowd, number) for number in range(1, count + 1))

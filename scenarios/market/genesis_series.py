@@ -1,0 +1,91 @@
+"""Converts a series of ``[genesis]``, with its terms, tax and rules, to the ledger's record."""
+
+from __future__ import annotations
+
+from decimal import Decimal
+from typing import Final
+
+import msgspec
+
+from nodes.ledger.records import (
+    NO_RULES,
+    OPEN_ENDED,
+    Rules,
+    Series,
+)
+from nodes.ledger.terms import CountryRate, Fixing, HolderRate, Tax, Terms
+from scenarios.market.genesis_merge import stated_fields
+from scenarios.market.genesis_spec import (
+    RulesSpec,
+    SeriesSpec,
+    TaxSpec,
+    TermsSpec,
+)
+from scenarios.units import parse_amount, ten_thousandths
+
+RULE_AMOUNTS: Final = ("max_balance", "supply_limit", "window_limit")
+
+
+def series_currency(spec: SeriesSpec, home: str) -> str:
+    """The stated currency of a series, or else that of its denomination, or else ``home``."""
+    unit = parse_amount(spec.denomination).asset if spec.denomination else ""
+    return spec.currency or (unit if unit not in ("", spec.id) and not spec.metal else home)
+
+
+def make_series(spec: SeriesSpec, home: str) -> Series:
+    """The record of a validated series; ``home`` is the chain's main currency."""
+    assert spec.instrument is not None, "checked by merged_problems"
+    assert spec.denomination is not None
+    assert spec.issue_date is not None
+    return Series(
+        id=spec.id,
+        instrument=spec.instrument,
+        issue_date=spec.issue_date,
+        maturity_date=spec.maturity_date or OPEN_ENDED,
+        denomination=parse_amount(spec.denomination).minor,
+        issuer_account=spec.issuer_account or "",
+        currency=series_currency(spec, home),
+        coupon_e4=ten_thousandths(spec.coupon or Decimal(0)),
+        isin=spec.isin or "",
+        name=spec.name or "",
+        rules=_rules(spec.rules) if spec.rules is not None else NO_RULES,
+        underlying=spec.underlying or "",
+        sealed=bool(spec.sealed),
+        metal=spec.metal or "",
+        terms=_terms(terms) if (terms := spec.all_terms()) else msgspec.UNSET,
+    )
+
+
+def _terms(spec: TermsSpec) -> Terms:
+    fields = stated_fields(spec)
+    if spec.equal_coupons is False:
+        del fields["equal_coupons"]  # confirms the default, and so keeps the rules and the chain id
+    if "spread" in fields:
+        fields["spread_e4"] = ten_thousandths(fields.pop("spread"))
+    if spec.fixings is not None:
+        fields["fixings"] = tuple(Fixing(f.number, ten_thousandths(f.rate)) for f in spec.fixings)
+    if spec.tax is not None:
+        fields["tax"] = _tax(spec.tax)
+    return Terms(**fields)
+
+
+def _tax(spec: TaxSpec) -> Tax:
+    listed = spec.countries or ()
+    rates = listed.items() if isinstance(listed, dict) else ((it.country, it.rate) for it in listed)
+    own = spec.holders or ()
+    holders = own.items() if isinstance(own, dict) else ((it.party, it.rate) for it in own)
+    return Tax(
+        account=spec.account,
+        rate_e4=ten_thousandths(spec.rate or 0),
+        countries=tuple(CountryRate(country, ten_thousandths(rate)) for country, rate in rates),
+        issue_price_e4=None if spec.issue_price is None else ten_thousandths(spec.issue_price),
+        holders=tuple(HolderRate(id_, ten_thousandths(it)) for id_, it in holders) or msgspec.UNSET,
+    )
+
+
+def _rules(spec: RulesSpec) -> Rules:
+    fields = stated_fields(spec)
+    for name in RULE_AMOUNTS:
+        if name in fields:
+            fields[name] = parse_amount(fields[name]).minor
+    return Rules(**fields)

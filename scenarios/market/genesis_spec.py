@@ -1,0 +1,409 @@
+"""The schema of the ``[genesis]`` section.
+
+Fields that an included genesis can supply are optional; ``genesis_merge`` merges the two.
+"""
+
+from __future__ import annotations
+
+import datetime
+from decimal import Decimal
+from typing import Annotated, Final, Literal, get_args
+
+import msgspec
+
+from nodes.ledger import terms
+from nodes.ledger.currencies import PKR
+from nodes.ledger.records import InstrumentName, Licence
+from nodes.ledger.records import Role as LedgerRole
+from nodes.ledger.versions import LATEST_RULES, RULES_V1
+from scenarios.calendar.weekdays import Weekday
+from scenarios.places.standby_spec import Standby
+from scenarios.table import Name, Table
+from scenarios.units import Factor, Money, Percent, takes_file
+
+LEDGER_ROLES: Final[tuple[str, ...]] = get_args(LedgerRole)
+
+PARTY_ROLES: Final[dict[str, str]] = {
+    **{role: role for role in LEDGER_ROLES},
+    "ministry": "mof",
+    "central-bank": "sbp",
+    "licensor": "pvara",
+    "registrar": "secp",
+    "exchange": "vasp",
+    "bank": "dealer",
+    "client": "validator",
+}
+"""Maps each role name accepted for a party, including validator roles, to its ledger role.
+A client gets the role with the fewest rights: no account, and no power over other parties."""
+
+PartyId = Annotated[
+    str,
+    msgspec.Meta(
+        pattern="^[a-z0-9]+(-[a-z0-9]+)*$",
+        max_length=64,
+        description="an id of lower-case letters, digits and single hyphens",
+    ),
+]
+ACCOUNT_ID: Final = "[A-Za-z0-9]+([._/+-][A-Za-z0-9]+)*"
+AccountId = Annotated[
+    str,
+    msgspec.Meta(
+        pattern=f"^{ACCOUNT_ID}$",
+        max_length=128,
+        description='an account id, like "exchange-a/cash"',
+    ),
+]
+Country = Annotated[str, msgspec.Meta(pattern="^[A-Z]{2}$", description="two capital letters")]
+
+
+class PartySpec(Table, frozen=True, kw_only=True):
+    """A party of the ledger. Omitted fields keep the values of an included party with this id."""
+
+    id: PartyId
+    """The party's id on the ledger; if it runs a validator, that validator's id."""
+    role: str | None = None
+    """mof, sbp, pvara, secp, vasp, dealer, vault or investor; or the role of its validator
+    (ministry, central-bank, exchange …). A client can only send plain requests."""
+    name: str | None = None
+    """The party's full name."""
+    city: str | None = None
+    """The city of the party's client. Left out: its validator's city, else karachi. Under schema 4,
+    a party that sends can't rely on karachi if a fault selects a city."""
+    licence: Licence | None = None
+    """For an exchange: its initial licence state."""
+    custodian: PartyId | None = None
+    """For an investor: the exchange or dealer that registered it."""
+    lei: str | None = None
+    """The legal entity identifier (LEI), with valid check digits."""
+    country: Country | None = None
+    """The country of residence, which the rules of a series may restrict."""
+    verified: bool | None = None
+    """Whether the party's identity is verified."""
+    goaml: bool | None = None
+    """For an exchange: whether it is registered with goAML."""
+    incorporated: bool | None = None
+    """For an exchange: whether its subsidiary is incorporated."""
+    via: tuple[Name, ...] | None = None
+    """The validators or full observers through which the party sends, one at a time, and whose
+    answers it trusts. If empty, it talks to all validators. Left out: ``clients.via``."""
+    standby: Standby | Literal["none"] | None = None
+    """A second site for the party's client, or ``none``. Left out: that of its validator."""
+
+
+class AccountSpec(Table, frozen=True, kw_only=True):
+    """An account and its opening balances."""
+
+    id: AccountId
+    """The account's id, for instance exchange-a/cash."""
+    owner: PartyId | None = None
+    """The party that owns the account."""
+    custodian: PartyId | None = None
+    """For a client's account: the exchange or dealer that keeps it."""
+    balance: tuple[Money, ...] | None = None
+    """The opening balances, replacing those of an included account."""
+    cash_account: AccountId | None = None
+    """The owner's account that receives this one's coupons and redemptions. Left out: under schema
+    3, the one that pays for its purchases, such as NAME/cash for NAME/bonds; otherwise itself."""
+
+
+class BalanceSpec(Table, frozen=True, kw_only=True):
+    """One opening balance. An account's rows replace all of its included balances."""
+
+    account: AccountId
+    """An existing genesis account, or a new one."""
+    amount: Money
+    """The amount, with its currency or series."""
+    owner: PartyId | None = None
+    """The owner of a new account. Left out: the party named before the "/" in its id."""
+    custodian: PartyId | None = None
+    """The custodian of a new account."""
+    frozen_by: PartyId | None = None
+    """The authority that has frozen the amount; its order has the reference "opening"."""
+
+
+class CrowdSpec(Table, frozen=True, kw_only=True):
+    """Identical numbered accounts with one owner, or each with an investor of its own."""
+
+    id: PartyId
+    """The accounts are called ID/00001 and so on."""
+    owner: PartyId | None = None
+    """The party that owns the accounts."""
+    custodian: PartyId | None = None
+    """The exchange or dealer that keeps the accounts."""
+    count: Annotated[int, msgspec.Meta(ge=1, le=1_000_000)] | None = None
+    """The number of accounts."""
+    balance: tuple[Money, ...] | None = None
+    """The opening balances of each account."""
+    investors: bool | None = None
+    """Instead of ``owner``: each account has its own verified investor, ID-00001 and so on."""
+    country: Country | None = None
+    """With ``investors``: their country of residence."""
+    city: str | None = None
+    """With ``investors``: the city of their clients. Left out: that of their custodian."""
+
+
+class RulesSpec(Table, frozen=True, kw_only=True):
+    """Compliance rules of a series; an omitted field imposes no limit."""
+
+    countries: tuple[Country, ...] = ()
+    """The countries from which holders may come."""
+    topics: tuple[str, ...] = ()
+    """The claims that holders need."""
+    max_balance: Money | None = None
+    """The maximum holding of one party across all its accounts."""
+    supply_limit: Money | None = None
+    """The maximum outstanding amount."""
+    window_days: Annotated[int, msgspec.Meta(ge=1, le=366)] | None = None
+    """The length of the window for ``window_limit``, in days."""
+    window_limit: Money | None = None
+    """The maximum amount that a holder may send within ``window_days``."""
+    approval: bool = False
+    """Whether each transfer uses up an approval: a claim that names series and amount."""
+
+
+class FixingSpec(Table, frozen=True, kw_only=True):
+    """A floating coupon that was fixed before the chain began."""
+
+    number: terms.CouponNumber
+    """The coupon's number, from 1."""
+    rate: Percent
+    """The reference rate in percent, without the spread."""
+
+
+class CountryRateSpec(Table, frozen=True, kw_only=True):
+    """The rate of withholding tax for holders from one country, as under a tax treaty."""
+
+    country: Country
+    """The holder's country."""
+    rate: Percent
+    """The rate in percent."""
+
+
+class HolderRateSpec(Table, frozen=True, kw_only=True):
+    """The rate of withholding tax for all accounts of one party, such as an exempt pension fund."""
+
+    party: PartyId
+    """The holder."""
+    rate: Percent
+    """The rate in percent."""
+
+
+class TaxSpec(Table, frozen=True, kw_only=True):
+    """Withholding tax on a series' coupons or, if it has none, on its discount at redemption."""
+
+    account: AccountId
+    """The tax authority's account."""
+    rate: Percent | None = None
+    """The rate in percent for holders from countries that aren't listed. Left out: 0."""
+    countries: tuple[CountryRateSpec, ...] | dict[str, Percent] | None = None
+    """The rates that differ by country, as a list of tables or like ``{ AE = 10 }``."""
+    issue_price: Decimal | None = None
+    """For a series without coupons: the price per 100 at which its opening holdings were issued."""
+    holders: tuple[HolderRateSpec, ...] | dict[str, Percent] | None = None
+    """The rates of single parties, like ``{ pension-fund = 0 }``; they override ``countries``."""
+
+
+class TermsSpec(Table, frozen=True, kw_only=True):
+    """Conventions of a series; an omitted field keeps the value of its instrument."""
+
+    coupon_type: terms.CouponType | None = None
+    """A floating coupon is set by RATE_FIX; ``coupon`` is its rate before the first fixing."""
+    frequency: terms.Frequency | None = None
+    """The number of coupons, and of the yield's compounding periods, in a year."""
+    day_count: terms.DayCount | None = None
+    """The day count of coupons and accrued interest."""
+    stub: terms.Stub | None = None
+    """The place and length of an irregular period. Setting it allows any tenor."""
+    month_end: bool | None = None
+    """Whether a schedule that is counted from a month's last day stays on last days."""
+    business_day: terms.BusinessDay | None = None
+    """The rule that moves a payment from a holiday; the amount doesn't change."""
+    record_days: terms.RecordDays | None = None
+    """The business days from a coupon's record date to its payment."""
+    rounding: terms.Rounding | None = None
+    """The rounding of coupons and purchase prices to minor units."""
+    round_per_unit: bool | None = None
+    """Whether a coupon is rounded for one denomination, not for a whole holding."""
+    spread: Percent | None = None
+    """The percentage points that a floating coupon adds to each fixing."""
+    fixings: tuple[FixingSpec, ...] | None = None
+    """The fixings so far, in order of coupon number."""
+    yield_basis: terms.YieldBasis | None = None
+    """The conversion between price and yield; simple and discount are for zero coupons."""
+    yield_day_count: terms.DayCount | None = None
+    """The day count for discounting, if it isn't ``day_count``."""
+    bids: terms.Bids | None = None
+    """The quote in an auction bid; coupon: a rate that sets the coupon at par, later a price."""
+    pricing: terms.Pricing | None = None
+    """Whether each winning bid pays its own price, or all pay that of the cut-off."""
+    price_decimals: terms.PriceDecimals | None = None
+    """The decimals of a price per 100 that follows from a yield bid."""
+    tax: TaxSpec | None = None
+    """The tax that is withheld from the series' income."""
+    equal_coupons: bool | None = None
+    """Whether each regular coupon is the rate divided by the frequency, whatever the day count."""
+    last_period_yield: terms.LastPeriodYield | None = None
+    """The basis of the yield for settlement in the last period; simple is the street convention."""
+    first_coupon_date: datetime.date | None = None
+    """The unadjusted date of the first coupon. The first and last period may both be irregular."""
+
+
+class SeriesSpec(Table, frozen=True, kw_only=True):
+    """A series of government securities that exists at the start."""
+
+    id: str
+    """The series id, for instance PIB-3Y-20AUG2023."""
+    instrument: InstrumentName | None = None
+    """bond, bill, or a Pakistani preset: mtb (treasury bill), pib (bond), sukuk, commodity."""
+    issue_date: datetime.date | None = None
+    """The issue date, from which interest accrues."""
+    maturity_date: datetime.date | None = None
+    """The redemption date; a commodity has none."""
+    denomination: Money | None = None
+    """The unit of which all quantities must be multiples."""
+    issuer_account: AccountId | None = None
+    """The account that pays coupons and redemptions."""
+    currency: str | None = None
+    """The currency of coupons and redemption. Left out: that of the denomination."""
+    coupon: Percent | None = None
+    """The annual coupon rate in percent, for instance 7.00. A sukuk without one is bid in rates."""
+    isin: str | None = None
+    """The ISIN, with a valid check digit."""
+    name: str | None = None
+    """The full name of the series."""
+    pkr_per_usd: Decimal | None = None
+    """The exchange rate at which holdings at the start count towards the programme. Left out: they
+    don't count, unless a scenario of schema 3 or 4 states a cap. With 0 they never count."""
+    rules: RulesSpec | None = None
+    """Restrictions on holders and transfers."""
+    underlying: str | None = None
+    """For a sukuk: the asset that backs it."""
+    sealed: bool | None = None
+    """Whether auctions of this series use sealed bids."""
+    metal: str | None = None
+    """For a commodity: the name of the metal."""
+    per_usd: Decimal | None = None
+    """As ``pkr_per_usd``, in the series' own currency."""
+    terms: TermsSpec | None = None
+    """The conventions that differ from the instrument's."""
+    first_coupon_date: datetime.date | None = None
+    """As ``terms.first_coupon_date``, beside the other dates."""
+
+    def all_terms(self) -> TermsSpec | None:
+        """The series' ``terms``, including a first coupon date that stands beside them."""
+        if self.first_coupon_date is None:
+            return self.terms
+        stated = self.terms or TermsSpec()
+        return msgspec.structs.replace(stated, first_coupon_date=self.first_coupon_date)
+
+
+class AssetSpec(Table, frozen=True, kw_only=True):
+    """A federal asset that is registered at the start."""
+
+    id: str
+    """The id by which a sukuk's ``underlying`` refers to the asset."""
+    title: str | None = None
+    """The reference of the asset's title document. Left out: the id."""
+    value: Money | None = None
+    """The asset's value, which limits the sukuk outstanding against it."""
+
+
+class FxSpec(Table, frozen=True, kw_only=True):
+    """The exchange rates of a day before the chain began."""
+
+    date: datetime.date
+    """The business date of the rate."""
+    pkr_per_usd: Decimal | None = None
+    """Rupees for a US dollar."""
+    per_usd: dict[str, Decimal] | None = None
+    """Units of each currency for a US dollar, like ``{ EUR = 0.92 }``."""
+
+
+def foreign(currency: str, home: str) -> str | msgspec.UnsetType:
+    """Return ``currency``, or ``UNSET`` for the home currency, which ledger records omit."""
+    return msgspec.UNSET if currency == home else currency
+
+
+def rates_per_usd(
+    pkr: Decimal | None, rates: dict[str, Decimal] | None
+) -> list[tuple[str, Decimal]]:
+    """Merge the PKR rate and the other rates per USD into sorted (currency, rate) pairs."""
+    return sorted((({} if pkr is None else {PKR: pkr}) | (rates or {})).items())
+
+
+class PolicySpec(Table, frozen=True, kw_only=True):
+    """Market rules that public sources leave open. Omitted fields keep their defaults."""
+
+    programme_cap: Money | None = None
+    """The maximum outstanding value of all securities, in USD at their issue-day rates. Left out:
+    2 billion, but no cap from schema 3 on with ``include = "none"``."""
+    request_window: Annotated[int, msgspec.Meta(ge=1, le=10_000)] | None = None
+    """The maximum number of a party's request numbers that may be open at once."""
+    fx_max_age_business_days: Annotated[int, msgspec.Meta(ge=0, le=366)] | None = None
+    """The maximum age of the exchange rate or metal price used for an issue."""
+    attestation_max_age_business_days: Annotated[int, msgspec.Meta(ge=0, le=366)] | None = None
+    """The maximum age of the vault attestation used to mint metal."""
+    custody_states: tuple[Licence, ...] | None = None
+    """The licence states in which an exchange may take in client assets."""
+    suspended_settlement: Literal["settle", "cancel"] | None = None
+    """Whether a suspended exchange may settle, or only cancel, a trade that is already reserved."""
+    travel_rule_threshold: Money | None = None
+    """The smallest cash transfer between two exchanges that needs a travel-rule hash."""
+    pro_rata_step: Money | None = None
+    """The rounding unit of pro-rata allotments at the cut-off price."""
+    ncb_share: Percent | None = None
+    """The ceiling of a non-competitive bid, in percent of the target."""
+    ncb_floor: Money | None = None
+    """The lower bound of the non-competitive bid ceiling."""
+    ncb_limit: Money | None = None
+    """The upper bound of the non-competitive bid ceiling."""
+    claim_topics: dict[str, tuple[str, ...]] | None = None
+    """The trusted issuers of each claim topic, by ledger role or party id; replaces the default."""
+    forced_transfer_exceeds: tuple[Literal["limits", "pause"], ...] | None = None
+    """Restrictions that a forced transfer overrides: a series' holder limits, a pause."""
+    deadlines_while_paused: Literal["run", "stop"] | None = None
+    """Whether trade and auction deadlines keep running during a pause."""
+
+
+class GenesisSpec(Table, frozen=True, kw_only=True):
+    """The state of the ledger before the first block."""
+
+    include: str = "cash"
+    """A shipped genesis to start from: ``cash``, ``market``, ``sovereign`` or ``clients``; ``none``
+    for an empty ledger. The other fields override its entries by id. Left out: ``cash``, or
+    ``clients`` if the only workloads are ``requests``."""
+    calendar: Annotated[str | tuple[datetime.date, ...] | None, takes_file("calendar")] = None
+    """Bank holidays: the name of a shipped calendar, a list of dates, a file, or a calendar like
+    ``country:DE-HE`` or ``market:ECB``."""
+    currencies: tuple[str, ...] | None = None
+    """The currencies of the ledger. Policies are in PKR if it is listed, otherwise in the first."""
+    regulations_commenced: bool | None = None
+    """Whether exchanges can apply for licences from the start."""
+    parties: Annotated[tuple[PartySpec, ...], takes_file("parties")] = ()
+    """Parties to add or change, or a file with a list of participants."""
+    accounts: tuple[AccountSpec, ...] = ()
+    """Accounts to add or change."""
+    crowds: tuple[CrowdSpec, ...] = ()
+    """Batches of identical accounts."""
+    series: tuple[SeriesSpec, ...] = ()
+    """Securities to add or change."""
+    assets: tuple[AssetSpec, ...] = ()
+    """Federal assets that can back a sukuk."""
+    fx: tuple[FxSpec, ...] = ()
+    """Exchange rates from before the first day."""
+    policies: PolicySpec = PolicySpec()
+    """Market rules that public sources leave open: docs/reference/ledger.md."""
+    balances: Annotated[tuple[BalanceSpec, ...], takes_file("balances")] = ()
+    """Opening balances, as a list or a file."""
+    rules_version: Annotated[int, msgspec.Meta(ge=RULES_V1, le=LATEST_RULES)] | None = None
+    """The version of the ledger's rules: 1 for those of release 0.2.0. Left out: 5 from schema 3,
+    otherwise 4, or a later one if the genesis needs it."""
+    decimals: dict[str, int] | None = None
+    """The decimal places of tokens among ``currencies``, from 0 to 6, like ``{ USDC = 2 }``. Left
+    out: a token is counted in whole units."""
+    weekend: tuple[Weekday, ...] | None = None
+    """The days that are closed in every week, like ``["friday", "saturday"]``. Left out: under
+    schema 3 or 4, those of the countries and markets in ``calendar``; else Saturday and Sunday."""
+    cash_scale: Factor | None = None
+    """A factor, like 0.75, on the free opening cash of all parties except the issuer (the ministry)
+    and the central bank. Each balance is rounded down, but keeps at least one minor unit."""

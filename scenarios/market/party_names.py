@@ -1,0 +1,105 @@
+"""Decides when two names mean the same party, account or security, for all readers.
+
+Names are equal if their ``name_key`` is. Anything looser may only find something that is declared
+already, and the user must be shown the match.
+"""
+
+from __future__ import annotations
+
+import re
+import unicodedata
+from collections import Counter
+from collections.abc import Iterable, Mapping
+from itertools import accumulate
+from typing import Final
+
+from scenarios.errors import quoted
+from scenarios.market.genesis_spec import PartySpec
+
+_LONGEST_ID: Final = 48
+"""The maximum length of a derived id, which leaves room for a number and an account's name."""
+_LETTERS: Final = str.maketrans({"ø": "o", "æ": "ae", "œ": "oe", "ł": "l", "đ": "d", "\u0131": "i"})
+
+
+def name_key(name: str) -> str:
+    """Fold letter case, Unicode forms and runs of white space, and nothing else."""
+    folded = unicodedata.normalize("NFKD", unicodedata.normalize("NFD", name).casefold()).casefold()
+    return " ".join(unicodedata.normalize("NFKD", folded).split())
+
+
+def _unaccented(name: str) -> str:
+    return re.sub("[\u0300-\u036f]", "", unicodedata.normalize("NFKD", name.translate(_LETTERS)))
+
+
+def letters(name: str) -> str:
+    """A name's letters and digits alone, which similar names share."""
+    return "".join(filter(str.isalnum, _unaccented(name_key(name))))
+
+
+def derived_id(name: str, fallback: str = "party") -> str:
+    """An id of a name's Latin letters and digits: "Crédit S.A." gives "credit-s-a"."""
+    parts = re.findall("[a-z0-9]+", _unaccented(name.casefold()))
+    return "-".join(parts)[:_LONGEST_ID].strip("-") or fallback
+
+
+def obscured_names(parties: Iterable[PartySpec]) -> dict[str, str]:
+    """By id, the names whose derived id lost some of their letters or got a number."""
+    return {
+        it.id: " ".join(it.name.split())
+        for it in parties
+        if it.name and _is_obscured(it.name, it.id)
+    }
+
+
+def distinct_names(names: Mapping[str, str]) -> dict[str, str]:
+    """The names of parties by id, each with that id if another party has the same name."""
+    counts = Counter(map(name_key, names.values()))
+    return {
+        id_: f"{name} ({id_})" if counts[name_key(name)] > 1 else name
+        for id_, name in names.items()
+    }
+
+
+def _is_obscured(name: str, id_: str) -> bool:
+    stem = derived_id(name)
+    is_numbered = id_.startswith(f"{stem}-") and id_[len(stem) + 1 :].isdigit()
+    return is_numbered or (id_ == stem and not name.isascii())
+
+
+def are_alike(one: str, other: str) -> bool:
+    """Whether two names differ only in accents, spaces and punctuation. The vowel and tone signs
+    of other scripts are no accents, and "12-345" is like "12345" but not like "123-45"."""
+    texts = [_unaccented(name_key(it)) for it in (one, other)]
+    kept = [[c for c in it if unicodedata.category(c)[0] in "LMN"] for it in texts]
+    cuts = [{*accumulate(map(len, re.findall(r"\d+", it)))} for it in texts]
+    return bool(kept[0]) and kept[0] == kept[1] and (cuts[0] <= cuts[1] or cuts[1] <= cuts[0])
+
+
+def matches_note(matched: Mapping[str, str]) -> str:
+    """Describe all names that were taken for an id whose own name is only similar."""
+    pairs = (f"{quoted(name)} as {id_}" for name, id_ in matched.items())
+    return f"read by a similar name: {', '.join(pairs)}"
+
+
+class NameIndex:
+    """Finds ids by name, given pairs of a name and an id."""
+
+    def __init__(self, pairs: Iterable[tuple[str, str]]) -> None:
+        self._equal: Final[dict[str, set[str]]] = {}
+        self._similar: Final[dict[str, list[tuple[str, str]]]] = {}
+        for name, id_ in pairs:
+            self._equal.setdefault(name_key(name), set()).add(id_)
+            self._similar.setdefault(letters(name), []).append((name, id_))
+
+    def equal(self, name: str) -> list[str]:
+        """The ids that have this name."""
+        return sorted(self._equal.get(name_key(name), ()))
+
+    def alike(self, name: str) -> list[str]:
+        """The ids that have this name or, if there is none, a name like it."""
+        similar = self._similar.get(letters(name), ())
+        return self.equal(name) or sorted({id_ for it, id_ in similar if are_alike(name, it)})
+
+    def nearest(self, name: str) -> list[str]:
+        """As ``alike`` or, if that finds none, the ids with the same ``letters`` in a name."""
+        return self.alike(name) or sorted({id_ for _, id_ in self._similar.get(letters(name), ())})

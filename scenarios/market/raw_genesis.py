@@ -1,0 +1,100 @@
+"""Reads the genesis of a document that is not validated yet, together with the included one."""
+
+from __future__ import annotations
+
+import tomllib
+from collections.abc import Iterator
+from contextlib import suppress
+from datetime import date
+from decimal import Decimal
+from functools import cache
+from typing import Any, Final
+
+from nodes.ledger.currencies import CURRENCIES, OUNCES, PKR
+from scenarios.data_files import data_names, data_text, shipped_calendars, shipped_holidays
+from scenarios.market.genesis_spec import GenesisSpec
+from scenarios.syntax.minor_units import token_decimals
+from scenarios.units import places_of
+
+Raw = dict[str, Any]
+"""An unvalidated table of a scenario."""
+
+
+def tables(parent: Raw, field: str) -> Iterator[Raw]:
+    """Yield the tables in the array ``field``."""
+    items = parent.get(field)
+    return (it for it in items if isinstance(it, dict)) if isinstance(items, list) else iter(())
+
+
+def named_tables(parent: Raw, field: str) -> Iterator[Raw]:
+    """Yield the tables in the array ``field`` that have an id."""
+    return (it for it in tables(parent, field) if isinstance(it.get("id"), str))
+
+
+@cache
+def _included(name: str) -> Raw:
+    if name not in data_names("genesis-", ".toml"):
+        return {}
+    return tomllib.loads(data_text(f"genesis-{name}.toml"), parse_float=Decimal)
+
+
+class RawGenesis:
+    """The ``genesis`` table of a document, laid over the genesis that it includes."""
+
+    def __init__(self, document: Raw) -> None:
+        own = document.get("genesis")
+        self._document: Final = document
+        self._own: Final = own if isinstance(own, dict) else {}
+        self._below: Final = _included(str(self._own.get("include", GenesisSpec().include)))
+        codes = self._own.get("currencies", self._below.get("currencies"))
+        self.currencies: Final = [str(it) for it in codes] if isinstance(codes, list) else [PKR]
+        self.home: Final = next(iter(self.currencies), PKR) if PKR not in self.currencies else PKR
+
+    @property
+    def included_cities(self) -> list[str]:
+        """The cities of the parties of the included genesis."""
+        return [party["city"] for party in tables(self._below, "parties") if "city" in party]
+
+    def holidays(self) -> frozenset[date]:
+        """The valid dates of the calendar, once its files have been read."""
+        calendar = self._own.get("calendar", self._below.get("calendar"))
+        if isinstance(calendar, str) and calendar in shipped_calendars():
+            return frozenset(shipped_holidays(calendar))
+        days = set()
+        for entry in calendar if isinstance(calendar, list) else ():
+            with suppress(ValueError):  # reported by the validation
+                days.add(date.fromisoformat(str(entry)))
+        return frozenset(days)
+
+    def merged(self, field: str) -> dict[str, Raw]:
+        """The tables of an array such as ``parties``, by id."""
+        found: dict[str, Raw] = {}
+        for item in (*named_tables(self._below, field), *named_tables(self._own, field)):
+            found[item["id"]] = found.get(item["id"], {}) | item
+        return found
+
+    def currency_of(self, series: Raw, default: str = "") -> str:
+        """The stated currency of a series, or else that of its denomination."""
+        unit = str(series.get("denomination")).rpartition(" ")[2]
+        is_currency = (unit in CURRENCIES or unit in self.currencies) and unit != series.get("id")
+        return str(series.get("currency", unit if is_currency else default or self.home))
+
+    def series_currencies(self) -> dict[str, str]:
+        """The currency of each series that the genesis or a script defines; empty for a metal."""
+        steps = (it for load in tables(self._document, "workload") for it in tables(load, "steps"))
+        bodies = (it.get("body") for it in steps if it.get("tx") == "SERIES_DEFINE")
+        series = [(it, PKR) for it in bodies if isinstance(it, dict)]
+        series += [(it, self.home) for it in self.merged("series").values()]
+        return {
+            str(it.get("id")): "" if it.get("metal") else self.currency_of(it, default)
+            for it, default in series
+        }
+
+    def series_places(self) -> dict[str, int]:
+        """The decimal places of each series: those of its currency, or of a fine ounce."""
+        tokens = token_decimals(self._own)
+        return {
+            id_: places_of(currency or OUNCES, tokens)
+            for id_, currency in self.series_currencies().items()
+            if id_ not in self.currencies
+        }

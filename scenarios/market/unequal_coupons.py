@@ -1,0 +1,51 @@
+"""Warns of fixed-rate bonds whose day count makes their regular coupons unequal.
+
+Some markets pay such coupons. Others, like Canada and Japan, count days only for accrued interest.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+import msgspec
+
+from nodes.ledger.instruments.periods import periods
+from nodes.ledger.instruments.presets import PRESETS, conventions
+from nodes.ledger.records import Series
+from scenarios.market.genesis_merge import merged
+from scenarios.schema import Scenario
+from scenarios.short_lists import listed
+from scenarios.workload.base import Context
+
+ACTUAL_DAYS: Final = ("ACT/365", "ACT/360")
+
+
+def unequal_coupon_warnings(scenario: Scenario, context: Context) -> Iterator[str]:
+    """Yield one warning for each day count, with the series that leave ``equal_coupons`` open."""
+    specs = merged(scenario).series
+    confirmed = {spec.id for spec in specs if spec.terms and spec.terms.equal_coupons is False}
+    places = {spec.id: f"genesis.series[{n}]" for n, spec in enumerate(scenario.genesis.series)}
+    doubtful: dict[str, list[str]] = {}
+    for id_, definition in context.definitions().items():
+        if id_ not in confirmed and _is_doubtful(definition.series):
+            doubtful.setdefault(conventions(definition.series).day_count, []).append(id_)
+    for day_count, ids in doubtful.items():
+        yield (
+            f"{places.get(ids[0], 'SERIES_DEFINE')}: under {day_count}, each coupon of "
+            f"{listed(ids, 3)} depends on the days in its period; set terms.equal_coupons = true "
+            "for equal coupons, as in Canada and Japan, or false to confirm unequal ones"
+        )
+
+
+def _is_doubtful(series: Series) -> bool:
+    """Whether ``equal_coupons`` would change a coupon, and neither series nor preset decides."""
+    terms, preset = conventions(series), PRESETS[series.instrument].conventions
+    is_stated = series.terms and series.terms.equal_coupons is not msgspec.UNSET
+    if is_stated or preset.day_count in ACTUAL_DAYS or terms.coupon_type != "fixed":
+        return False
+    return terms.day_count in ACTUAL_DAYS and any(
+        period.coupon_years(terms.day_count, equal_coupons=True)
+        != period.coupon_years(terms.day_count, equal_coupons=False)
+        for period in periods(series)
+    )

@@ -1,0 +1,173 @@
+"""The cities in which nodes and clients run, and the latency matrices between them.
+
+A shipped matrix is a CSV in ``scenarios/data``, ``latency-NAME.csv``, with the columns ``from``,
+``to`` and ``round_trip_ms``. The figures of ``pakistan-gulf`` are estimates. A scenario may bring
+its own (``schema.MatrixLatency``).
+"""
+
+from __future__ import annotations
+
+import csv
+from collections.abc import Iterable
+from decimal import Decimal
+from functools import cache
+from itertools import combinations
+from typing import Final
+
+import msgspec
+
+from scenarios.data_files import data_names, data_text
+from scenarios.market.genesis_merge import investors, merged
+from scenarios.market.genesis_spec import PartySpec
+from scenarios.schema import MatrixLatency, Scenario, ledger_nodes
+from scenarios.syntax.conversion import entries, whole
+from scenarios.syntax.shorthands import DEFAULT_NODE_CITY, city_key
+from scenarios.units import UnitError, microseconds
+
+DEFAULT_CITY: Final = "karachi"
+INSIDE_CITY_US: Final = 500
+"""Default one-way latency between two nodes in the same city."""
+
+
+class CityMatrix(msgspec.Struct, frozen=True):
+    """One-way latencies in microseconds for the ordered pairs of ``cities`` that have one."""
+
+    cities: tuple[str, ...]
+    one_ways_us: dict[tuple[str, str], int]
+
+    def round_trip_us(self, one: str, other: str) -> int:
+        """The round-trip time between two cities. Raises ``KeyError`` for an unknown city."""
+        return self.one_way_us(one, other) + self.one_way_us(other, one)
+
+    def one_way_us(self, one: str, other: str) -> int:
+        return self.one_ways_us[one, other]
+
+
+def matrix_names() -> tuple[str, ...]:
+    """The sorted names of the shipped latency matrices."""
+    return data_names("latency-", ".csv")
+
+
+@cache
+def city_matrix(name: str) -> CityMatrix:
+    """The shipped matrix ``name``. Raises ``KeyError`` if there is none."""
+    if name not in matrix_names():
+        raise KeyError(name)
+    rows = csv.DictReader(data_text(f"latency-{name}.csv").splitlines())
+    times = {(row["from"], row["to"]): int(row["round_trip_ms"]) * 500 for row in rows}
+    matrix, missing = _filled(times)
+    assert not missing, f"{name} lacks {missing}"
+    return matrix
+
+
+def _filled(times_us: dict[tuple[str, str], int]) -> tuple[CityMatrix, list[tuple[str, str]]]:
+    """Complete a latency matrix by symmetry; also return the city pairs without any latency."""
+    cities = tuple(dict.fromkeys(city for pair in times_us for city in pair))
+    found = {(city, city): times_us.get((city, city)) or INSIDE_CITY_US for city in cities}
+    missing = []
+    for one, other in combinations(cities, 2):
+        there, back = times_us.get((one, other)), times_us.get((other, one))
+        if there is None and back is None:
+            missing.append((one, other))
+            continue
+        found[one, other] = there if there is not None else back or 0
+        found[other, one] = back if back is not None else there or 0
+    return CityMatrix(cities, found), missing
+
+
+@cache
+def own_matrix(latency: MatrixLatency) -> tuple[CityMatrix, list[tuple[str, str]]]:
+    """The scenario's custom latency matrix and its missing city pairs. Raises ``UnitError``."""
+    share = Decimal("0.5") if latency.measured == "round-trip" else Decimal(1)
+    times = {}
+    for pair in latency.pairs:
+        place = (pair.from_, pair.to)
+        if place in times:
+            raise UnitError(f"{pair.from_} to {pair.to} is listed twice; keep one, like the median")
+        times[place] = microseconds(pair.ms * share)
+    return _filled(times)
+
+
+def format_pairs(pairs: Iterable[tuple[str, str]], limit: int = 5) -> str:
+    """Format the first ``limit`` city pairs for an error message."""
+    listed = list(pairs)
+    words = ", ".join(f"{one} - {other}" for one, other in listed[:limit])
+    return words + (f" and {len(listed) - limit} more" if len(listed) > limit else "")
+
+
+def stated_cities(scenario: Scenario) -> list[str]:
+    """The cities that the scenario or its files give to nodes and parties, the validators' first.
+    Defaults and the cities of an included genesis are left out."""
+    own = scenario.genesis
+    cities: list[str | None] = [*node_cities(scenario).values()]
+    cities += (party.city for party in own.parties)
+    cities += (crowd.city for crowd in own.crowds)
+    stated = list(dict.fromkeys(filter(None, cities)))
+    # Before schema 4, a resolved scenario writes the default city as if it were stated.
+    may_be_default = not (scenario.meanings.stated_cities or scenario.cities)
+    return [] if may_be_default and stated == [DEFAULT_NODE_CITY] else stated
+
+
+def node_cities(scenario: Scenario) -> dict[str, str]:
+    """Node id -> city, for the validators and full observers that state one."""
+    nodes = ledger_nodes(scenario)
+    return {node.id: node.city for node in nodes if node.city is not DEFAULT_NODE_CITY}
+
+
+def party_cities(scenario: Scenario) -> dict[str, str | None]:
+    """Party id -> its own or inherited city; None if only a default places its client.
+
+    A party inherits its validator's city, and a crowd's investor that of its custodian.
+    """
+    spec, nodes = merged(scenario), node_cities(scenario)
+    cities = {party.id: party.city or nodes.get(party.id) for party in spec.parties}
+    if scenario.meanings.stated_cities:
+        # A validator's city overrides that of an included genesis, but not the scenario's own.
+        own = entries("", scenario.genesis.parties, PartySpec)
+        cities |= nodes | {party.id: party.city for _, party in own if party.city}
+    for crowd in filter(whole, spec.crowds):
+        cities |= dict.fromkeys(investors(crowd), crowd.city or cities.get(crowd.custodian or ""))
+    if known := _known_cities(scenario):
+        return {party: known.get(city_key(city or "")) for party, city in cities.items()}
+    return cities
+
+
+def investor_cities(scenario: Scenario) -> dict[str, str]:
+    """Party id -> city for the investors of crowds, which get a client only if they send."""
+    custodians, known = client_cities(scenario), _known_cities(scenario)
+    found: dict[str, str] = {}
+    for crowd in merged(scenario).crowds:
+        city = crowd.city or custodians.get(crowd.custodian or "") or default_city(scenario)
+        city = known.get(city_key(city), default_city(scenario)) if known else city
+        found.update(dict.fromkeys(investors(crowd), city))
+    return found
+
+
+def client_cities(scenario: Scenario) -> dict[str, str]:
+    """Party id -> the city where its client runs."""
+    cities = {node.id: node.city for node in ledger_nodes(scenario)}
+    elsewhere = default_city(scenario)
+    found = {
+        party.id: party.city or cities.get(party.id) or elsewhere
+        for party in merged(scenario).parties
+    }
+    if scenario.meanings.stated_cities:
+        placed = party_cities(scenario)
+        found = {party: placed.get(party) or city for party, city in (cities | found).items()}
+    known = _known_cities(scenario)
+    if not known:
+        return found
+    return {id_: known.get(city_key(city), elsewhere) for id_, city in found.items()}
+
+
+def default_city(scenario: Scenario) -> str:
+    """The clients' default city: Karachi or, if the matrix lacks it, the first validator's."""
+    known = _known_cities(scenario)
+    return known.get(DEFAULT_CITY, scenario.validators[0].city) if known else DEFAULT_CITY
+
+
+def _known_cities(scenario: Scenario) -> dict[str, str]:
+    """The cities of the scenario's custom latency matrix, if any, by normalised name."""
+    latency = scenario.network.latency
+    pairs = latency.pairs if isinstance(latency, MatrixLatency) and whole(latency) else ()
+    return {city_key(city): city for pair in pairs for city in (pair.from_, pair.to)}

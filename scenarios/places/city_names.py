@@ -1,0 +1,68 @@
+"""Gives each city one spelling throughout a scenario that is not validated yet."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from scenarios.market.raw_genesis import Raw, RawGenesis, tables
+from scenarios.meanings import Meanings
+from scenarios.places.cities import city_matrix, matrix_names
+from scenarios.schema import Network
+from scenarios.syntax.shorthands import DEFAULT_NODE_CITY, city_key, spell_cities, spell_selectors
+
+
+def shipped_cities(document: Raw) -> tuple[str, ...]:
+    """The cities of the scenario's latency matrix, if that is a shipped one; otherwise empty."""
+    latency = _table(document, "network").get("latency", Network().latency)
+    return city_matrix(latency).cities if latency in matrix_names() else ()
+
+
+def spellings(document: Raw) -> dict[str, str]:
+    """The first spelling of each city that the scenario states, by ``city_key``."""
+    return {city_key(holder[key]): holder[key] for holder, key in reversed([*_places(document)])}
+
+
+def unify_cities(document: Raw) -> None:
+    """Respell the cities, in place. Before schema 4, those of nodes and parties stay as written."""
+    if not Meanings.of(document).stated_cities:
+        spell_cities(document)
+        return
+    # Defaults and shipped files can't be respelled, so their spelling wins.
+    fixed = (
+        str(DEFAULT_NODE_CITY),
+        *shipped_cities(document),
+        *RawGenesis(document).included_cities,
+    )
+    spelled = spellings(document) | {city_key(city): city for city in fixed}
+    for holder, key in _places(document):
+        holder[key] = spelled[city_key(holder[key])]
+    spell_selectors(document.get("faults"), list(spelled.values()))
+    times = _table(document, "reliability", "cities")
+    for name in list(times):
+        city = spelled.get(city_key(name), name)
+        if city not in times:
+            times[city] = times.pop(name)
+
+
+def _places(document: Raw) -> Iterator[tuple[Any, str | int]]:
+    """Yield the table or array, and the key, of each value that is a city."""
+    genesis = _table(document, "genesis")
+    nodes = (*tables(document, "validators"), *tables(document, "observers"))
+    for table in (*nodes, *tables(genesis, "parties"), *tables(genesis, "crowds")):
+        if isinstance(table.get("city"), str):
+            yield table, "city"
+        if isinstance(_table(table, "standby").get("city"), str):
+            yield table["standby"], "city"
+    if isinstance(cities := document.get("cities"), list):
+        yield from ((cities, index) for index, city in enumerate(cities) if isinstance(city, str))
+    for pair in tables(_table(document, "network", "latency"), "pairs"):
+        yield from ((pair, end) for end in ("from", "to") if isinstance(pair.get(end), str))
+
+
+def _table(table: Raw, *path: str) -> Raw:
+    """The table at ``path``; an empty one if the document has none there."""
+    for key in path:
+        inner = table.get(key)
+        table = inner if isinstance(inner, dict) else {}
+    return table

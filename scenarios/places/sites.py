@@ -1,0 +1,96 @@
+"""The entry nodes and standby sites of a scenario's nodes and parties."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from msgspec.structs import replace
+
+from nodes.chain_spec import EntryNodes
+from scenarios.market.genesis_spec import PartySpec
+from scenarios.places.cities import client_cities
+from scenarios.places.standby_spec import Standby
+from scenarios.schema import ClientSettings, Scenario, Validator, ledger_nodes
+from scenarios.short_lists import listed
+from scenarios.syntax.conversion import entries, whole
+
+NEAREST: Final = "nearest"
+
+
+def entry_nodes(scenario: Scenario) -> EntryNodes:
+    """The nodes through which each party sends. Under ``nearest``, they are all nodes that keep the
+    ledger, and each client sorts them when it starts."""
+    default = (scenario.clients and scenario.clients.via) or ()
+    if default == NEAREST:
+        default = tuple(node.id for node in ledger_nodes(scenario))
+    own = {party.id: party.via for party in scenario.genesis.parties if party.via is not None}
+    return EntryNodes(tuple(default), own)
+
+
+def without_lost_entry_nodes(scenario: Scenario) -> Scenario:
+    """The scenario with only those entry nodes that it still has, after a sweep has dropped some
+    nodes. A party that loses all of them talks to the validators itself."""
+    nodes = {node.id for node in ledger_nodes(scenario)}
+    clients, parties = scenario.clients, []
+    if clients and isinstance(clients.via, tuple):
+        clients = replace(clients, via=tuple(it for it in clients.via if it in nodes))
+    for party in scenario.genesis.parties:
+        via = party.via and tuple(it for it in party.via if it in nodes)
+        parties.append(replace(party, via=via))
+    return replace(
+        scenario, clients=clients, genesis=replace(scenario.genesis, parties=(*parties,))
+    )
+
+
+def party_standbys(scenario: Scenario) -> dict[str, Standby]:
+    """Party id -> the standby site of its client: its own, or else that of its validator."""
+    standbys = {it.id: it.second_site for it in ledger_nodes(scenario) if it.second_site}
+    own = {it.id: it.standby for it in scenario.genesis.parties if it.standby is not None}
+    if not (standbys or own):
+        return {}
+    # A party that already is in the city of its validator's standby has no other site there.
+    cities = client_cities(scenario)
+    for party, standby in list(standbys.items()):
+        if cities.get(party) == standby.city:
+            del standbys[party]
+    stated = {**standbys, **own}
+    return {party: standby for party, standby in stated.items() if isinstance(standby, Standby)}
+
+
+def stated_standbys(scenario: Scenario) -> Iterator[tuple[str, Validator | PartySpec, Standby]]:
+    """Yield (path, node or party, standby) for each well-formed ``standby`` in the scenario."""
+    holders: list[tuple[str, Validator | PartySpec]] = [
+        *entries("validators", scenario.validators, Validator),
+        *entries("observers", scenario.observers, Validator),
+        *entries("genesis.parties", scenario.genesis.parties, PartySpec),
+    ]
+    for path, holder in holders:
+        if isinstance(holder.standby, Standby) and whole(holder.standby):
+            yield f"{path}.standby", holder, holder.standby
+
+
+def standby_cities(scenario: Scenario) -> list[str]:
+    """The cities of all standby sites, without duplicates."""
+    return list(dict.fromkeys(standby.city for _, _, standby in stated_standbys(scenario)))
+
+
+def stated_routes(scenario: Scenario) -> Iterator[tuple[str, object]]:
+    """Yield (path, value) for each ``via`` in the scenario."""
+    if isinstance(scenario.clients, ClientSettings) and scenario.clients.via is not None:
+        yield "clients.via", scenario.clients.via
+    for path, party in entries("genesis.parties", scenario.genesis.parties, PartySpec):
+        if party.via is not None:
+            yield f"{path}.via", party.via
+
+
+def simulated_sites(scenario: Scenario) -> str:
+    """The refusal of real processes if the scenario has entry nodes or standby sites; else ""."""
+    paths = [path for path, via in stated_routes(scenario) if via]
+    paths += (path for path, _, _ in stated_standbys(scenario))
+    if not paths:
+        return ""
+    return (
+        "entry nodes and standby sites exist only in a simulation; to use real processes, "
+        f"remove {listed(paths)}"
+    )
