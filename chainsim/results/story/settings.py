@@ -86,7 +86,7 @@ class Settings:
         }
         self.units: Final = Units(self._series, token_decimals(self._document.get("genesis")))
         parties = list(genesis.merged("parties").values())
-        seats = named_tables(self._document, "validators")
+        seats = list(named_tables(self._document, "validators"))
         entries = [*parties, *seats]
         roles = unique_roles({entry["id"]: entry.get("role") for entry in reversed(entries)})
         names = distinct_names(
