@@ -280,6 +280,10 @@ class Directory:
                 role = self.parties[party].get("role")
                 self._append("parties", {"id": party, "role": role, "city": city})
 
+    def key_in_file(self, party: str) -> str:
+        """The text by which a file identifies a party: its code, or else its name."""
+        return self._codes.get(party) or str(self.parties[party].get("name", party))
+
     def shown(self, party: str) -> str:
         """A party's full name, if it has one, with its id."""
         name = self.parties[party].get("name")

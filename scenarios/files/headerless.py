@@ -8,7 +8,17 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from scenarios.files.sheets import MAX_TEXT, WORKBOOK, Cell, FileError, Remedy, Row, Sheet, decoded
+from scenarios.files.sheets import (
+    END_OF_FILE,
+    MAX_TEXT,
+    WORKBOOK,
+    Cell,
+    FileError,
+    Remedy,
+    Row,
+    Sheet,
+    decoded,
+)
 
 _NUMBER: Final = re.compile(r"(?i)[^\w.,]*\d[\d.,' ]*(e[+-]?\d+)?\W*")
 _MOMENT: Final = re.compile(r"(\d{1,4}([-/.])\w{1,3}\2\d{2,4}\b|\d\d?:\d\d).*")
@@ -50,7 +60,7 @@ def refuse_fixed_width(data: bytes, encoding: str | None) -> None:
     """Raises ``FileError`` for a text whose columns are aligned by spaces, and not separated."""
     if data.startswith(WORKBOOK):
         return
-    text = decoded(data, encoding)[: _SAMPLED * 10 * MAX_TEXT]
+    text = decoded(data, encoding).removesuffix(END_OF_FILE)[: _SAMPLED * 10 * MAX_TEXT]
     lines = [line.rstrip() for line in text.splitlines() if line.strip("-=_ ")]
     lines = lines[: 10 * _SAMPLED]
     # Titles and totals may break the pattern, so most lines are enough.
@@ -58,12 +68,18 @@ def refuse_fixed_width(data: bytes, encoding: str | None) -> None:
     if len(lines) - sum(bool(_SEPARATOR.search(line)) for line in lines) < max(1, len(lines) // 5):
         return
     gaps = Counter(place for line in lines for place in _gaps(line))
-    if max(gaps.values(), default=0) < most:
+    if max(gaps.values(), default=0) < most and not _are_packed(lines):
         return
     has_header = not any(map(str.isdecimal, lines[0]))
     message = "the file seems to have columns of fixed width" + " and no header" * (not has_header)
     message += "; import it into a spreadsheet, and save it with a header as CSV or as a workbook"
     raise FileError(message, remedy=Remedy.STATED)
+
+
+def _are_packed(lines: list[str]) -> bool:
+    """Whether the lines are records of one length, whose words and numbers have no gaps between."""
+    has_one_length = len(lines) > 1 and len(set(map(len, lines))) == 1
+    return has_one_length and all(re.search(r"\d{3}[A-Za-z]{3}.* ", line) for line in lines)
 
 
 def _gaps(line: str) -> Iterator[int]:

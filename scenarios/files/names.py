@@ -152,7 +152,7 @@ def firm(cell: Entry, options: Reading, created: list[str]) -> str:
 def note_created(what: str, ids: list[str], options: Reading) -> None:
     """Add a note to a file's summary that lists the parties created for it, and warn of those
     that may exist already."""
-    named = ((options.directory.parties[it].get("name", it), it) for it in ids)
+    named = ((options.directory.key_in_file(it), it) for it in ids)
     others = ((name, options.directory.namesake(it)) for name, it in named)
     doubts = [(name, other) for name, other in others if other and name not in options.names]
     for name, other in doubts[:MAX_LISTED]:

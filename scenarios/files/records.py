@@ -43,6 +43,8 @@ ERRORS: Final = (
 """The error values of spreadsheet formulas, such as #N/A."""
 NIL: Final = ("-", "\u2013", "\u2014", "nil")
 """The cell texts that mean that there is no amount."""
+_OVERPUNCHED: Final = re.compile(r"0\d+[A-R]")
+"""Matches a padded number in COBOL's signed format, whose K and M are no scales."""
 _PLACEHOLDER: Final = re.compile(r"[\W_0]*|nan|NaN|(?i:n[/.]?a\.?|nil|null|none|unknown|tb[acd])")
 
 
@@ -182,6 +184,11 @@ class Table(msgspec.Struct, frozen=True):
         if unit and (symbol := stray_symbol(unit)):
             text = f'"{cell.value}" has the unknown symbol {symbol}; write a sign as a minus, '
             raise FileError(f"{text}and a currency as its code", cell.line, cell.column)
+        if _OVERPUNCHED.fullmatch(text):
+            text = f'the letter in "{text}" may be a last digit with its sign, as mainframes write '
+            raise FileError(
+                f"{text}it; export plain numbers", cell.line, cell.column, Remedy.STATED
+            )
         if unit.lower() in ("k", "m", "b") and text.startswith(unit):  # K5 is five kwacha
             text = f'"{unit}" before a number may be a currency or a scale'
             raise FileError(text, cell.line, cell.column)

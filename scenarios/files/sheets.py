@@ -137,6 +137,10 @@ def file_bytes(path: Path, times: int = 1) -> bytes:
         ) from None
 
 
+END_OF_FILE: Final = "\x1a"
+"""The mark with which DOS programs end a text."""
+
+
 def sheets(
     data: bytes, encoding: str | None = None, size: int = 1, warn: Callable[..., None] | None = None
 ) -> list[Sheet]:
@@ -144,7 +148,7 @@ def sheets(
     limits on a text file's rows and cells. Raises ``FileError``."""
     if data.startswith(WORKBOOK):
         return _workbook(data)
-    text = decoded(data, encoding, warn)
+    text = decoded(data, encoding, warn).removesuffix(END_OF_FILE)
     if text.lstrip()[:14].lower().startswith(("<!doctype", "<html", "<table", "<?xml")):
         raise FileError(
             "the file is a web page or XML; save it as CSV or as a workbook", remedy=Remedy.STATED

@@ -302,6 +302,8 @@ def _is_note(row: Row, options: Reading, *, needs_several: bool) -> bool:
         return False
     if options.directory.has_account(filled[0]) or filled[0] in options.directory.parties:
         return False  # a record without its amount
+    if options.lines.get(str(row.line)) == "record":
+        return False
     number = written(filled[0])
     is_heading = number is None or bool(re.search(r"(?i)day|week|month|year|[a-z]{2}\d", filled[0]))
     if SECTION in options.where and not needs_several:  # a calendar's row may be a date alone

@@ -26,7 +26,7 @@ from scenarios.files.holdings.participant_columns import (
 from scenarios.files.options import OPEN, SECOND_ID, OptionNeeded, Reading
 from scenarios.files.quantities.amounts import money
 from scenarios.files.quantities.money_words import is_unit, unit_of
-from scenarios.files.records import Record, Table
+from scenarios.files.records import SECTION, Record, Table
 from scenarios.files.remedies import converted
 from scenarios.files.sheets import FileError, Remedy, Sheet
 from scenarios.files.unused import account_for, refuse_contradictions
@@ -69,7 +69,7 @@ def participants(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Tabl
         unread={n: title for n, title in listing.unread.items() if n not in assets.values()},
     )
     refuse_contradictions(listing, options, options.currencies[""], "currency", "asset", "unit")
-    account_for(listing, (), options)
+    _account_for_rest(listing, header, fields["owner"], options)
     owners = _declare(listing, options)
 
     rows: list[Raw] = []
@@ -82,6 +82,24 @@ def participants(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Tabl
     options.summary.rows = len(owners)
     options.earlier.add_register({}, adds_parties=True)
     return rows, replace(listing, records=tuple(records))
+
+
+def _account_for_rest(listing: Table, header: Header, name_column: int, options: Reading) -> None:
+    """Check the unread columns and rows. A name in an otherwise empty row looks like a heading or
+    a note, but may be an institution whose balance is blank."""
+    rows = (row for row in listing.remarks if row.line > header.sheet.rows[header.index].line)
+    lone = [row for row in rows if len(row.cells) > name_column + 1 and row.cells[name_column]]
+    records = inline({str(row.line): "record" for row in lone})
+    advice = f"rows with only a name are skipped: {listed(quoted(row.text) for row in lone)}; "
+    advice += f"if they are institutions with blank balances, add lines = {records} instead"
+    try:
+        account_for(listing, (), options)
+    except OptionNeeded as question:
+        if lone:
+            question.details.append(advice)
+        raise
+    if lone and SECTION not in (*options.where, *options.ignore):
+        options.summary.warn(advice)
 
 
 def _check_options(titles: dict[str, str], options: Reading) -> None:

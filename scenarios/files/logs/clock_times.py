@@ -127,7 +127,10 @@ class ClockTimes:
             return []
         header = quoted(self._table.headers.get(key, key))
         first = min(cells, key=lambda cell: int(cell.text))
-        if options.first_day is None or not int(first.text):
+        if not int(first.text):
+            text = f"{header} has the day 0; number the run's business days from 1, or write dates"
+            raise FileError(text, first.line, first.column, Remedy.STATED)
+        if options.first_day is None:
             text = f"{header} can number the run's business days from 1, if the scenario has "
             text += "calendar.start; otherwise write dates"
             raise FileError(text, first.line, first.column, Remedy.STATED)

@@ -194,6 +194,8 @@ def test_a_question_counts_the_whole_column():
         ("Name,City,Balance", "has a header, but no rows"),
         ("01ASH BANK     NAIROBI\n02ELM, N.A.    MOMBASA\n03OAK          KISUMU", "and no header;"),
         ("NAME      BALANCE\nASH      1,000.00\nELM         50.00", "of fixed width; import"),
+        ("00123ASH BANK A000100\n00456ELM BANK A000200", "of fixed width and no header;"),
+        ("Name,Balance\nAsh,0000100\nElm,000200K", '"000200K" may be a last digit with its sign'),
     ],
 )
 def test_a_file_without_a_table_is_refused_with_the_cause(banks, message):
@@ -234,3 +236,23 @@ def test_a_register_keeps_two_holders_of_one_name_apart_by_their_bics():
 def test_a_time_that_lost_its_leading_zeros_keeps_its_hour():
     scenario, _ = load(log_of("Time", "130", "15"), time_format="%H%M")
     assert [row.time for row in scenario.workload[1].rows] == ["01:30:00", "00:15:00"]
+
+
+def test_a_bank_with_nothing_but_a_name_can_be_kept():
+    banks = "Name,Balance\nAsh,900\nOak,\nElm,400"
+    assert 'blank balances, add lines = { 3 = "record" }' in refusal(None, banks)
+    scenario, reports = load(None, banks, parties={"lines": {"3": "record"}})
+    assert {"ash", "oak", "elm"} <= {party.id for party in scenario.genesis.parties}
+    assert "blank, and so zero, on line 3" in reports
+    assert 'only a name are skipped: "Oak"' in load(None, f"{BANKS}\nOak,")[1]
+
+
+def test_a_mark_at_the_end_of_a_file_is_no_row():
+    _, reports = load(None, "Name   |Balance\nAsh    |    900\nElm    |    400\n\x1a")
+    assert "1,300.00 KES" in reports
+    assert "skipped" not in reports
+
+
+def test_the_advice_on_a_bank_listed_under_two_forms_of_its_code_names_the_code():
+    _, reports = load(None, "ID,Name,Balance\n00123,Ash,900\n123,Ash,900")
+    assert 'set names = { 123 = "00123" }' in reports
