@@ -164,7 +164,8 @@ class Notation:
             if path in self._sending_times:
                 raise UnitError(problem)
             if timetable.is_real and not isinstance(timetable, RealWeeks):
-                raise UnitError(f"{problem}, or schema = 3, whose clock runs through closed days")
+                remedy = "set schema = 3 to simulate weekends and holidays"
+                raise UnitError(f"{problem} unless you {remedy}")
         return timetable.time_of(moment)
 
     @cached_property

@@ -175,7 +175,9 @@ def _check_known(changes: tuple[str, ...], known: tuple[str, ...]) -> None:
     possible = frozenset(known)
     for change in changes:
         if change not in possible:
-            raise ValueError(f'can\'t change "{change}"{did_you_mean(change, known)}')
+            raise ValueError(
+                f'`changes` has the unknown entry "{change}"{did_you_mean(change, known)}'
+            )
 
 
 FAMILY: Final = (ByzantineFault,)

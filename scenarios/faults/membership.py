@@ -6,7 +6,7 @@ from typing import ClassVar, Final, Literal
 
 from scenarios.faults.base import Fault, NodeFault, Selector, by_kind
 from scenarios.faults.primitives import NewKey, Primitive, RecoverNext
-from scenarios.units import Duration
+from scenarios.units import Duration, show_duration
 
 Change = Literal["add", "remove", "rotate"]
 
@@ -133,7 +133,11 @@ class RevokeLicence(CommitteeChange, frozen=True, kw_only=True, tag="revoke-lice
     def check(self) -> None:
         super().check()
         if self.notice > (self.at or 0):
-            raise ValueError("the suspension would precede the run: `at` must be at least `notice`")
+            notice = show_duration(self.notice)
+            raise ValueError(
+                f"the licence is suspended {notice} (`notice`) before it is revoked, which would "
+                f"be before the run starts; set `at` to {notice} or later, or shorten `notice`"
+            )
 
     @property
     def about(self) -> str:

@@ -62,10 +62,10 @@ def client_problems(scenario: Scenario, genesis: Genesis) -> Iterator[ScenarioEr
         if name not in known:  # unknown names are reported by selector validation
             if name in ledger_ids or name == "primary" or ":" in name:
                 hint = did_you_mean(name, known)
-                yield ScenarioError(path, f'"{name}" is not the client of a genesis party{hint}')
-        elif len(purse_of(known[name], genesis).others) < fault.NEEDS_MONEY:
-            message = f'"{known[name]}" has no account with a balance'
-            yield ScenarioError(path, f"{message}, or too few other parties hold that asset")
+                problem = f'this fault must target the client of a party, and "{name}" is not one'
+                yield ScenarioError(path, problem + hint)
+        elif problem := _funding_problem(known[name], fault.NEEDS_MONEY, genesis):
+            yield ScenarioError(path, problem)
     for path, fault in entries("faults", scenario.faults, ClientFault):
         for place, name in entries(f"{path}.receivers", fault.receivers, str):
             if name in known and name not in ledger_ids:
@@ -98,3 +98,16 @@ def _named(scenario: Scenario) -> Iterator[tuple[str, ClientFault, str]]:
             yield place, fault, name
         if isinstance(fault.node, str):
             yield f"{path}.node", fault, fault.node
+
+
+def _funding_problem(party: str, payees: int, genesis: Genesis) -> str:
+    """The reason why an attacker can't pay into ``payees`` accounts; empty if it can."""
+    purse = purse_of(party, genesis)
+    if len(purse.others) >= payees:
+        return ""
+    if not purse.amount:
+        return f'this attack sends payments, but "{party}" has no opening balance; give it one'
+    return (
+        f'this attack pays {purse.asset} from "{party}" to other parties, so at least {payees} of '
+        f"their accounts must start with {purse.asset}; the genesis has {len(purse.others)}"
+    )

@@ -76,6 +76,18 @@ def _known_clients(scenario: Scenario) -> Iterator[ScenarioError]:
             yield from unknown(place, "party", party, parties)
 
 
+def _non_member(
+    path: str, name: str | None, members: list[str], removed_by: dict[str, str]
+) -> Iterator[ScenarioError]:
+    """Report a name that is not in ``members``. ``removed_by`` maps each former validator to the
+    path of the fault that removed it."""
+    if name in removed_by and name not in members:
+        problem = f'"{name}" is no longer a validator at this time'
+        yield ScenarioError(path, f"{problem}, because {removed_by[name]} removes it")
+    else:
+        yield from unknown(path, "validator", name, members)
+
+
 def _membership(scenario: Scenario) -> Iterator[ScenarioError]:
     """Report additions of non-observers, and removals or key rotations of non-members."""
     members = [validator.id for validator in seats(scenario)]
@@ -86,14 +98,16 @@ def _membership(scenario: Scenario) -> Iterator[ScenarioError]:
         for path, fault in entries("faults", scenario.faults, MembershipFault)
         if whole(fault) and fault.node is not None  # else reported already
     ]
+    removed_by: dict[str, str] = {}
     for path, fault in sorted(changes, key=lambda change: change[1].at or 0):
         about, proposer = fault.about, fault.proposer
-        yield from unknown(f"{path}.proposer", "validator", proposer, members)
+        yield from _non_member(f"{path}.proposer", proposer, members, removed_by)
         if fault.CHANGE != "add":
             if about not in members:
-                yield from unknown(f"{path}.node", "validator", about, members)
+                yield from _non_member(f"{path}.node", about, members, removed_by)
             elif fault.CHANGE == "remove":
                 members.remove(about)
+                removed_by[about] = path
         elif about in members:
             yield ScenarioError(f"{path}.node", f'"{about}" is already a validator')
         elif about in light:

@@ -243,7 +243,7 @@ def _consensus(scenario: Scenario) -> Iterator[ScenarioError]:
     settings = scenario.consensus
     if settings.window < 2 * settings.checkpoint_interval:
         need = 2 * settings.checkpoint_interval
-        wanted = f"expected at least twice checkpoint_interval, {need}"
+        wanted = f"expected at least {need} (twice `checkpoint_interval`)"
         yield ScenarioError("consensus.window", f"{wanted}, got {settings.window}")
     for name in ("request_timeout", "view_change_timeout", "status_interval", "block_interval"):
         if getattr(settings, name) == 0:
@@ -363,7 +363,9 @@ def _random_problem(count: str, n: int, fault_model: Bound) -> str:
     if count == "f":
         problem = f"{n} validators tolerate no fault, so random:f selects no node"
         return "" if max_faulty(n, fault_model) else problem
-    return "" if int(count) <= n else f"expected at most {n}, the number of validators"
+    if int(count) > n:
+        return f"random:{count} selects more validators than the scenario has; it has {n}"
+    return ""
 
 
 def _fault_nodes(scenario: Scenario) -> Iterator[ScenarioError]:
@@ -419,7 +421,11 @@ def _recovery_proposer(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iter
     for path, fault in entries("faults", scenario.faults, ProactiveRecovery):
         if whole(fault) and not council_secretary(scenario, submissions(scenario, genesis, keys)):
             remedy = "add a validator, or remove one validator's party from [[workload]]"
-            yield ScenarioError(path, f"no idle validator party can send the new keys; {remedy}")
+            problem = (
+                "proactive recovery needs a validator whose party sends nothing else, "
+                "to propose the key rotations"
+            )
+            yield ScenarioError(path, f"{problem}; {remedy}")
 
 
 def _evidence_senders(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[ScenarioError]:

@@ -26,7 +26,8 @@ def entry_problems(scenario: Scenario) -> Iterator[ScenarioError]:
                 yield ScenarioError(place, f"{problem}; name a validator or a full observer")
             elif name == NEAREST and name not in nodes:
                 remedy = f'write clients.via = "{NEAREST}", without brackets'
-                yield ScenarioError(place, f"no node is called {quoted(name)}; {remedy}")
+                problem = f"{quoted(name)} is a keyword, and can't be part of a list of nodes"
+                yield ScenarioError(place, f"{problem}; {remedy}")
             elif name in seen:
                 yield ScenarioError(place, f"{quoted(name)} is listed twice; remove one")
             else:
@@ -41,7 +42,8 @@ def standby_problems(scenario: Scenario, *, has_clients: bool) -> Iterator[Scena
         if not standby.after:
             yield ScenarioError(f"{path}.after", 'expected a duration above zero, like "15m"')
         if isinstance(holder, Observer) and holder.light is True:
-            yield ScenarioError(path, "a light observer stores nothing to resume from; remove it")
+            problem = "a light observer stores no data from which a standby site could resume"
+            yield ScenarioError(path, f"{problem}; remove the field `standby`")
             continue
         home = holder.city
         if has_clients and not isinstance(holder, Validator):

@@ -21,6 +21,7 @@ from scenarios.calendar.opening_hours import OpeningHours
 from scenarios.calendar.real_weeks import RealWeeks
 from scenarios.errors import ScenarioError, did_you_mean, unknown
 from scenarios.keys import Keys
+from scenarios.market.genesis_spec import PARTY_ROLES
 from scenarios.meanings import Meanings
 from scenarios.rng import Stream
 from scenarios.units import show_duration
@@ -132,7 +133,8 @@ class Context(msgspec.Struct, frozen=True):
             yield ScenarioError(
                 path,
                 f'{missing}; add {{ id = "{name}", owner = "{party}" }} to genesis.accounts, or '
-                f'set the workload\'s field {field} to another suffix than "{suffix}"',
+                f"set the workload's field `{field}`, which gives the part of the account's id "
+                'after the "/"',
             )
 
     def version_problems(self, rule: Rule, **used: object) -> Iterator[ScenarioError]:
@@ -149,7 +151,15 @@ class Context(msgspec.Struct, frozen=True):
         """Report each of ``roles`` that no genesis party has."""
         for role in roles:
             if not self.sender(role):
-                yield ScenarioError("", f"genesis needs a party with the role {role}")
+                yield ScenarioError("", missing_role(role))
+
+
+def missing_role(role: str) -> str:
+    """The message for a workload that needs a party with a ledger role. It uses the role's plain
+    name, such as ``central-bank`` for ``sbp``, because a scenario accepts both."""
+    aliases = (name for name, meaning in PARTY_ROLES.items() if meaning == role and name != role)
+    name = next(aliases, role)
+    return f'this workload needs a party with role = "{name}"; add one to genesis.parties'
 
 
 HOUR_US: Final = 3_600_000_000

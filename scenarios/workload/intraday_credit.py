@@ -72,7 +72,8 @@ class IntradayCredit(Workload, frozen=True, kw_only=True, tag="intraday-credit")
     def problems(self, context: Context) -> Iterator[ScenarioError]:
         if not context.genesis.rules.intraday_credit:
             needed = f"genesis.rules_version = {self.rules_needed()}"
-            yield ScenarioError("", f"intraday credit needs {needed} from the start")
+            reason = "upgrading the rules during the run is not enough"
+            yield ScenarioError("", f"intraday credit needs {needed}; {reason}")
         yield from context.role_problems("sbp")
         if any(isinstance(other, IntradayCredit) for other in context.workloads[: context.index]):
             yield ScenarioError("", "only one intraday-credit workload is allowed; merge them")

@@ -105,8 +105,9 @@ class Steady(Workload, frozen=True, kw_only=True):
         elif not self.periods(hours, context.real_weeks):
             yield ScenarioError("", "the market is closed from start to stop; change the times")
         if (count := clipped.steady_count(hours, context.real_weeks)) > MAX_SUBMISSIONS:
-            planned = f"{show_rate(self.rate)} until stop comes to {count:,} submissions"
+            planned = f"at {show_rate(self.rate)}, this workload would send {count:,} transactions"
             yield ScenarioError(
                 "rate",
-                f"{planned}, expected at most {MAX_SUBMISSIONS:,}: lower it, or stop earlier",
+                f"{planned}, but the limit is {MAX_SUBMISSIONS:,}; "
+                "lower `rate`, or set an earlier `stop`",
             )

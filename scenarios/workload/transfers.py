@@ -131,7 +131,8 @@ class Transfers(Steady, frozen=True, kw_only=True, tag="transfers"):
         low, high = self._limits(context.genesis)
         yield from self.period_problems(context)
         if low.asset != high.asset:
-            yield ScenarioError("largest", f"expected {low.asset} like smallest, got {high.asset}")
+            expected = f"expected the same asset as in `smallest` ({low.asset})"
+            yield ScenarioError("largest", f"{expected}, got {high.asset}")
         elif low.minor > high.minor:
             yield ScenarioError("largest", "`largest` must not be less than `smallest`")
         if low.minor < 1:

@@ -182,7 +182,7 @@ def test_schema_2_names_schema_3_only_if_the_run_meets_a_closed_day():
     assert not warnings_of("", "schema=2", "duration=24h")
     assert not warnings_of("", "schema=2", "calendar.day=20s")
     assert not warnings_of()
-    with pytest.raises(ScenarioErrors, match="or schema = 3"):
+    with pytest.raises(ScenarioErrors, match="unless you set schema = 3"):
         week("", "schema=2", outage("2027-03-13T06:00:00", "6h"))
 
 

@@ -86,7 +86,8 @@ class Market(Workload, frozen=True, kw_only=True, tag="market"):
     def problems(self, context: Context) -> Iterator[ScenarioError]:
         participants = _participants(context)
         if not participants.sbp:
-            yield ScenarioError("", "needs a party with the role sbp that is free to send")
+            needed = 'a party with role = "central-bank" that is free to send transactions'
+            yield ScenarioError("", f"this workload needs {needed}")
         if self.start >= self.stop:
             yield ScenarioError("stop", "expected a time later than `start`")
         elif self.stop > context.duration_us:
