@@ -96,8 +96,8 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The type of the vote log's records: a tagged union of msgspec structs."""
     backs: Callable[[Any], Place | None] | None = None
     """Maps a vote log record to the last-phase vote that it lets the replica cast, or to None. If
-    set, a booting replica drops a block if it relies on the replica's own vote, but the record of
-    that vote was lost."""
+    this is set, a booting replica drops its stored blocks from the first one whose certificate
+    contains a vote of its own that its vote log lacks."""
 
     leader: Callable[[Committee, View, NodeId], NodeId] = rotating
     """Maps (committee, view, the last block's ``Batch.proposer`` or "") to the leader."""
@@ -134,8 +134,9 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     resilience: str = ""
     """The validators that f faults need, such as `5f+1`; the quorum is then n - f."""
     membership: bool | None = None
-    """Whether sweeps draw membership changes and observers. By default they do if the replica, or
-    one that it wraps, has the method ``states_since``, which proves later validator sets."""
+    """Whether sweeps draw membership changes and observers. By default, sweeps draw them if the
+    replica, or a replica object inside it, has the method ``states_since``. That method gives a
+    lagging node proof of the changes of the validator set."""
     links: Literal["datagram", "ordered"] = "datagram"
     """The network that the protocol needs: single messages in any order, or connections that keep
     the order and report resets as ``events.LinkChanged``."""

@@ -321,7 +321,8 @@ METRICS: Final[dict[str, Metric]] = {
     ),
     "late_coupon_days": Metric(
         "count",
-        "business days by which each coupon's last holder was paid late, summed over all coupons",
+        "the business days from a coupon's due date until all its holders were paid, summed over "
+        "all coupons",
         label="late coupon days",
         row="market",
         short="late coupon days",
@@ -345,8 +346,8 @@ METRICS: Final[dict[str, Metric]] = {
     ),
     "value_held_up": Metric(
         "money",
-        "with `expect.beside`: the largest value, at any one moment, that had settled by then "
-        "without the faults, but not with them",
+        "with `expect.beside`: the largest total that was waiting at one moment, although the run "
+        "without faults had already settled it",
         label="value held up",
         heading="held up",
         per_asset=True,
@@ -393,7 +394,8 @@ METRICS: Final[dict[str, Metric]] = {
     ),
     "value_on_others": Metric(
         "money",
-        "with `expect.beside`: the part of `value_failed_or_late` that no absent party had to send",
+        "with `expect.beside`: the part of `value_failed_or_late` that is not explained by the "
+        "payer's own outage",
         label="value on others",
         heading="on others",
         per_asset=True,
@@ -401,8 +403,9 @@ METRICS: Final[dict[str, Metric]] = {
     ),
     "extra_liquidity": Metric(
         "money",
-        "with `expect.beside`: the sum of the rises in the parties' largest net debits, on the "
-        "day when it is highest",
+        "with `expect.beside`: how much more cash the parties needed than without the faults. Each "
+        "party's need is its largest net debit of a day. The figure sums the increases for each "
+        "day, and takes the highest sum",
         label="extra liquidity",
         heading="extra liquidity",
         per_asset=True,

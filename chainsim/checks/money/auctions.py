@@ -2,9 +2,9 @@
 
 Bids count only if they are valid and in time. A revealed bid must match the sealed one. The check
 recomputes the allotment from the bids and the cut-off, and each winner's price with accrued
-interest. An auction settles once, best bid first, and not before its date. An allotment lapses if
-and only if its buyer can't pay or may not hold it, or if it would exceed the series' limit or
-backing (nodes/ledger/README.md, "Auctions").
+interest. An auction settles once, best bid first, and not before its date. An allotment lapses in
+exactly three cases: the buyer can't pay, the buyer may not hold the security, or the issue would
+exceed the series' limit or backing (nodes/ledger/README.md, "Auctions").
 """
 
 from __future__ import annotations

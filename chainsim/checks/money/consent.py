@@ -4,8 +4,8 @@ The owner signs a transfer or withdrawal, both owners sign a trade, and the owne
 signs a bid. Only the counterparty accepts a trade, and only its two parties settle or cancel it.
 Each receipt has exactly the postings that follow from what was signed, also for mints and burns; a
 refusal has none. Other checks judge the amounts of trades, auctions, coupons, orders and
-securities; there, this check only reports debits of balances that the terms don't name. It also
-judges the amounts of intraday credit and its pledges.
+securities. For these transactions, this check only reports a debit from a balance that the deal
+doesn't involve. It also judges the amounts of intraday credit and its pledges.
 """
 
 from __future__ import annotations

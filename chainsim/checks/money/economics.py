@@ -2,9 +2,10 @@
 
 This check compares outcomes, so it can find flaws in the ledger's own rules. Each account must
 receive the coupon on its holding at the record date, plus coupons that it bought, less those that
-it sold. The check infers which coupons were bought from the price or, for a trade, from the
-proposal date. Accounts in a forced transfer of coupons are not judged. Versions 1 and 2 of the
-ledger's rules allow unfair outcomes, so under them a finding is only a note.
+it sold. In an auction or offer, the accrued interest in the price shows which coupons the buyer
+paid for. In a trade, the proposal date decides. Accounts in a forced transfer of coupons are not
+judged. Versions 1 and 2 of the ledger's rules allow unfair outcomes, so under them a finding is
+only a note.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Settled obligations equal the cash that moved, and no cash for a security moves without one.
+"""Settled obligations equal the cash that moved, and cash for securities needs an obligation.
 
 An obligation is an amount that one account owes another. Each receipt must move exactly the cash of
 the obligations that it settles, with any tax going to the tax authority. A refund equals the

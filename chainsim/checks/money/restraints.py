@@ -2,11 +2,11 @@
 
 A legal order freezes or seizes exactly what it names, and only the issuing authority lifts it. A
 frozen quantity falls only by UNFREEZE, forced transfer or redemption. Its coupons and redemption
-cash are frozen too. Only a forced transfer or redemption debits a frozen account. A barred party
-receives coupons and redemptions, may withdraw cash and metal, and moves nothing else. If an
-exchange may not hold client assets, its clients' balances rise only by coupons and redemptions. A
-ledger policy may also let trades settle that were fully reserved before the exchange's suspension
-(ledger invariants 7 and 8).
+cash are frozen too. Only a forced transfer or redemption debits a frozen account. A party that the
+licensor has barred (PARTY_BAR) can still receive coupons and redemptions and withdraw cash and
+metal, but can't send or receive anything else. If an exchange may not hold client assets, its
+clients' balances rise only by coupons and redemptions. A ledger policy may also let trades settle
+that were fully reserved before the exchange's suspension (ledger invariants 7 and 8).
 """
 
 from __future__ import annotations

@@ -1,7 +1,8 @@
 """Every executed request is signed by its sender, and an honest sender really submitted it.
 
 Its co-signatures verify, and it is within the size limits (rules 3 and 32). Without Byzantine
-validators, a block's time precedes its requests' submission by at most the allowed clock drift.
+validators, a block's time is never earlier than the submission of its requests by more than the
+allowed clock drift.
 """
 
 from __future__ import annotations
