@@ -321,8 +321,8 @@ METRICS: Final[dict[str, Metric]] = {
     ),
     "late_coupon_days": Metric(
         "count",
-        "the business days from a coupon's due date until all its holders were paid, summed over "
-        "all coupons",
+        "the longest delay of a coupon to any of its holders, in business days, summed over all "
+        "coupons",
         label="late coupon days",
         row="market",
         short="late coupon days",

@@ -87,7 +87,7 @@ def test_page_has_the_remedy_the_findings_the_details_and_the_method_in_this_ord
 def test_the_page_shows_and_explains_the_figure_that_ranks_the_runs(rows):
     text = text_of(Ranking("value_on_others", rows))
     assert "Value on others, in EUR, by start" in text
-    assert "no absent party had to send" in text
+    assert "that is not explained by the payer" in text
     assert "Worst by longest wait" in text_of(Ranking("longest_wait", rows))
 
 
