@@ -35,6 +35,9 @@ CHECKPOINTS: Final = 200
 MAX_STEPS: Final = 4_000
 """What an outage makes fail can stop other payments hours later. A try follows that up to this
 number of steps, including those of the outage itself, since it takes long in a large market."""
+MAX_BLOCKS: Final = 20_000
+"""A search of the queue takes longer as the queue grows. In a plan with more steps than this, a
+block therefore has several steps, and the queue is searched only at its end."""
 _CREDIT: Final = ("CREDIT_DRAW", "CREDIT_REPAY")
 """The receipts that move cash, but settle no business."""
 
@@ -64,7 +67,10 @@ _Step = _Payment | _Move
 class _Run:
     """The queue and the balances, and when each step ended that did not settle at its own time."""
 
-    def __init__(self, balances: dict[Holding, int], waiting: Iterable[_Payment] = ()) -> None:
+    def __init__(
+        self, block_size: int, balances: dict[Holding, int], waiting: Iterable[_Payment] = ()
+    ) -> None:
+        self._block_size: Final = block_size
         self.queue: Final = PlainPayments[_Payment](State())
         self.queue.free.update(balances)
         self.settled_us: Final[dict[int, int]] = {}
@@ -94,7 +100,7 @@ class _Run:
                 except Refused:
                     settled_us[step.position] = NEVER_US
                     self.failed.add(step.position)
-            if queue.waiting:
+            if queue.waiting and step.position % self._block_size == 0:
                 expired, settled = queue.settle(now_us)
                 for payment in expired:
                     self.failed.add(payment.position)
@@ -134,7 +140,9 @@ class Sketch:
         self._times_us: Final = [step.at_us for step in steps]
         self._stride: Final = len(steps) // CHECKPOINTS + 1
         self._checkpoints: Final[list[tuple[dict[Holding, int], list[_Payment]]]] = []
-        run = _Run({(line.account, line.asset): line.amount for line in genesis.balances})
+        self._block_size: Final = len(steps) // MAX_BLOCKS + 1
+        opening = {(line.account, line.asset): line.amount for line in genesis.balances}
+        run = _Run(self._block_size, opening)
         # A market may have far more accounts than take part, and each try copies a checkpoint.
         used = {holding for step in steps for holding in _holdings(step)}
         for first in range(0, len(steps) + 1, self._stride):
@@ -150,7 +158,7 @@ class Sketch:
         end_us = start_us + length_us
         first, last = (bisect_left(self._times_us, at_us) for at_us in (start_us, end_us))
         checkpoint = first // self._stride
-        run = _Run(*self._checkpoints[checkpoint])
+        run = _Run(self._block_size, *self._checkpoints[checkpoint])
         run.play(self._steps[checkpoint * self._stride : first])
         run.play(self._steps[first:last], absent)
         # The hold-up is decided by now, unless something has failed or is about to.

@@ -140,6 +140,23 @@ def test_the_sketch_alone_finds_a_knock_on_effect_a_deadline_and_a_late_finish(
 
 
 @pytest.mark.slow
+def test_a_sketch_with_several_steps_in_a_block_finds_a_knock_on_effect(tmp_path, monkeypatch):
+    monkeypatch.setattr("chainsim.stress_testing.search.worst.SCREENED_STEPS", 0)
+    monkeypatch.setattr("chainsim.stress_testing.search.sketch.MAX_BLOCKS", 30)
+    noise = [(f"{10 + n // 12}:{5 * (n % 12):02}:30", "cedar", "alder", 1) for n in range(60)]
+    day = log(
+        ("10:20:00", "alder", "cedar", 700),
+        ("11:30:00", "alder", "birch", 10),
+        ("12:30:00", "alder", "birch", 10),
+        ("12:45:00", "birch", "cedar", 1005),
+        *noise,
+    )
+    test = chainsim.stress(MARKET, day, targets=["alder.desk"], every="6h", out=tmp_path)
+    [section] = test.findings.sections
+    assert (section.hold_up.outage.value, section.hold_up.outage.when) == (1025_00, "11:29:59")
+
+
+@pytest.mark.slow
 def test_a_verdict_covers_the_worst_start_of_each_setting(tmp_path):
     # With less cash, Birch needs one of two payments that no outage of the grid withholds both of.
     day = log(
