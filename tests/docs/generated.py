@@ -127,7 +127,8 @@ def bench_rows() -> str:
     saved = runner.read(MEASURED / "bench.json")
     heading = ("row", "ms each", "loop events", "delivered a second", "peak MB")
     rows = [cells(row) for row in saved.rows if row.name in MAIN_BENCH_ROWS]
-    return f"{table(heading, rows)}\nPython {saved.python}.\n"
+    origin = f"These are the results of version {saved.chainsim}, on Python {saved.python}."
+    return f"{table(heading, rows)}\n{origin}\n"
 
 
 def proofs() -> str:
