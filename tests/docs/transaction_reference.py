@@ -36,7 +36,7 @@ def sections() -> Iterator[tuple[str, str, list[tuple[str, ...]]]]:
     for name, body in BODIES.items():
         summary = _remark(as_text((body.__doc__ or "").split("\n\n")[0]))
         since = f" Needs rules version {body.SINCE}." if body.SINCE > 1 else ""
-        senders = "; ".join(_senders(row) for row in access.ROWS if row.transaction == name)
+        senders = ", or by ".join(_senders(row) for row in access.ROWS if row.transaction == name)
         yield name, f"{summary}{since} Sent by {senders}.", list(_rows(name, body, ""))
 
 

@@ -256,7 +256,7 @@ def _freeze(record: Record, options: Reading) -> Raw:
         raise OptionNeeded(text, cell.line, cell.column, names={str(cell.value): "free"})
     authority = options.directory.authority
     if authority is None:
-        text = "a frozen balance needs a party with the role pvara or sbp; add one to genesis"
+        text = "a frozen balance needs a licensor or a central bank; add one to genesis.parties"
         raise FileError(text, cell.line, cell.column, Remedy.STATED)
     options.summary.note(f'frozen rows stay frozen, by the order "opening" of {authority}')
     return {"frozen_by": authority}
