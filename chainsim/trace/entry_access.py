@@ -16,7 +16,7 @@ Loss = tuple[str, Link]
 
 
 class Health(NamedTuple):
-    """How well a node can serve the clients that send through it."""
+    """The condition of an entry node: whether it can forward requests and answer its clients."""
 
     state: str = ""
     """The node's trouble, such as ``down`` or ``slow``; empty if it has none."""

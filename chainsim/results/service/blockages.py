@@ -23,7 +23,8 @@ the links count as lossy, and an outage shows only if requests wait."""
 
 
 class _Conditions(NamedTuple):
-    """What decides from ``since_us`` on which faults are to blame for a blockage."""
+    """The state of the links and validators that begins at ``since_us``. It shows which faults
+    cause a blockage in that period."""
 
     since_us: int
     links: Hindered

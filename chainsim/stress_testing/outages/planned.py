@@ -24,7 +24,8 @@ Target = tuple[str, ...]
 
 
 class PlannedOutage(msgspec.Struct, frozen=True, kw_only=True):
-    """What goes down, when, and under which settings. ``run --vary`` may leave any part empty."""
+    """The target, start and settings of one outage in a stress test. In a run of ``run --vary``,
+    a field is empty if the user varies nothing of its kind."""
 
     target: Target = ()
     starts: tuple[datetime | int, ...] = ()

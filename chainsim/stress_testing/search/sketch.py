@@ -33,8 +33,8 @@ Harm = dict[tuple[Measure, str], int]
 CHECKPOINTS: Final = 200
 """The number of undisturbed states that are kept. A try begins at the last one before its start."""
 MAX_STEPS: Final = 4_000
-"""What an outage makes fail can stop other payments hours later. A try follows that up to this
-number of steps, including those of the outage itself, since it takes long in a large market."""
+"""The number of steps from an outage's start after which a try stops following failed payments.
+A failed payment can block others hours later, but following it that far is slow in a large market."""
 MAX_BLOCKS: Final = 20_000
 """A search of the queue takes longer as the queue grows. In a plan with more steps than this, a
 block therefore has several steps, and the queue is searched only at its end."""
