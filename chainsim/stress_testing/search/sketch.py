@@ -34,7 +34,7 @@ CHECKPOINTS: Final = 200
 """The number of undisturbed states that are kept. A try begins at the last one before its start."""
 MAX_STEPS: Final = 4_000
 """The number of steps from an outage's start after which a try stops following failed payments.
-A failed payment can block others hours later, but following it that far is slow in a large market."""
+They can block other payments hours later, but following them that far is slow in a large market."""
 MAX_BLOCKS: Final = 20_000
 """A search of the queue takes longer as the queue grows. In a plan with more steps than this, a
 block therefore has several steps, and the queue is searched only at its end."""
