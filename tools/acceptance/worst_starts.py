@@ -22,7 +22,7 @@ from scenarios.rng import Stream
 from tools.acceptance.command import Scale, Verdict
 from tools.journal import Journal, Step
 
-FIRST, MARKETS = 5_000, 20
+FIRST, MARKETS = 6_000, 20
 MINUTE_US: Final = 60_000_000
 CITIES: Final = ("north", "south", "west")
 NEAR_PERCENT: Final = 95
