@@ -8,9 +8,13 @@ from chainsim.selftest import ROOT
 
 
 def commit() -> str:
-    """Returns the short hash of HEAD, plus ``+`` if tracked files changed; empty without git."""
+    """Returns the short hash of HEAD, plus ``+`` if tracked files changed; empty without git.
+
+    Saved measurements don't count as changes, so that one can follow another.
+    """
     name = _git("rev-parse", "--short=10", "HEAD")
-    return name + "+" if name and _git("status", "--porcelain", "--untracked-files=no") else name
+    changes = _git("status", "--porcelain", "--untracked-files=no", "--", ":!tests/measured")
+    return name + "+" if name and changes else name
 
 
 def _git(*arguments: str) -> str:

@@ -3,7 +3,8 @@
 An area is a list of named measurements. Results go to a journal, so an interrupted run resumes;
 ``--fresh`` discards it. ``--only sweep/`` runs and prints the measurements with that prefix.
 ``--sample N`` runs a small part, with its own journal. A complete area prints a table, and exits 1
-if a figure misses its target.
+if a figure misses its target. ``--save`` also writes the figures to ``tests/measured/``, for the
+manual.
 """
 
 from __future__ import annotations
@@ -17,12 +18,14 @@ from rich.console import Console
 from rich.progress import track
 from rich.table import Table
 
+import chainsim
 from tools.acceptance import (
     bugs,
     capacity,
     credit,
     etcd,
     explore,
+    false_alarms,
     foundation,
     harness,
     ledger,
@@ -40,11 +43,13 @@ from tools.acceptance import (
     speed,
     suite,
     tcp,
+    unseen,
     verdicts,
     worst_starts,
 )
 from tools.acceptance.command import ROOT, Scale, Verdict
-from tools.journal import Journal, Step
+from tools.commit import commit
+from tools.journal import Journal, Step, source_digest
 
 Area = tuple[Callable[[Scale], list[Step]], Callable[[Journal, Scale], list[Verdict]]]
 
@@ -60,6 +65,8 @@ AREAS: dict[str, Area] = {
     "qbft": (qbft.steps, qbft.verdicts),
     "etcd": (etcd.steps, etcd.verdicts),
     "bugs": (bugs.steps, bugs.verdicts),
+    "unseen": (unseen.steps, unseen.verdicts),
+    "false-alarms": (false_alarms.steps, false_alarms.verdicts),
     "harness": (harness.steps, harness.verdicts),
     "scenarios": (scenarios.steps, scenarios.verdicts),
     "screening": (screening.steps, screening.verdicts),
@@ -76,10 +83,24 @@ AREAS: dict[str, Area] = {
 }
 
 
-def journal_of(area: str, scale: Scale, *, fresh: bool = False) -> Journal:
-    """Open an area's journal; each sample size has its own."""
+def journal_of(area: str, scale: Scale, *, fresh: bool = False, to_save: bool = False) -> Journal:
+    """Open an area's journal; each sample size has its own. So has each state of the source if
+    the figures are to be saved, because they must not include results of older code."""
     part = "" if scale.sample is None else f"-sample-{scale.sample}"
+    if to_save:
+        part += f"-{source_digest(ROOT, suffixes=('.py', '.toml', '.csv'))}"
     return Journal(ROOT / ".acceptance" / f"{area}{part}.jsonl", fresh=fresh)
+
+
+def _save(area: str, results: list[Verdict], steps: list[Step], journal: Journal) -> None:
+    saved = {
+        "version": chainsim.__version__,
+        "commit": commit(),
+        "figures": {verdict.figure: verdict.got for verdict in results},
+        "steps": {step.name: journal[step.name] for step in steps},
+    }
+    path = ROOT / "tests/measured" / f"{area}.json"
+    path.write_text(json.dumps(saved, indent=1) + "\n", encoding="utf-8")
 
 
 def _positive(text: str) -> int:
@@ -99,7 +120,9 @@ def main() -> int:
         default="",
         help="measurements with this prefix, like sweep/ or forensics",
     )
-    parser.add_argument("--sample", type=_positive, metavar="N", help="at most N of each thing")
+    size = parser.add_mutually_exclusive_group()
+    size.add_argument("--sample", type=_positive, metavar="N", help="at most N of each thing")
+    size.add_argument("--save", action="store_true", help="write tests/measured/AREA.json")
     arguments = parser.parse_args()
     steps, verdicts = AREAS[arguments.area]
     scale = Scale(arguments.sample)
@@ -109,7 +132,7 @@ def main() -> int:
         parser.error(f"no measurement of {arguments.area} begins with {arguments.only!r}")
     if arguments.fresh and arguments.only:
         parser.error("--fresh forgets all of an area: leave out --only")
-    journal = journal_of(arguments.area, scale, fresh=arguments.fresh)
+    journal = journal_of(arguments.area, scale, fresh=arguments.fresh, to_save=arguments.save)
     console = Console(stderr=True)
     missing = [step for step in wanted if step.name not in journal]
     try:
@@ -128,6 +151,8 @@ def main() -> int:
         table.add_row(verdict.figure, verdict.wanted, verdict.got, "✓" if verdict.ok else "✗")
     Console().print(table)
     print(json.dumps({verdict.figure: verdict.got for verdict in results}))
+    if arguments.save:
+        _save(arguments.area, results, every, journal)
     return 0 if all(verdict.ok for verdict in results) else 1
 
 

@@ -33,6 +33,11 @@ class Verdict(NamedTuple):
     got: str
     ok: bool
 
+    @classmethod
+    def without_target(cls, figure: str, got: str) -> Verdict:
+        """A figure that is only reported."""
+        return cls(figure, "", got, True)
+
 
 def chainsim(
     *arguments: str, hash_seed: int = 0, environment: Mapping[str, str] | None = None

@@ -62,6 +62,7 @@ OF_REAL_DAYS = {
     "with a child process": lambda it: command_of(it.consensus.protocol) is not None,
 }
 FAMILIES = {"plain": generate, "besu": partial(generate, besu=True), "days": in_real_days}
+DAY_RELATIONS = FIGURE_RELATIONS | OUTAGE_RELATIONS
 Row = dict[str, Any]
 
 
@@ -170,7 +171,7 @@ def _arguments(argv: list[str] | None) -> argparse.Namespace:
     arguments = parser.parse_args(argv)
     if arguments.jobs < 1:
         parser.error("--jobs must be at least 1")
-    known = FIGURE_RELATIONS | OUTAGE_RELATIONS if arguments.family == "days" else RELATIONS
+    known = DAY_RELATIONS if arguments.family == "days" else RELATIONS
     chosen = [] if arguments.relations is None else sorted(arguments.relations or known)
     if not set(chosen) <= set(known):
         parser.error(f"the relations of these scenarios are {', '.join(known)}")

@@ -31,7 +31,7 @@ from scenarios.rng import Stream
 from tools.acceptance.command import Scale, Verdict
 from tools.journal import Journal, Step
 
-FIRST, MARKETS = 4_100, 20
+FIRST, MARKETS = 4_400, 20
 NETWORKS: Final = {
     "pbft": {"protocol": "pbft"},
     "qbft": {"protocol": "qbft"},
@@ -209,14 +209,9 @@ def compare_paths(seed: int) -> dict[str, Any]:
     for has_credit in (False, True):
         name, pairs = both_paths(seed, has_credit=has_credit)
         for pair in pairs:
-            failed = [money.amount("PKR", "value_failed") for money in pair]
-            held = [money.amount("PKR", "value_held_up") or 0 for money in pair]
             counts["rows"] += 1
-            counts["with_failures"] += any(failed)
-            if name == "fast":
-                counts["same_failed"] += failed[0] == failed[1]
-                counts["near_held_up"] += 100 * abs(held[0] - held[1]) <= held[1]
-                counts["identical"] += pair[0] == pair[1]
+            counts["with_failures"] += any(money.amount("PKR", "value_failed") for money in pair)
+            counts["identical"] += name == "fast" and pair[0] == pair[1]
     return dict(counts)
 
 
@@ -241,20 +236,26 @@ def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
     harmed = sum(market["harmed"] for market in markets)
     exact = harmed - sum(len(market["different"]) for market in markets)
     confirmed = sum(market["confirms_worst"] for market in markets)
+    hold_ups = [pair for market in markets for pair in market["hold_ups"]]
+    exact_hold_ups = sum(screened == full for screened, full in hold_ups)
     return [
         Verdict(figure, f"{percent} %", f"{count} of {total}", 100 * count >= percent * total)
         for figure, percent, count, total in (
-            ("harmed rows with the full run's value", 97, exact, harmed),
-            ("markets whose worst row is confirmed", 95, confirmed, len(markets)),
-            ("fast rows with the ordinary failed value", 100, paths["same_failed"], paths["rows"]),
             (
-                "fast rows within 1 % of its held-up value",
+                "markets whose worst outage by failed and late value ran in full",
+                95,
+                confirmed,
+                len(markets),
+            ),
+            ("harmful outages whose failed and late value is exact", 97, exact, harmed),
+            (
+                "outages in which both paths give the same figures",
                 100,
-                paths["near_held_up"],
+                paths["identical"],
                 paths["rows"],
             ),
         )
-    ]
+    ] + [Verdict.without_target("hold-ups that are exact", f"{exact_hold_ups} of {len(hold_ups)}")]
 
 
 if __name__ == "__main__":

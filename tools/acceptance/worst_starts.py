@@ -153,12 +153,15 @@ def steps(scale: Scale) -> list[Step]:
 
 
 def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
-    """The shares of all targets, and of the first ones, that come near their worst hold-up."""
+    """How many targets come near their worst hold-up, and markets near their largest failure."""
     markets = [journal[step.name] for step in steps(scale)]
     targets = [share for result in markets for share in result["targets"].values()]
     firsts = [result["first"] for result in markets]
     lines = []
-    for subject, shares, percent in (("targets", targets, 98), ("first targets", firsts, 100)):
+    for subject, shares, percent in (
+        ("targets", targets, 98),
+        ("first-ranked targets", firsts, 100),
+    ):
         near = sum(share >= NEAR_PERCENT for share in shares)
         lines.append(
             Verdict(
@@ -168,7 +171,18 @@ def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
                 100 * near >= percent * len(shares),
             )
         )
-    return lines
+    failures = [it["largest_failure"] for it in markets if it["largest_failure"] is not None]
+    near = sum(share >= NEAR_PERCENT for share in failures)
+    return [
+        *lines,
+        Verdict.without_target("lowest share of a target's worst hold-up", f"{min(targets)} %"),
+        Verdict.without_target(
+            "markets within 5 % of their largest failure", f"{near} of {len(failures)}"
+        ),
+        Verdict.without_target(
+            "lowest share of a market's largest failure", f"{min(failures, default=100)} %"
+        ),
+    ]
 
 
 if __name__ == "__main__":
