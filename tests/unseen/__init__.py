@@ -5,9 +5,9 @@ nobody develops the search on them: do not study why a bug is missed. If you mus
 protocol with a new one. ``tests/unit/unseen/`` proves each bug with a scripted schedule.
 """
 
-from tests.unseen import qbft, simplex, vr
+from tests.unseen import basic_hotstuff, paxos, pbft, qbft, simplex, vr
 
-PROTOCOLS = (qbft, simplex, vr)
+PROTOCOLS = (qbft, simplex, vr, paxos, pbft, basic_hotstuff)
 CORRECT = tuple(protocol.CORRECT for protocol in PROTOCOLS)
 FLAWED = tuple(flawed for protocol in PROTOCOLS for flawed in protocol.FLAWED)
 

@@ -4,10 +4,18 @@ import copy
 
 import pytest
 
-from tests.unit.unseen import qbft_forks, simplex_forks, vr_forks
+from tests.unit.unseen import (
+    basic_hotstuff_forks,
+    paxos_forks,
+    pbft_forks,
+    qbft_forks,
+    simplex_forks,
+    vr_forks,
+)
 from tests.unseen import FLAWED, name_of
 
-FORKS = qbft_forks.FORKS | simplex_forks.FORKS | vr_forks.FORKS
+MODULES = qbft_forks, simplex_forks, vr_forks, paxos_forks, pbft_forks, basic_hotstuff_forks
+FORKS = {flawed: fork for module in MODULES for flawed, fork in module.FORKS.items()}
 LATER = "d" * 16
 
 
