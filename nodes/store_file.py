@@ -87,7 +87,7 @@ class StoreFile:
         self._whole = 0
         """The number of records and entries in the base that the last compaction wrote."""
         self._recorded: frozenset[int] = frozenset()
-        """The checkpoints after the boot snapshot whose snapshots were already in the file."""
+        """The checkpoints, from the boot snapshot on, whose snapshots were already in the file."""
         self._stored_height = 0
         """The height of the last block that the boot replays from the file."""
 
@@ -172,7 +172,7 @@ class StoreFile:
     def _read(self, records: Sequence[Any], log: Iterable[Any]) -> Start:
         place, certified, epochs = _last_stable(records, log)
         self._recorded = frozenset(
-            r.state.sequence for r in records[place + 1 :] if isinstance(r, SnapshotRecord)
+            r.state.sequence for r in records[max(place, 0) :] if isinstance(r, SnapshotRecord)
         )
         if certified is None:
             return Start(None, None, (), [], _following(records, 0))
@@ -191,14 +191,16 @@ class StoreFile:
             _following(records[place:], base),
         )
 
-    def replayed(self, snapshot: Snapshot) -> list[Effect]:
-        """Return the write that stores a snapshot rebuilt at boot, if the crash had lost it.
+    def leaves_out(self, sequence: Sequence_) -> bool:
+        """Whether the boot rebuilt this checkpoint's snapshot without storing it. A lost snapshot
+        is never appended behind later blocks, which a boot from it would not find."""
+        return sequence not in self._recorded and sequence < self._stored_height
 
-        It is never appended behind later blocks, which a boot from it would not find.
-        """
+    def replayed(self, snapshot: Snapshot) -> list[Effect]:
+        """Return the write that stores a snapshot rebuilt at boot, if the crash had lost it."""
         sequence = snapshot.state.sequence
         if sequence not in self._recorded:
-            return [self.snapshot(snapshot)] if sequence >= self._stored_height else []
+            return [] if self.leaves_out(sequence) else [self.snapshot(snapshot)]
         self._last = snapshot.trees
         return []
 

@@ -163,6 +163,8 @@ def _emptied_by_replica(node: Validator, core: Core, ledger: LedgerFacts) -> Ite
     )
     yield only_in_transfer(core, {"store.entries": store._entries, "store.replies": store._replies})
     yield only_in_transfer(core, {"store.earlier": store._earlier})
+    if store._held and node._file.leaves_out(store._held.peekitem()[0]):
+        return  # the base of the next delta is an older snapshot, which may be pruned here
     newest = store._held.peekitem()[1].trees if store._held else node._file._opening
     yield Bound(
         {"file.last": node._file._last},
