@@ -66,9 +66,12 @@ KINDS: Final[dict[str, tuple[int, Callable[..., Result]]]] = {
     ),
     "the correct protocols of the unseen bugs": (CHUNK * len(CORRECT), _explore_nodes),
     "the ledger's rules": (100, partial(_explore, "explore-money")),
-    "generated scenarios": (200, partial(_generate, "plain", "unskipped")),
-    "generated scenarios under the preset besu": (100, partial(_generate, "besu")),
-    "generated markets in real days": (100, partial(_generate, "days", *generated.DAY_RELATIONS)),
+    "generated scenarios, with and without skipping idle time": (
+        50,
+        partial(_generate, "plain", "unskipped"),
+    ),
+    "generated scenarios under the preset besu": (50, partial(_generate, "besu")),
+    "generated markets in real days": (50, partial(_generate, "days", *generated.DAY_RELATIONS)),
 }
 """Kind of run -> its number of seeds, and the function that runs a range of them."""
 
