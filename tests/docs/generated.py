@@ -30,18 +30,13 @@ from tests.docs import (
     faults,
     headlines,
     sampled,
+    saved_figures,
     settings,
     transaction_reference,
     workload_reference,
 )
-from tools.campaigns.table import BugTable
 
 ROOT = Path(__file__).parents[2]
-
-
-MEASURED = ROOT / "tests/measured"
-MUTANT_SETS = {"mutants": "published bugs", "further": "implementation mistakes", "qbft": "QBFT"}
-"""Description of each result file of ``mutants --save`` in ``MEASURED``."""
 
 
 def registry_table(registry: Mapping[str, type], heading: str) -> str:
@@ -83,28 +78,16 @@ def properties() -> str:
     return table(("property", "kind", "definition"), rows)
 
 
-def mutation_results() -> list[BugTable]:
-    files = (MEASURED / f"{name}.json" for name in MUTANT_SETS)
-    return [msgspec.json.decode(file.read_bytes(), type=BugTable) for file in files]
+def saved_table(area: str, heading: Iterable[str] = ("measurement", "result")) -> str:
+    """Tabulates the saved figures of an acceptance area, and names the measured code."""
+    rows = saved_figures.figures(area).items()
+    return f"{table(heading, rows)}\n{saved_figures.origin(area)}\n"
 
 
-def score(*results: BugTable) -> str:
-    """Formats the number of mutants found, such as ``45 of 52``."""
-    found = [row.found for result in results for row in result.applicable]
-    return f"{sum(found)} of {len(found)}"
-
-
-def mutant_totals() -> str:
-    """Tabulates the score and search effort of each mutant set."""
-    results = mutation_results()
-    rows = [
-        (name, f"`{r.module}`", score(r), ", ".join(r.strategies), f"{r.sweeps} x {r.seeds:,}")
-        for name, r in zip(MUTANT_SETS.values(), results, strict=True)
-    ]
-    heading = ("set", "`--module`", "found", "strategies", "sweeps x seeds, at most")
-    total = ("**total**", "", f"**{score(*results)}**", "", "")
-    versions = " and ".join(sorted({result.version for result in results}))
-    return f"{table(heading, [*rows, total])}\nThese are the results of version {versions}.\n"
+def unseen_bugs() -> str:
+    """Tabulates the score on unseen bugs by protocol."""
+    heading = ("protocol", "sweeps that found their bug", "bugs that no sweep found")
+    return f"{table(heading, saved_figures.unseen_bugs())}\n{saved_figures.origin('unseen')}\n"
 
 
 MAIN_BENCH_ROWS = (
@@ -124,7 +107,7 @@ def bench_rows() -> str:
         yield f"{row.delivered_per_s:,}" if row.delivered_per_s else ""
         yield f"{row.peak_mb:,}"
 
-    saved = runner.read(MEASURED / "bench.json")
+    saved = runner.read(saved_figures.MEASURED / "bench.json")
     heading = ("row", "ms each", "loop events", "delivered a second", "peak MB")
     rows = [cells(row) for row in saved.rows if row.name in MAIN_BENCH_ROWS]
     origin = f"These are the results of version {saved.chainsim}, on Python {saved.python}."
@@ -224,7 +207,7 @@ def table(heading: Iterable[str], rows: Iterable[Iterable[str]]) -> str:
 
 
 GENERATED: dict[str, Callable[[], str]] = {
-    "headlines": lambda: table(("measurement", "result", "details"), headlines.rows()),
+    "headlines": lambda: f"{table(headlines.HEADING, headlines.rows())}\n{headlines.origin()}\n",
     "metrics": lambda: table(
         ("figure", "unit", "definition"),
         [(f"`{n}`", it.unit, it.meaning) for n, it in METRICS.items()],
@@ -255,7 +238,9 @@ GENERATED: dict[str, Callable[[], str]] = {
     "given-to-clients": lambda: given(ClientAttacker),
     "disk-files": disk_files,
     "disk-example": disk_example,
-    "mutant-totals": mutant_totals,
+    "unseen-bugs": unseen_bugs,
+    "false-alarms": lambda: saved_table("false-alarms", ("runs", "seeds with an alarm")),
+    "worst-starts": lambda: saved_table("worst-starts"),
     "sampled-totals": lambda: f"{table(sampled.HEADING, sampled.totals())}\n{sampled.source()}\n",
     "bench-rows": bench_rows,
     "properties": properties,

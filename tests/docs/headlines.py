@@ -5,9 +5,11 @@ from __future__ import annotations
 import re
 from math import ceil
 
-from tests.docs import wall_times
+from tests.docs import saved_figures, wall_times
 from tests.docs.pages import ROOT
+from tools.acceptance import unseen
 
+HEADING = ("measurement", "result", "details")
 VALIDATION = "docs/reference/validation.md"
 PERFORMANCE = "[performance](docs/internals/performance.md#wall-times)"
 
@@ -27,11 +29,22 @@ def _rounded(seconds: float) -> str:
     return f"{float(f'{seconds:.{1 + (seconds >= 10)}g}'):g} s"
 
 
+def origin() -> str:
+    """The sentence that names the measured versions."""
+    versions = sorted({saved_figures.version("unseen"), saved_figures.version("wall_times")})
+    return f"These are the results of version {' and '.join(versions)}."
+
+
 def rows() -> list[tuple[str, str, str]]:
     took_s = wall_times.saved_seconds()
     testbed = f"[validation]({VALIDATION}#etcd-and-bft-smart-on-a-testbed)"
     failovers = (f"etcd, {n} members: leader" for n in (3, 5))
     return [
+        (
+            f"sweeps of {unseen.LIMIT_S} s that found a bug unseen in development",
+            saved_figures.figures("unseen")[unseen.FOUND],
+            "[testing](docs/internals/testing.md#the-default-search)",
+        ),
         (
             "latency, against etcd and BFT-SMaRt on a testbed",
             _largest_error("etcd |", "BFT-SMaRt |"),

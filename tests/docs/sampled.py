@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from chainsim.explore.statistics import wilson
+from tests.docs import saved_figures
 from tools.mutation.sites import AREAS, area_of
 
 SAVED = Path(__file__).parents[1] / "measured/sampled.json"
@@ -50,10 +51,10 @@ def totals() -> list[tuple[str, ...]]:
 
 
 def source() -> str:
-    """The commit, the population, the confidence interval and the alarms of the measurement."""
+    """The measured code, the population, the confidence interval and the alarms."""
     saved, (low, high) = _saved(), wilson(*_found_and_harmful())
     return (
-        f"These are the results of commit `{saved['commit']}`, which had {saved['population']:,} "
-        f"possible mutants. The total's 95 % interval is\n{100 * low:.0f} to {100 * high:.0f} %. "
+        f"{saved_figures.origin('sampled')} It had {saved['population']:,} possible mutants.\n"
+        f"The total's 95 % interval is {100 * low:.0f} to {100 * high:.0f} %. "
         f"Alarms on unmodified code: {len(saved['alarms']) or 'none'}."
     )

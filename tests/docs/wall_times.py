@@ -13,7 +13,7 @@ import subprocess
 import sys
 import tempfile
 
-from chainsim import wall_clock
+from chainsim import __version__, wall_clock
 from tests.docs.pages import ROOT
 from tools.commit import commit
 
@@ -46,6 +46,6 @@ def _measured(command: str) -> dict[str, float]:
 
 
 if __name__ == "__main__":
-    results = {"commit": commit(), "python": platform.python_version()}
+    results = {"version": __version__, "commit": commit(), "python": platform.python_version()}
     results["commands"] = {command: _measured(command) for command in COMMANDS.values()}
     SAVED.write_text(json.dumps(results, indent=1) + "\n", encoding="utf-8")

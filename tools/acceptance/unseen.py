@@ -22,6 +22,7 @@ from tools.journal import Journal, Step
 FIRST_SEEDS: Final = (10_000, 20_000, 30_000)
 LIMIT_S: Final = 45
 FOUND: Final = "sweeps that found their bug"
+NEVER_FOUND: Final = "bugs that no sweep found"
 
 
 def search(protocol: str, first: int, limit_s: float = LIMIT_S) -> dict[str, Any]:
@@ -67,6 +68,6 @@ def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
         for figure, part, whole in (
             (FOUND, sum(finds), each * len(finds)),
             ("bugs that every sweep found", finds.count(each), len(finds)),
-            ("bugs that no sweep found", finds.count(0), len(finds)),
+            (NEVER_FOUND, finds.count(0), len(finds)),
         )
     ]

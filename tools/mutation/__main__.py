@@ -15,6 +15,8 @@ from functools import partial
 from hashlib import sha256
 from pathlib import Path
 
+from chainsim import __version__
+from tools.commit import commit
 from tools.journal import Journal, Step, source_digest
 from tools.mutation.measure import SWEEPS_OF, Result, explore, isolated, probe, turns
 from tools.mutation.sites import ROOT, Site, area_of, located, population, sample
@@ -98,7 +100,8 @@ def main() -> None:
     print(f"found {sum('found_by' in row for row in rows)} of {len(rows)}")
     print(f"alarms on unmodified code: {'; '.join(alarms) or 'none'}")
     if options.save:
-        summary = {"source": source, "population": len(everything), "alarms": alarms}
+        summary: dict[str, object] = {"version": __version__, "commit": commit(), "source": source}
+        summary |= {"population": len(everything), "alarms": alarms}
         summary |= {"sample_seed": options.sample_seed, "first_seed": options.first}
         summary |= {"cpu_s": options.cpu, "mutants": rows}
         options.save.write_text(json.dumps(summary, indent=1) + "\n", encoding="utf-8")
