@@ -7,7 +7,7 @@ from math import ceil
 
 from tests.docs import saved_figures, wall_times
 from tests.docs.pages import ROOT
-from tools.acceptance import unseen
+from tools.acceptance import unseen, worst_starts
 
 HEADING = ("measurement", "result", "details")
 VALIDATION = "docs/reference/validation.md"
@@ -31,19 +31,32 @@ def _rounded(seconds: float) -> str:
 
 def origin() -> str:
     """The sentence that names the measured versions."""
-    versions = sorted({saved_figures.version("unseen"), saved_figures.version("wall_times")})
+    versions = sorted(set(map(saved_figures.version, ("unseen", "worst-starts", "wall_times"))))
     return f"These are the results of version {' and '.join(versions)}."
 
 
 def rows() -> list[tuple[str, str, str]]:
     took_s = wall_times.saved_seconds()
     testbed = f"[validation]({VALIDATION}#etcd-and-bft-smart-on-a-testbed)"
+    bugs, starts = saved_figures.figures("unseen"), saved_figures.figures("worst-starts")
+    search = "[stress tests](chainsim/stress_testing/README.md#the-search)"
+    near = f"{worst_starts.NEAR_PERCENT} %"
     failovers = (f"etcd, {n} members: leader" for n in (3, 5))
     return [
         (
-            f"sweeps of {unseen.LIMIT_S} s that found a bug unseen in development",
-            saved_figures.figures("unseen")[unseen.FOUND],
+            f"sweeps that find a bug unseen in development, in {unseen.LIMIT_S} CPU seconds",
+            f"{bugs[unseen.FOUND]}; {bugs[unseen.NEVER_FOUND]} bugs were never found",
             "[testing](docs/internals/testing.md#the-default-search)",
+        ),
+        (
+            f"targets for which a stress test finds {near} of the worst hold-up",
+            starts[f"targets {worst_starts.NEAR_HOLD_UP}"],
+            search,
+        ),
+        (
+            f"markets in which it finds {near} of the largest failure",
+            starts[worst_starts.NEAR_FAILURE],
+            search,
         ),
         (
             "latency, against etcd and BFT-SMaRt on a testbed",

@@ -36,7 +36,7 @@ def _found_and_harmful(package: str = "") -> tuple[int, int]:
 def score(package: str = "") -> str:
     """The found mutants, of those that are found or harmful."""
     found, harmful = _found_and_harmful(package)
-    return f"{found} of {harmful} ({100 * found // harmful} %)" if harmful else "none harmful"
+    return f"{found} of {harmful} ({100 * found / harmful:.0f} %)" if harmful else "none harmful"
 
 
 def totals() -> list[tuple[str, ...]]:
@@ -53,8 +53,10 @@ def totals() -> list[tuple[str, ...]]:
 def source() -> str:
     """The measured code, the population, the confidence interval and the alarms."""
     saved, (low, high) = _saved(), wilson(*_found_and_harmful())
+    errors = sum("error" in mutant.get("found_by", "") for mutant in saved["mutants"])
     return (
         f"{saved_figures.origin('sampled')} It had {saved['population']:,} possible mutants.\n"
         f"The total's 95 % interval is {100 * low:.0f} to {100 * high:.0f} %. "
+        f"Of the finds, {errors} are errors or exceptions. "
         f"Alarms on unmodified code: {len(saved['alarms']) or 'none'}."
     )

@@ -45,5 +45,5 @@ def unseen_bugs() -> list[tuple[str, str, str]]:
         path = f"{module.replace('.', '/')}.py"
         link = f"[`{Path(path).name}`](../../{path})"
         rows.append((link, f"{sum(found)} of {len(found)}", never))
-    never_found = figures("unseen")[unseen.NEVER_FOUND]
+    never_found = f"{figures('unseen')[unseen.NEVER_FOUND]} were never found"
     return [*rows, ("**total**", f"**{figures('unseen')[unseen.FOUND]}**", never_found)]

@@ -26,6 +26,8 @@ FIRST, MARKETS = 6_000, 20
 MINUTE_US: Final = 60_000_000
 CITIES: Final = ("north", "south", "west")
 NEAR_PERCENT: Final = 95
+NEAR_HOLD_UP: Final = f"that reach {NEAR_PERCENT} % of their worst hold-up"
+NEAR_FAILURE: Final = f"markets that reach {NEAR_PERCENT} % of their largest failure"
 
 
 def _millions(count: int) -> str:
@@ -165,7 +167,7 @@ def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
         near = sum(share >= NEAR_PERCENT for share in shares)
         lines.append(
             Verdict(
-                f"{subject} within 5 % of their worst hold-up",
+                f"{subject} {NEAR_HOLD_UP}",
                 f"{percent} %",
                 f"{near} of {len(shares)}",
                 100 * near >= percent * len(shares),
@@ -176,9 +178,7 @@ def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
     return [
         *lines,
         Verdict.without_target("lowest share of a target's worst hold-up", f"{min(targets)} %"),
-        Verdict.without_target(
-            "markets within 5 % of their largest failure", f"{near} of {len(failures)}"
-        ),
+        Verdict.without_target(NEAR_FAILURE, f"{near} of {len(failures)}"),
         Verdict.without_target(
             "lowest share of a market's largest failure", f"{min(failures, default=100)} %"
         ),

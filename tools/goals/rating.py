@@ -70,8 +70,9 @@ def rate(results: Results, table: BugTable | None = None) -> dict[str, Line]:
         key: (SHORT if not met else REACHED if complete else PARTLY, got)
         for key, met, complete, got in ratings
     }
+    commits = {TABLE: ", ".join(table.commits)} if table else {}
     return {
-        key: Line(area, goal, *rated.get(key, (MISSING, "")), how)
+        key: Line(area, goal, *rated.get(key, (MISSING, "")), how, commits.get(how, ""))
         for key, (area, goal, how) in GOALS.items()
     }
 
