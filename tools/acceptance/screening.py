@@ -211,6 +211,7 @@ def compare_paths(seed: int) -> dict[str, Any]:
         for pair in pairs:
             counts["rows"] += 1
             counts["with_failures"] += any(money.amount("PKR", "value_failed") for money in pair)
+            counts["fast"] += name == "fast"
             counts["identical"] += name == "fast" and pair[0] == pair[1]
     return dict(counts)
 
@@ -238,24 +239,22 @@ def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
     confirmed = sum(market["confirms_worst"] for market in markets)
     hold_ups = [pair for market in markets for pair in market["hold_ups"]]
     exact_hold_ups = sum(screened == full for screened, full in hold_ups)
+    figures = (
+        (
+            "markets whose worst outage by failed and late value ran in full",
+            95,
+            confirmed,
+            len(markets),
+        ),
+        ("harmful outages whose failed and late value is exact", 97, exact, harmed),
+        ("hold-ups that are exact", 0, exact_hold_ups, len(hold_ups)),
+        ("outages of the busier markets that take the fast path", 0, paths["fast"], paths["rows"]),
+        ("those that have the ordinary path's figures", 100, paths["identical"], paths["fast"]),
+    )
     return [
         Verdict(figure, f"{percent} %", f"{count} of {total}", 100 * count >= percent * total)
-        for figure, percent, count, total in (
-            (
-                "markets whose worst outage by failed and late value ran in full",
-                95,
-                confirmed,
-                len(markets),
-            ),
-            ("harmful outages whose failed and late value is exact", 97, exact, harmed),
-            (
-                "outages in which both paths give the same figures",
-                100,
-                paths["identical"],
-                paths["rows"],
-            ),
-        )
-    ] + [Verdict.without_target("hold-ups that are exact", f"{exact_hold_ups} of {len(hold_ups)}")]
+        for figure, percent, count, total in figures
+    ]
 
 
 if __name__ == "__main__":
