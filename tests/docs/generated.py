@@ -241,6 +241,7 @@ GENERATED: dict[str, Callable[[], str]] = {
     "unseen-bugs": unseen_bugs,
     "false-alarms": lambda: saved_table("false-alarms", ("runs", "seeds with an alarm")),
     "worst-starts": lambda: saved_table("worst-starts"),
+    "screening": lambda: saved_table("screening"),
     "sampled-totals": lambda: f"{table(sampled.HEADING, sampled.totals())}\n{sampled.source()}\n",
     "bench-rows": bench_rows,
     "properties": properties,
