@@ -12,6 +12,8 @@ from tools.mutation.sites import AREAS, area_of
 
 SAVED = Path(__file__).parents[1] / "measured/sampled.json"
 HARMS = ("harmful", "harmless", "equivalent")
+ERRORS = ("internal-error", "error before a run")
+"""The values of ``found_by`` that name no check."""
 HEADING = ("code", "mutants", "harmful survivors", "harmless", "equivalent", "score")
 
 
@@ -53,7 +55,7 @@ def totals() -> list[tuple[str, ...]]:
 def source() -> str:
     """The measured code, the population, the confidence interval and the alarms."""
     saved, (low, high) = _saved(), wilson(*_found_and_harmful())
-    errors = sum("error" in mutant.get("found_by", "") for mutant in saved["mutants"])
+    errors = sum(mutant.get("found_by") in ERRORS for mutant in saved["mutants"])
     return (
         f"{saved_figures.origin('sampled')} It had {saved['population']:,} possible mutants.\n"
         f"The total's 95 % interval is {100 * low:.0f} to {100 * high:.0f} %. "

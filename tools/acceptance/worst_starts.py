@@ -155,7 +155,8 @@ def steps(scale: Scale) -> list[Step]:
 
 
 def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
-    """How many targets come near their worst hold-up, and markets near their largest failure."""
+    """Count how often the search finds at least 95 % of what screening every minute finds: of each
+    target's worst hold-up, and of each market's largest failed value."""
     markets = [journal[step.name] for step in steps(scale)]
     targets = [share for result in markets for share in result["targets"].values()]
     firsts = [result["first"] for result in markets]
