@@ -2,6 +2,8 @@
 
 from pathlib import Path
 
+from tests.cases import sized
+
 STORED = Path(__file__).parent
 RULES_VERSIONS = {
     "6f8ddc4": 1,
@@ -12,6 +14,7 @@ RULES_VERSIONS = {
     "4401baa": 5,
     "54a7b17": 6,
     "dfea528": 7,
+    "e9ebb4c": 7,
 }
 """The latest version of the ledger's rules in each release, which its deployments use."""
 RELEASES = tuple(RULES_VERSIONS)
@@ -20,3 +23,12 @@ RELEASES = tuple(RULES_VERSIONS)
 def releases_with(pattern: str) -> list[str]:
     """The releases that have a sample matching the glob ``pattern``."""
     return [release for release in RELEASES if any((STORED / release).glob(pattern))]
+
+
+def releases_with_deployment(sample: str) -> list[str]:
+    """The releases whose deployment ``sample`` is operated.
+
+    dfea528 has the ledger rules and the file formats of e9ebb4c, so it is added only at full size.
+    """
+    releases = releases_with(f"deployment-{sample}.tar.xz")
+    return sized([release for release in releases if release != "dfea528"], releases)

@@ -15,7 +15,9 @@ RUNS = {
     path.parent.name: path.parent
     for release in RELEASES
     for path in sorted((STORED / release).glob("*/summary.json"))
+    if path.with_name("chain.sqlite").exists()
 }
+"""The full runs. ``test_stored_finds.py`` has the runs of a protocol alone, which have no chain."""
 QUIET = "quick-1-04e00a6d"
 FORK = "colluders-fork-1-eb706c95"
 COUPON = "coupon-day-partition-1-34b792e1"
@@ -39,6 +41,7 @@ EXTENDED = "equal-coupons-extended-1-af44c474"
 LATE = "late-beside-1-84dd7fd9"
 CREDIT = "credit-day-1-887f5e88"
 NODE = "explore-protocol-1-8054e5a6"
+STANDBY = "standby-day-1-9c773fa8"
 EXTERNALS = (EXTERNAL, PAXOS, TENDERMINT)
 """The runs that can be repeated only with ``--exec``."""
 

@@ -16,14 +16,14 @@ from chainsim.processes.journal import Reader
 from nodes.ledger.versions import LATEST_RULES
 from tests.cases import slow_if
 from tests.stored.deployment import SAMPLES, block_hashes, http_get, metric_series, metric_types
-from tests.stored.releases import RELEASES, releases_with
+from tests.stored.releases import RELEASES, releases_with_deployment
 from tests.stored.upgraded import collected, operate, restored
 from tests.unit.processes.network import VALIDATORS, Network
 
 DEPLOYMENTS = [
     (commit, sample)
     for sample in (*SAMPLES, "successor")
-    for commit in releases_with(f"deployment-{sample}.tar.xz")
+    for commit in releases_with_deployment(sample)
 ]
 PAYMENT = 'source = "bank-a/cash", target = "bank-b/cash", amount = "1.00 PKR"'
 BOND_OF_RULES_6 = (

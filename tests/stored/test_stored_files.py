@@ -17,8 +17,8 @@ from scenarios.loader import load
 from tests.stored.archives import unpack
 from tests.stored.releases import RELEASES, STORED
 
-NODE_SWEEP = "dfea528"
-"""The release whose stored sweep is of a ``chainsim.Node``."""
+NODE_SWEEPS = ("dfea528", "e9ebb4c")
+"""The releases whose stored sweep is of a ``chainsim.Node``."""
 
 
 def preserved_fields(stored: dict, loaded: msgspec.Struct) -> dict:
@@ -54,7 +54,7 @@ def test_a_released_sweep_journal_decodes_without_loss(release: Path) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("release", [it for it in RELEASES if it != NODE_SWEEP], indirect=True)
+@pytest.mark.parametrize("release", [it for it in RELEASES if it not in NODE_SWEEPS], indirect=True)
 def test_resuming_a_sweep_keeps_the_results_in_a_released_journal(chainsim, release: Path) -> None:
     (journal,) = Path(shutil.copytree(release / "sweep", "runs")).glob("*/journal.jsonl")
     stored = journal.read_bytes()
@@ -73,22 +73,43 @@ def test_resuming_a_sweep_keeps_the_results_in_a_released_journal(chainsim, rele
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(
+    ("sample", "version"), [("dfea528/sweep", "0.8.0"), ("e9ebb4c/passed-sweep", "0.9.0")]
+)
 def test_resuming_a_released_sweep_of_a_node_keeps_its_passed_seed_and_warns_of_new_draws(
-    chainsim,
+    chainsim, sample: str, version: str
 ) -> None:
-    """A journal belongs to the protocol's code, so any edit of ``examples/paxos.py`` ends it."""
-    folder = Path(shutil.copytree(STORED / NODE_SWEEP / "sweep", "runs"))
+    """A journal belongs to its protocol's code: an edit of Paxos or HotStuff ends it."""
+    folder = Path(shutil.copytree(STORED / sample, "runs"))
     (journal,) = folder.glob("*/journal.jsonl")
     stored = journal.read_bytes()
     _program, *arguments = shlex.split((folder / "command.txt").read_text("utf-8"))
-    # Seed 1 failed, and the failures of a user's protocol always run again.
+    # Seed 1 failed in 0.8.0, and the failures of a user's protocol always run again.
     done = chainsim(*arguments, "--out", "runs", "--seeds", "1", "--resume", "--json")
     assert done.returncode == 0, done.stderr
     assert json.loads(done.stdout)["sweeps"][0]["resumed"] == 1
     assert journal.read_bytes().startswith(stored)
     notice = " ".join(done.stderr.split())
-    assert "Version 0.8.0 began this sweep" in notice
+    assert f"Version {version} began this sweep" in notice
     assert "The remaining seeds may be drawn differently" in notice
+
+
+@pytest.mark.slow
+def test_resuming_a_released_sweep_runs_its_failed_seed_again_and_keeps_the_saved_find(
+    chainsim,
+) -> None:
+    stored = STORED / "e9ebb4c/sweep"
+    folder = Path(shutil.copytree(stored, "runs"))
+    _program, *arguments = shlex.split((folder / "command.txt").read_text("utf-8"))
+    options = ("--out", "runs", "--seeds", "1", "--no-shrink", "--resume", "--json")
+    done = chainsim(*arguments, *options)
+    assert done.stdout, done.stderr
+    assert json.loads(done.stdout)["sweeps"][0]["resumed"] == 0
+    assert len(list(folder.glob("*/journal.jsonl"))) == 1  # the sweep is recognised as the same
+    find = sorted(stored.glob("explore-protocol-*/*"))
+    assert len(find) == 3
+    for file in find:
+        assert (folder / file.relative_to(stored)).read_bytes() == file.read_bytes()
 
 
 def test_a_released_benchmark_file_loads_without_loss(release: Path) -> None:

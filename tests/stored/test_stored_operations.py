@@ -16,7 +16,7 @@ import pytest
 from nodes.ledger.kinds import DEBT, PAYMENT
 from tests.cases import sized
 from tests.stored.deployment import INVOICE, SAMPLES
-from tests.stored.releases import RULES_VERSIONS, releases_with
+from tests.stored.releases import RULES_VERSIONS, releases_with_deployment
 from tests.stored.upgraded import collected, operate, restored
 from tests.unit.processes.conftest import blocking, submit
 from tests.unit.processes.network import Network
@@ -30,7 +30,7 @@ RESULT_FIELDS = {
 """The fields of a result in ``submit --json``, as released by 8c7a066."""
 
 
-@pytest.fixture(params=releases_with("deployment-recovery.tar.xz"))
+@pytest.fixture(params=releases_with_deployment("recovery"))
 def commit(request) -> str:
     """A release that has these formats."""
     return request.param

@@ -8,8 +8,8 @@ under Besu's rules, and the timeline of an external protocol's fork. ``560c052/`
 version 4, a fork with ``forensics.json``, and changes against the run without faults. ``4401baa/``
 has schema 3, rules version 5, and the tables ``settlements``, ``liquidity`` and ``party_names``.
 ``54a7b17/`` has rules version 6, an extended day and typed reasons. ``dfea528/`` has schema 4,
-intraday credit under rules version 7, and the fork of a ``chainsim.Node``.
-Stored samples never change; each release adds a folder.
+intraday credit under rules version 7, and the fork of a ``chainsim.Node``. ``e9ebb4c/`` has entry
+nodes and standby sites. Stored samples never change; each release adds a folder.
 """
 
 from __future__ import annotations
@@ -51,6 +51,7 @@ from tests.stored.runs import (
     REAL,
     RETAIL,
     RUNS,
+    STANDBY,
     TENDERMINT,
     TRADES,
     assert_recorded_figures,
@@ -77,7 +78,10 @@ def run(request: pytest.FixtureRequest, tmp_path: Path) -> str:
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "run",
-    sized([FORK, REAL, RETAIL, EXTERNAL, RAFT, OVERSEAS, ABSENCE, NAMED, EXTENDED, CREDIT], RUNS),
+    sized(
+        [FORK, REAL, RETAIL, EXTERNAL, RAFT, OVERSEAS, ABSENCE, NAMED, EXTENDED, CREDIT, STANDBY],
+        RUNS,
+    ),
     indirect=True,
 )
 def test_the_report_of_a_stored_run_shows_its_recorded_summary(
@@ -293,7 +297,7 @@ def test_the_shrink_and_when_commands_refuse_a_stored_run_whose_violation_is_exp
 def test_a_stored_run_is_loaded_with_its_recorded_chain_id(chainsim: Chainsim, run: str) -> None:
     scenario = load_recorded(Path("runs", run))
     genesis = make_genesis(scenario, Keys(scenario.seed, scenario.consensus.signatures))
-    earlier_rules = {TENDERMINT: 4, LATE: 5, NODE: 4}  # the defaults of schemas 2 and 3
+    earlier_rules = {TENDERMINT: 4, LATE: 5, NODE: 4, STANDBY: 5}  # their schemas' defaults
     recorded = earlier_rules.get(run, RULES_VERSIONS[RUNS[run].parent.name])
     assert genesis.rules_version == recorded
     with closing(sqlite3.connect(Path("runs", run, "chain.sqlite"))) as chain:

@@ -1,4 +1,4 @@
-"""The folders that ``chainsim stress`` of release 0.8.0 wrote: one finished, one interrupted.
+"""The folders that ``chainsim stress`` of each release wrote: one finished, one interrupted.
 
 A row's figures may be corrected in any release, so only the release that began a test continues
 it. A later one starts again beside it.
@@ -14,15 +14,45 @@ import msgspec
 import pytest
 
 from chainsim.planning.variation import Row
+from chainsim.stress_testing.journal import Searched
+from tests.cases import sized
 from tests.stored.outputs import json_keys
-from tests.stored.releases import STORED
+from tests.stored.releases import STORED, releases_with
 from tests.stored.runs import flat
 from tests.unit.cli.conftest import Chainsim
 
-RELEASE = STORED / "dfea528"
 FINISHED, INTERRUPTED = "stress-test", "interrupted-stress-test"
-FOLDER = "credit-day-stress-848fdb56"
-RESUME = "stress credit-day.toml --targets bank-a,bank-b --every 4h --jobs 1 --out . --resume"
+ARGUMENTS = {
+    "dfea528": "credit-day.toml --targets bank-a,bank-b",
+    "e9ebb4c": "standby-day.toml --targets city:islamabad,bank-a",
+}
+"""The scenario and the targets of each release's test."""
+RELEASES = releases_with(INTERRUPTED)
+SEARCHING_RELEASES = releases_with(f"{INTERRUPTED}/*/starts.jsonl")
+"""The releases that search for each target's worst start."""
+
+
+def stored_folder(commit: str, sample: str) -> Path:
+    (journal,) = (STORED / commit / sample).glob("*/journal.jsonl")
+    return journal.parent
+
+
+def restored(commit: str, sample: str) -> Path:
+    """Copies a sample into the current folder; returns the folder of its test."""
+    shutil.copytree(STORED / commit / sample, ".", dirs_exist_ok=True)
+    return Path(stored_folder(commit, sample).name)
+
+
+def resume(chainsim: Chainsim, commit: str, *options: str):
+    arguments = f"{ARGUMENTS[commit]} --every 4h --jobs 1 --out . --resume".split()
+    done = chainsim("stress", *arguments, *options)
+    assert done.returncode == 0, done.stderr
+    return done
+
+
+def claim_the_version_of(folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    header = json.loads((folder / "journal.jsonl").read_bytes().splitlines()[0])
+    monkeypatch.setattr("chainsim.stress_testing.journal.__version__", header["version"])
 
 
 def files_in(folder: Path) -> dict[str, bytes]:
@@ -33,45 +63,82 @@ def columns_of(folder: Path) -> list[str]:
     return (folder / "rows.csv").read_text("utf-8").splitlines()[0].split(",")
 
 
-@pytest.mark.parametrize("sample", [FINISHED, INTERRUPTED])
-def test_the_journal_of_a_released_stress_test_decodes_without_loss(sample: str) -> None:
-    _header, *lines = (RELEASE / sample / FOLDER / "journal.jsonl").read_bytes().splitlines()
+def entries_of(file: Path) -> list[bytes]:
+    """The lines after the header, without the empty line that resuming adds."""
+    return [line for line in file.read_bytes().splitlines()[1:] if line]
+
+
+def assert_decodes_without_loss(file: Path, kind: type[msgspec.Struct]) -> None:
+    lines = entries_of(file)
     assert lines
     for line in lines:
-        row = msgspec.json.decode(line, type=Row)
-        decoded = dict(flat(json.loads(msgspec.json.encode(row))))
+        entry = msgspec.json.decode(line, type=kind)
+        decoded = dict(flat(json.loads(msgspec.json.encode(entry))))
         assert dict(flat(json.loads(line))).items() <= decoded.items()
 
 
-@pytest.mark.slow
-def test_resuming_an_older_stress_test_keeps_its_folder_and_gives_its_fields_in_a_new_one(
-    chainsim: Chainsim,
+@pytest.mark.parametrize("sample", [FINISHED, INTERRUPTED])
+@pytest.mark.parametrize("commit", RELEASES)
+def test_the_journal_of_a_released_stress_test_decodes_without_loss(
+    commit: str, sample: str
 ) -> None:
-    shutil.copytree(RELEASE / INTERRUPTED, ".", dirs_exist_ok=True)
-    done = chainsim(*RESUME.split(), "--json")
-    assert done.returncode == 0, done.stderr
-    assert f"The earlier one stays in {FOLDER}." in " ".join(done.stderr.split())
-    assert files_in(Path(FOLDER)) == files_in(RELEASE / INTERRUPTED / FOLDER)
+    assert_decodes_without_loss(stored_folder(commit, sample) / "journal.jsonl", Row)
 
-    new, finished = Path(f"{FOLDER}-2"), RELEASE / FINISHED / FOLDER
+
+@pytest.mark.parametrize("commit", SEARCHING_RELEASES)
+def test_the_worst_starts_of_a_released_stress_test_decode_without_loss(commit: str) -> None:
+    assert_decodes_without_loss(stored_folder(commit, FINISHED) / "starts.jsonl", Searched)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("commit", sized(RELEASES[-1:], RELEASES))
+def test_resuming_an_older_stress_test_keeps_its_folder_and_gives_its_fields_in_a_new_one(
+    chainsim: Chainsim, commit: str
+) -> None:
+    folder = restored(commit, INTERRUPTED)
+    done = resume(chainsim, commit, "--json")
+    assert f"The earlier one stays in {folder}." in " ".join(done.stderr.split())
+    assert files_in(folder) == files_in(stored_folder(commit, INTERRUPTED))
+
+    new, finished = Path(f"{folder}-2"), stored_folder(commit, FINISHED)
     assert files_in(new).keys() >= files_in(finished).keys()
     columns = columns_of(finished)
     assert [column for column in columns_of(new) if column in columns] == columns
-    fields = set(json_keys(json.loads((RELEASE / FINISHED / "runs.json").read_bytes())))
+    fields = set(json_keys(json.loads(finished.with_name("runs.json").read_bytes())))
     assert sorted(fields - set(json_keys(json.loads(done.stdout)))) == []
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("commit", RELEASES)
 def test_a_released_stress_test_resumes_with_all_its_rows_if_only_the_version_is_equal(
-    chainsim: Chainsim, monkeypatch: pytest.MonkeyPatch
+    chainsim: Chainsim, monkeypatch: pytest.MonkeyPatch, commit: str
 ) -> None:
     """So the folder's name, the digest of the inputs and the keys of the rows are unchanged."""
-    monkeypatch.setattr("chainsim.stress_testing.journal.__version__", "0.8.0")
-    shutil.copytree(RELEASE / FINISHED, ".", dirs_exist_ok=True)
-    journal = Path(FOLDER, "journal.jsonl")
+    folder = restored(commit, FINISHED)
+    claim_the_version_of(folder, monkeypatch)
+    journal = folder / "journal.jsonl"
     stored = journal.read_bytes()
-    done = chainsim(*RESUME.split())
-    assert done.returncode == 0, done.stderr
+    done = resume(chainsim, commit)
     rows = len(stored.splitlines()) - 1
     assert f"The test resumes after {rows} finished runs." in done.stderr
     assert journal.read_bytes().startswith(stored)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("commit", SEARCHING_RELEASES)
+def test_an_interrupted_stress_test_ends_without_a_new_search_if_only_the_version_is_equal(
+    chainsim: Chainsim, monkeypatch: pytest.MonkeyPatch, commit: str
+) -> None:
+    """A repeated search would append its result to ``starts.jsonl``."""
+    folder = restored(commit, INTERRUPTED)
+    claim_the_version_of(folder, monkeypatch)
+    journal, starts = folder / "journal.jsonl", folder / "starts.jsonl"
+    stored_rows, stored_starts = entries_of(journal), starts.read_bytes()
+    resume(chainsim, commit)
+    assert starts.read_bytes().rstrip() == stored_starts.rstrip()
+    assert entries_of(journal)[: len(stored_rows)] == stored_rows
+
+    def outages(file: Path) -> set[tuple[str, ...]]:
+        return {tuple(json.loads(line)["point"]) for line in entries_of(file)}
+
+    assert outages(journal) == outages(stored_folder(commit, FINISHED) / "journal.jsonl")
