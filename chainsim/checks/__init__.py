@@ -226,6 +226,13 @@ class CheckSuite:
         ]
         return tuple(sorted(found, key=lambda violation: violation.at_us))
 
+    def worst_so_far(self) -> Check | None:
+        """The most severe of the checks that have found a violation; None if there is none."""
+        self.catch_up()
+        failed = [check for check in self.checks if check.findings]
+        # The stand-ins for some checks under an opaque protocol have no rank of their own.
+        return min(failed, key=lambda it: RANKS.get(type(it), RANKS[Liveness]), default=None)
+
     def so_far(self) -> tuple[CheckResult, ...]:
         """The results of the checks that have already failed."""
         self.catch_up()

@@ -14,6 +14,8 @@ from functools import partial
 from signal import SIG_IGN, SIGHUP, SIGINT, SIGTERM, Signals, getsignal, signal
 from typing import Final
 
+from msgspec.structs import replace
+
 from chainsim import stopping, wall_clock
 from chainsim.cli import output
 from chainsim.exit_codes import ExitCode, Interrupted
@@ -74,12 +76,20 @@ def watching(scenario: Scenario) -> Iterator[Callable[[Progress], None]]:
 
 
 def estimating(watch: Callable[[Progress], None], run: Simulation) -> Callable[[Progress], None]:
-    """Extends the callback of ``watching`` to say once how long a long run will take, and why."""
-    forecast, warning = Forecast(run), ""
+    """Extends the callback of ``watching`` to name a violation as soon as a check finds it, and to
+    say once how long a long run will take, and why."""
+    forecast, warning, violated = Forecast(run), "", ""
 
     def on_progress(progress: Progress) -> None:
-        nonlocal warning
-        watch(progress)
+        nonlocal warning, violated
+        check = run.suite.worst_so_far()
+        # A progress line may be 30 s away, so each graver violation gets a line of its own.
+        if check is not None and check.name != violated:
+            violated = check.name
+            when = clock_of(run.scenario).at(check.findings[0].at_us)
+            meaning = f" ({check.phrase})" if check.phrase else ""
+            output.note(f"{violated} violated at {when}{meaning}")
+        watch(replace(progress, violated=violated))
         if not warning and (warning := forecast.warning()):
             output.note(warning)
 
@@ -213,7 +223,9 @@ def _progress_text(progress: Progress, rate: int, clock: Clock) -> str:
     tenths = progress.now_us // 100_000
     time = clock.at(progress.now_us) if clock.first else f"{tenths // 10}.{tenths % 10} s"
     simulated = " simulated" if progress.world == "simulated" else ""
+    # It comes first, because a narrow terminal cuts off the end of the line.
+    alarm = f"{progress.violated} violated; " if progress.violated else ""
     return (
-        f"{time}{simulated}, height {progress.height}, "
+        f"{alarm}{time}{simulated}, height {progress.height}, "
         f"view {progress.view}, {progress.messages:,} messages, {rate:,}/s"
     )

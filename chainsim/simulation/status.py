@@ -26,6 +26,8 @@ class Progress(msgspec.Struct, frozen=True):
     messages: int
     """The number of messages sent so far, counted once per receiver."""
     world: WorldKind = "simulated"
+    violated: str = ""
+    """The most severe check that has failed so far. The world leaves it empty."""
 
 
 class MessageCounts(msgspec.Struct, frozen=True):

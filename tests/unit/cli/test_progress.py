@@ -9,10 +9,11 @@ import pytest
 
 from chainsim import wall_clock
 from chainsim.cli import output
-from chainsim.cli.progress import LINE_NS, watching
+from chainsim.cli.progress import LINE_NS, estimating, watching
 from chainsim.cli.sweeping import watching_sweep
 from chainsim.exit_codes import Interrupted
 from chainsim.explore.sweep.runner import Sweep
+from chainsim.runs.build import build
 from chainsim.simulation.status import Progress
 from scenarios import loader
 
@@ -119,3 +120,31 @@ def test_a_dumb_terminal_is_not_animated(monkeypatch: pytest.MonkeyPatch) -> Non
     assert output.animated()
     monkeypatch.setenv("TERM", "dumb")
     assert not output.animated()
+
+
+def test_progress_names_a_violation_at_once_and_in_every_later_line(
+    clock: list[int], capsys: pytest.CaptureFixture[str]
+) -> None:
+    coalition = '{ kind = "byzantine", nodes = ["v0", "v1"], behaviour = "collude" }'
+    scenario = loader.load_text(f"""
+        schema = 4
+        name = "fork"
+        duration = "5s"
+        validators = 4
+        workload = [{{ kind = "transfers", rate = "2/s", start = "1s", stop = "2s" }}]
+        faults = [{coalition}]
+        expect = {{ safety = "violated", liveness = "ignore" }}
+    """)
+    simulation = build(scenario)
+    with watching(scenario) as watch:
+        show = estimating(watch, simulation)
+        show(simulation.world.progress())
+        assert capsys.readouterr().err == ""
+        simulation.world.run(2_000_000)
+        show(simulation.world.progress())
+        show(simulation.world.progress())
+        (alarm,) = capsys.readouterr().err.splitlines()
+        assert alarm.startswith("agreement violated at 1.")
+        clock[0] += LINE_NS
+        show(simulation.world.progress())
+    assert capsys.readouterr().err.startswith("agreement violated; 2.0 s simulated, ")
