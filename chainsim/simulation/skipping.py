@@ -147,10 +147,17 @@ class Skipper:
             if host.timers.ids or (host.kind == "validator" and host.up):
                 declare = getattr(host.node, "idle", None)
                 idle = declare(now_us + _ahead_us(host, now_us)) if declare else None
-                if idle is None:
+                if idle is not None:
+                    declared[host] = idle
+                elif not self._has_stopped(now_us, host):
                     return None
-                declared[host] = idle
         return declared or None
+
+    def _has_stopped(self, now_us: int, host: Host) -> bool:
+        """Whether a node has halted for good, as it may after a fork. It then sends nothing, like
+        one that is down. Only long runs rely on this, so that short ones keep their digests."""
+        is_halted = bool(getattr(host.node, "halted", "")) and not host.timers.ids
+        return is_halted and self._world.settings.may_estimate(now_us)
 
     def _sample(self, now_us: int, declared: dict[Host, Idle]) -> Sample:
         due_us = {(host, key): at for host in declared for key, at in host.timers.due_us.items()}

@@ -20,6 +20,7 @@ class Accomplice(Rewriter):
     """
 
     STOPPED_BY = (1, 34)
+    STEADY = True
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)

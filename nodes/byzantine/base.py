@@ -180,7 +180,7 @@ class Behaviour:
     the kinds of message that it left unchanged are reported."""
     STEADY: ClassVar[bool] = False
     """Whether the behaviour treats each repetition of a message alike, without counting it or
-    drawing a random number. The simulator may then skip idle time."""
+    drawing what to send. The simulator may then skip idle time."""
     NEEDS: ClassVar[tuple[type[Message], ...]] = ()
     """The message types that a protocol must have for this behaviour to apply."""
     CHANGES: ClassVar[tuple[str, ...]] = ()

@@ -23,6 +23,7 @@ class Collude(Rewriter):
     """
 
     STOPPED_BY = (1, 34)
+    STEADY = True
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)

@@ -19,6 +19,7 @@ class ConflictingVotes(Rewriter):
     """
 
     STOPPED_BY = (4, 5, 33)
+    STEADY = True
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)

@@ -150,6 +150,25 @@ def test_a_long_run_skips_exactly_under_a_silent_validator_or_a_waiting_trigger(
     assert fast.measures.tables.requests.rows == slow.measures.tables.requests.rows
 
 
+@pytest.mark.parametrize(
+    ("protocol", "faults"),
+    [
+        ("pbft", '{ kind = "byzantine", node = "v1", behaviour = "conflicting-votes" }'),
+        ("qbft", '{ kind = "byzantine", node = "v1", behaviour = "accomplice" }'),
+        ("pbft", '{ kind = "byzantine", nodes = ["v0", "v1"], behaviour = "collude", at = "99s" }'),
+    ],
+)
+@pytest.mark.usefixtures("_long_at_once")
+def test_a_long_run_skips_idle_time_under_false_votes_and_after_a_fork(
+    protocol: str, faults: str
+) -> None:
+    lines = f'consensus.protocol = "{protocol}"', f"faults = [{faults}]", 'expect.safety = "ignore"'
+    world = build(scenario(*lines)).world
+    world.run(800 * SECOND)
+    assert any(host.node.halted for host in world.validators) == ("collude" in faults)
+    assert world.skipper.is_suspended
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("line", "skips"),
