@@ -1,0 +1,229 @@
+"""Generates small markets in one real day that combine the features of a network's design.
+
+Each market draws its protocol, owners, entry nodes, standby sites, business and overlapping faults
+independently, so that every feature meets every other. A new feature joins this generator.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from datetime import date
+
+from scenarios.rng import Stream
+from tests.properties.settlement_markets import HOUR, START, Table
+
+PROTOCOLS = ("pbft", "qbft", "raft")
+CITIES = ("north", "south", "east", "west", "hill")
+BANKS = ("alder", "birch", "cedar")
+OPENS, CLOSES = 9 * HOUR, 12 * HOUR
+"""Times are drawn in minutes."""
+STOPPING = ("crash", "crash", "isolate", "partition")
+
+
+def site_market(seed: int) -> Table:
+    """The scenario file of a seed, as tables. The protocols take turns by seed."""
+    draw = Stream(seed, "sites")
+    # Faults that act on single messages keep idle time from being skipped, so they are cheap only
+    # with slow timers.
+    has_slow_timers = draw.below(3) > 0
+    timeout_s = 20 if has_slow_timers else 2
+    validators = _validators(draw)
+    protocol = PROTOCOLS[seed % len(PROTOCOLS)]
+    gateway_count = 0 if protocol == "raft" else draw.pick((0, 1, 2, 2))  # Raft has no observers
+    gateways = [_site(draw, f"gate{number}") for number in range(gateway_count)]
+    nodes = [node["id"] for node in (*validators, *gateways)]
+    market = {
+        "schema": 4,
+        "name": "generated-sites",
+        "seed": seed,
+        "duration": f"{CLOSES + 4 * HOUR}m",
+        "calendar": {"start": START, "day": "24h", "hours": "09:00-12:00"},
+        "consensus": {
+            "protocol": protocol,
+            "signatures": "fast",
+            "request_timeout": f"{timeout_s}s",
+            "view_change_timeout": f"{timeout_s}s",
+            "status_interval": f"{timeout_s // 2}s",
+        },
+        "network": _network(draw),
+        "validators": validators,
+        "observers": gateways,
+        "genesis": _genesis(draw, nodes),
+        "workload": list(_business(draw)),
+        "expect": {"beside": "undisturbed", "refusals": "ignore"},
+    }
+    if not draw.below(3):
+        market["clients"] = {"via": draw.pick(("nearest", nodes[-1:], nodes[-1:], nodes[-2:]))}
+    market["faults"] = _faults(draw, market, has_slow_timers=has_slow_timers)
+    return market
+
+
+def _network(draw: Stream) -> Table:
+    if draw.below(3):
+        return {"jitter": 0, "latency": {"kind": "constant", "value": f"{draw.between(2, 60)}ms"}}
+    return {"latency": {"kind": "uniform", "low": "5ms", "high": "40ms"}}
+
+
+def _site(draw: Stream, id_: str) -> Table:
+    """A node or party in some city; one in three has a standby site in another."""
+    city, spare = draw.sample(CITIES, 2)
+    site: Table = {"id": id_, "city": city}
+    if not draw.below(3):
+        site["standby"] = {"city": spare, "after": f"{draw.pick((3, 10, 25))}m"}
+    return site
+
+
+def _validators(draw: Stream) -> list[Table]:
+    ids = [f"v{number}" for number in range(draw.pick((4, 4, 4, 5)))]
+    if draw.below(2):
+        ids[draw.below(len(ids))] = BANKS[0]  # a bank that runs a validator
+    validators = [_site(draw, id_) for id_ in ids]
+    for validator in validators:
+        if validator["id"] in BANKS:
+            validator["role"] = "bank"
+    for validator in draw.sample(validators, 2):
+        validator["owner"] = "group"
+    return validators
+
+
+def _genesis(draw: Stream, nodes: list[str]) -> Table:
+    roles = {"central": "central-bank", "treasury": "ministry"} | dict.fromkeys(BANKS, "bank")
+    parties = []
+    for id_, role in roles.items():
+        # A party that runs a validator has that validator's sites.
+        party = {"id": id_} if id_ in nodes else _site(draw, id_)
+        if not draw.below(3):
+            party["via"] = draw.sample(nodes, draw.pick((1, 1, 2)))
+        parties.append(party | {"role": role})
+    accounts = [{"id": "treasury/cash", "owner": "treasury"}]
+    for bank in BANKS:
+        cash = draw.pick((3_000, 15_000, 2_000_000))
+        accounts.append({"id": f"{bank}/cash", "owner": bank, "balance": [f"{cash}.00 EUR"]})
+        accounts.append({"id": f"{bank}/bonds", "owner": bank, "balance": ["40000.00 EUR BOND"]})
+    bond = {
+        "id": "BOND",
+        "instrument": "bond",
+        "issue_date": date(2026, 6, 15),
+        "maturity_date": date(2031, 6, 15),
+        "coupon": 3,
+        "denomination": "1000.00 EUR",
+        "issuer_account": "treasury/cash",
+    }
+    return {
+        "include": "none",
+        "currencies": ["EUR"],
+        "parties": parties,
+        "accounts": accounts,
+        "series": [bond],
+    }
+
+
+def _business(draw: Stream) -> Iterator[Table]:
+    yield {"kind": "days"}
+    queue = draw.pick(({}, {"queue": True}, {"queue": True, "deadline": "25m"}))
+    amounts = {"smallest": "10.00 EUR", "largest": "9000.00 EUR"}
+    yield {"kind": "transfers", "rate": "6/h", "arrivals": "random"} | amounts | queue
+    if not draw.below(3):
+        yield {
+            "kind": "dvp",
+            "series": "BOND",
+            "between": list(BANKS),
+            "rate": "1/h",
+            "arrivals": "random",
+            "units": 3,
+            "deadline": draw.pick(("20m", "2h")),
+            "queue": not draw.below(2),
+        }
+    if not draw.below(4):
+        yield {"kind": "intraday-credit", "haircut": 80, "parties": list(BANKS)}
+
+
+def _faults(draw: Stream, market: Table, *, has_slow_timers: bool) -> list[Table]:
+    """One to three faults. Most later ones begin during the one before, and some cover the
+    opening or the close."""
+    faults: list[Table] = []
+    start = end = 0
+    for _ in range(draw.pick((1, 2, 2, 3))):
+        if faults and draw.below(4):
+            start = draw.between(start, end - 1)
+        else:
+            start = draw.between(OPENS - 20, CLOSES - 10)
+        end = start + draw.between(2, draw.pick((20, 100)))
+        if has_slow_timers and not draw.below(3):
+            fault = _impairment(draw, market)
+        else:
+            fault = _outage(draw, market)
+        faults.append(fault | {"at": f"{start}m", "for": f"{end - start}m"})
+    crashes = [fault for fault in faults if fault["kind"] == "crash"]
+    if crashes and not draw.below(6):
+        # An operator brings one validator back before the crash is repaired.
+        minute = int(crashes[0]["at"][:-1]) + 1
+        validator = draw.pick(market["validators"])["id"]
+        faults.append({"kind": "restart", "node": validator, "at": f"{minute}m"})
+    return faults
+
+
+def _outage(draw: Stream, market: Table) -> Table:
+    """A fault that takes a city, an owner, some nodes or a party's client out."""
+    validators = [node["id"] for node in market["validators"]]
+    used = [node["city"] for node in (*market["validators"], *market["observers"])]
+    targets = draw.pick(
+        (
+            [f"city:{draw.pick(used)}"],
+            [f"city:{draw.pick(used)}"],
+            ["owner:group"],
+            draw.sample(validators, 2),
+            [_entry_node(draw, market)],
+            [_client(draw, market)],
+        )
+    )
+    kind = draw.pick(STOPPING)
+    if kind == "partition" and targets == ["owner:group"]:
+        kind = "isolate"  # a partition can't name an owner
+    if kind != "partition":
+        return {"kind": kind, "nodes": targets}
+    if not targets[0].startswith("city:"):
+        return {"kind": kind, "groups": [targets]}
+    # Clients that a partition doesn't list would reach both sides.
+    others = [f"city:{city}" for city in _cities(market) if f"city:{city}" not in targets]
+    return {"kind": kind, "groups": [targets, others]}
+
+
+def _impairment(draw: Stream, market: Table) -> Table:
+    """A fault that stops or slows only one direction, one type of message or one machine."""
+    validators = [node["id"] for node in market["validators"]]
+    node, client = _entry_node(draw, market), _client(draw, market)
+    others = [id_ for id_ in validators if id_ != node]
+    return draw.pick(
+        (
+            {"kind": "link", "from": others, "to": node, "loss": 1.0},
+            {"kind": "link", "from": node, "to": others, "loss": 1.0},
+            {"kind": "link", "from": client, "to": node, "loss": 1.0},
+            {"kind": "link", "from": client, "loss": 0.7},
+            {"kind": "mangle", "from": node, "type": "request", "drop": True},
+            {"kind": "mangle", "from": node, "type": "reply", "drop": True},
+            {"kind": "pause", "node": draw.pick((node, client))},
+            {"kind": "slow-fsync", "node": node, "factor": 3.0},
+        )
+    )
+
+
+def _entry_node(draw: Stream, market: Table) -> str:
+    """A node that some party names as an entry node, or any validator if there is none."""
+    routes = [party.get("via", ()) for party in market["genesis"]["parties"]]
+    routes.append(market.get("clients", {}).get("via", ()))
+    named = [node for route in routes if route != "nearest" for node in route]
+    return draw.pick(named or [node["id"] for node in market["validators"]])
+
+
+def _client(draw: Stream, market: Table) -> str:
+    party = draw.pick((*BANKS, "central"))
+    runs_validator = any(node["id"] == party for node in market["validators"])
+    return f"{party}.desk" if runs_validator else party
+
+
+def _cities(market: Table) -> list[str]:
+    """The cities in which some node or party begins."""
+    parties = [party for party in market["genesis"]["parties"] if party["id"] != "treasury"]
+    sites = (*market["validators"], *market["observers"], *parties)
+    return sorted({site["city"] for site in sites if "city" in site})
