@@ -1,11 +1,15 @@
 """Counters of a fault's effects, which show whether the fault did anything.
 
 Each component that applies a fault (link, disk, clock, Byzantine wrapper) adds to its ``Touched``.
+A Byzantine fault also keeps the ``Deeds`` of each of its validators.
 """
 
 from __future__ import annotations
 
-from typing import Final
+from collections.abc import Callable
+from typing import Final, Literal
+
+import msgspec
 
 LOST: Final = "messages lost"
 HELD: Final = "messages held"
@@ -30,11 +34,59 @@ ATTACKS: Final = "messages of an attack"
 SEATS: Final = "changes of the committee"
 LICENCES: Final = "licences revoked"
 
+Act = Literal["conflicting", "changed", "added", "withheld", "ignored"]
+"""What a Byzantine validator did with a message. It counts once for each receiver. ``conflicting``:
+the same key has signed another content for that step. ``ignored``: a request that it received."""
+
+
+class Deeds(msgspec.Struct):
+    """What one validator did during one period of a Byzantine fault."""
+
+    node: str
+    attacked: bool = False
+    """Whether it did what its behaviour is named for. The counts and times are then those of the
+    attack; otherwise they are those of any other messages that it changed or withheld."""
+    counts: dict[Act, int] = {}
+    first_us: int | None = None
+    last_us: int | None = None
+    began_as_leader: bool = False
+    has_led: bool = False
+    no_attack: str = ""
+    """Why it did not attack; empty if it did."""
+
+    def add(self, act: Act, at_us: int, count: int = 1, *, is_attack: bool, leads: bool) -> None:
+        """Count an act at a virtual time, at which the validator ``leads`` or not."""
+        if self.attacked and not is_attack:
+            return
+        if self.first_us is None or (is_attack and not self.attacked):
+            self.attacked, self.counts = is_attack, {}
+            self.first_us, self.began_as_leader = at_us, leads
+        self.counts[act] = self.counts.get(act, 0) + count
+        self.last_us = max(self.last_us or 0, at_us)
+
+    def merge(self, later: Deeds) -> None:
+        """Add the deeds that a real process has reported."""
+        self.has_led = self.has_led or later.has_led
+        for act, count in later.counts.items():
+            for at_us, part in ((later.first_us, count), (later.last_us, 0)):
+                self.add(
+                    act, at_us or 0, part, is_attack=later.attacked, leads=later.began_as_leader
+                )
+
 
 class Touched:
     """Counts what an injected fault actually did, such as messages lost, while it was active."""
 
-    __slots__ = ("chances", "counts", "covered", "matches", "unchanged", "why")
+    __slots__ = (
+        "chances",
+        "counts",
+        "covered",
+        "matches",
+        "nodes",
+        "unchanged",
+        "virtual_us",
+        "why",
+    )
 
     def __init__(self) -> None:
         self.counts: Final[dict[str, int]] = {}
@@ -49,6 +101,10 @@ class Touched:
         """The kinds of message that a Byzantine validator sent before the fault's first effect."""
         self.why = ""
         """The reason why the fault has no effect, if known."""
+        self.nodes: Final[dict[str, Deeds]] = {}
+        """The deeds of each validator that the fault makes Byzantine."""
+        self.virtual_us: Callable[[str, int], int] = lambda _node, local_us: local_us
+        """Converts the time of a node's current event from its clock, which may be wrong."""
 
     def add(self, what: str, count: int = 1) -> None:
         """Add ``count`` to the fault's counter named ``what``, such as "messages lost"."""

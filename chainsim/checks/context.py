@@ -199,3 +199,5 @@ class RunEnd(msgspec.Struct, frozen=True, kw_only=True):
     """Deployed validators that were "stopped" cleanly, or that run and are "not admitted"."""
     interrupted: bool = False
     """Whether the run was cut short. A check then reports nothing that more time could repair."""
+    proven: tuple[NodeId, ...] = ()
+    """The validators against which the run has proof, even if no validator saw all of it."""

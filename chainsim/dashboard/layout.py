@@ -12,6 +12,7 @@ from typing import Final
 import msgspec
 
 from chainsim.dashboard.blockers import blocker_lines
+from chainsim.dashboard.panels.flow import fault_rows
 from chainsim.dashboard.panels.headline import verdict_rows
 from chainsim.dashboard.panels.market import overdue_height
 from chainsim.dashboard.scene import Scene
@@ -105,11 +106,6 @@ def _column(sizes: list[PanelSize], x: int, y: int, width: int, rows: int) -> li
     return places
 
 
-def _fault_rows(scene: Scene) -> int:
-    """The rows that the fault panel needs: one per fault, or two if dates are shown."""
-    return len(scene.info.faults) * (1 + scene.info.clock.is_real)
-
-
 def _market(scene: Scene, width: int, rows: int) -> list[PanelSize]:
     """The panels of the market view. The list of what is due grows while items are held up."""
     # Overdue items displace all else but the selected party, on which the keys act.
@@ -132,7 +128,7 @@ def _consensus(scene: Scene) -> list[PanelSize]:
         validators,
         ("slots", 5, 4),
         views,
-        ("timeline", 2 + _fault_rows(scene), 3),
+        ("timeline", 2 + fault_rows(scene), 3),
         _folded_checks(scene),
         log,
         ("network", n + 5, n + 5),
@@ -154,7 +150,7 @@ def _single(scene: Scene, rows: int) -> list[PanelSize]:
         ("log", GROWS, 3),
     ]
     if rows > 24:
-        sizes[2:2] = [("timeline", 2 + _fault_rows(scene), 3), ("money", 9, 4)]
+        sizes[2:2] = [("timeline", 2 + fault_rows(scene), 3), ("money", 9, 4)]
     if rows > 40:
         sizes[2:2] = [("network", n + 5, n + 5), ("views", 7, 3), ("finality", 5, 5)]
     return sizes
@@ -177,7 +173,7 @@ def _right(scene: Scene) -> list[PanelSize]:
         lower = [("money", GROWS, 5), _folded_checks(scene), ("chain", 3, 3)]
     return [
         ("network", n + 5, min(n + 5, 12)),
-        ("timeline", 2 + _fault_rows(scene), 3),
+        ("timeline", 2 + fault_rows(scene), 3),
         ("finality", 5, 5),
         *lower,
     ]
@@ -190,7 +186,7 @@ def _middle(scene: Scene) -> list[PanelSize]:
         lower = [("chain", CHAIN_ROWS, CHAIN_ROWS), ("activity", GROWS, 4)]
     return [
         ("network", n + 5, min(n + 5, 12)),
-        ("timeline", 3 + _fault_rows(scene), 3),
+        ("timeline", 3 + fault_rows(scene), 3),
         ("finality", 6, 5),
         *lower,
     ]

@@ -13,6 +13,7 @@ from chainsim.simulation.host import Host
 from chainsim.simulation.links import CHANCE_BITS, LinkRule
 from chainsim.simulation.world import World
 from consensus.types import NodeId
+from nodes.touched import Deeds
 from scenarios.rng import PPM
 
 OPEN: Final = "·"
@@ -62,6 +63,8 @@ class Probe(msgspec.Struct, frozen=True):
     dropped: int
     causes: tuple[tuple[str, int], ...]
     """(cause, count) of dropped messages, most frequent first."""
+    deeds: dict[int, tuple[Deeds, ...]] = {}
+    """By the index of a fault, what its Byzantine validators have done in its latest period."""
 
     def cut(self) -> frozenset[tuple[NodeId, NodeId]]:
         """The links (from, to) that deliver nothing."""
@@ -90,6 +93,7 @@ def take_probe(world: World) -> Probe:
         sent,
         sum(causes.values()),
         tuple(ranked),
+        world.faults.deeds(),
     )
 
 

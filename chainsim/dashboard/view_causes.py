@@ -27,8 +27,8 @@ def why(history: History, change: ViewChange, clock: Clock) -> Why | None:
     downs = [it for it in history.stops.get(node, ()) if it.state == "down" and it.from_us <= at_us]
     if downs and downs[-1].until_us > at_us:
         return Why("is", "down")
-    hits = (it for it in reversed(history.faults) if node in it.nodes and it.from_us <= at_us)
-    faults = [it for it in hits if not it.nothing]
+    effective = (it.as_carried_out() for it in reversed(history.faults) if not it.no_effect)
+    faults = [it for it in effective if node in it.nodes and it.from_us <= at_us]
     acting = [it.kind for it in faults if it.until_us is None or it.until_us > at_us]
     if acting:
         named = (Why(*words) for kind in acting if (words := traits_of(kind).CONDITION))

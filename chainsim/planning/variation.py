@@ -276,8 +276,8 @@ def _verdict(outcome: Outcome) -> Verdict:
 
 def _idle(faults: Iterable[FaultLine]) -> Iterator[str]:
     for fault in faults:
-        if fault.nothing:
-            yield f"{' '.join((fault.kind, *fault.nodes))} ({fault.nothing})"
+        if fault.no_effect:
+            yield f"{' '.join((fault.kind, *fault.nodes))} ({fault.no_effect})"
 
 
 class Search:

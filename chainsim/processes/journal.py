@@ -31,6 +31,7 @@ from consensus.declaration import Declaration
 from consensus.misbehaviour import Misbehaviour
 from consensus.types import Member, NodeId
 from nodes.block import Block, Header
+from nodes.touched import Deeds
 from nodes.wal import Mark, decoded
 
 MAX_ENTRY_BYTES: Final = 1 << 30
@@ -142,6 +143,7 @@ class FaultEffects(msgspec.Struct, frozen=True, tag="effects"):
     why: str
     matches: int = 0
     unchanged: tuple[str, ...] = ()
+    deeds: tuple[Deeds, ...] = ()
 
 
 Note = Report | Snapshot | Access | Connected | Synced | DiskFaultTriggered | FaultEffects

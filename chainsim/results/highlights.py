@@ -10,6 +10,7 @@ from typing import get_args
 from msgspec import UNSET
 
 from chainsim.results.history import History
+from chainsim.results.measures import wait_of
 from chainsim.results.money.movement import Movement
 from chainsim.results.money.summary.obligations import BREACHES, Kind
 from chainsim.results.money.summary.setbacks import Portion, ground_of, portions
@@ -19,6 +20,7 @@ from chainsim.results.service.periods import OUTAGE_STATES
 from chainsim.results.spans import Spans
 from chainsim.results.summary_parts.highlight_values import (
     Attack,
+    AttackWaits,
     Completion,
     Frozen,
     Highlights,
@@ -27,6 +29,7 @@ from chainsim.results.summary_parts.highlight_values import (
     Tally,
 )
 from chainsim.results.transactions.request_log import RequestRow
+from chainsim.results.transactions.requests import Requests
 from nodes.hostile_clients import ATTACKS
 from nodes.ledger import transactions as tx
 from nodes.ledger.codes import E_DEADLINE, E_DUP, E_NONCE, OK
@@ -68,7 +71,40 @@ def highlights_of(result: RunResult) -> Highlights:
         tolerated=history.committee.max_byzantine,
         completion=_completion(result),
         moves=tuple(moves) or UNSET,
+        attack_waits=_attack_waits(result) or UNSET,
     )
+
+
+def _attack_waits(result: RunResult) -> AttackWaits | None:
+    # An attack lasts from a validator's first act to its last. The fault may last much longer,
+    # for instance after its leader was voted out, and those quiet hours would hide the delay.
+    acted = (it for fault in result.faults for it in fault.deeds or () if it.counts)
+    attacks = Spans.merged((it.first_us or 0, (it.last_us or 0) + 1) for it in acted)
+    tables = result.measures.tables
+    rows = list(_held_up(attacks, tables.of_workload.requests)) if attacks else []
+    during_us = [us for us in map(tables.requests.finality_us, rows) if us is not None]
+    if not during_us:
+        return None
+    usual_us = []
+    if tables.baseline is not None:
+        # Faults can add steps to the plan, so a request is recognised by its client and time.
+        planned, others = {(row.client, row.due_us) for row in rows}, tables.baseline.requests
+        usual_us = [others.wait_us(it) for it in others.rows if (it.client, it.due_us) in planned]
+    are_over = not any(row.open for row in rows)
+    return AttackWaits(wait_of(during_us), are_over, wait_of(usual_us) if usual_us else None)
+
+
+def _held_up(attacks: Spans, requests: Requests) -> Iterator[RequestRow]:
+    """Yield the requests that were open during an attack, and those that queued up behind them:
+    one act can stop the ledger for a whole time-out."""
+    backlog_until_us = 0
+    for row in requests.rows:
+        end_us = row.due_us + requests.wait_us(row)
+        if attacks.within(row.due_us, end_us):
+            backlog_until_us = max(backlog_until_us, end_us)
+            yield row
+        elif row.due_us < backlog_until_us and attacks.within(0, row.due_us):
+            yield row
 
 
 def _licences(steps: Sequence[RequestRow]) -> dict[str, tuple[str, ...]]:

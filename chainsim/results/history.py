@@ -344,7 +344,8 @@ class History:
             self._add_period(replace(never, until_us=from_us, began=False))
         for place in reversed(self._periods.get(record.index, ())):
             if (line := self.faults[place]).from_us == from_us:
-                self.faults[place] = replace(line, touched=record.touched, nothing=record.nothing)
+                line = replace(line, touched=record.touched, nothing=record.nothing)
+                self.faults[place] = replace(line, deeds=record.deeds or msgspec.UNSET)
             elif line.from_us < from_us:
                 break
 

@@ -288,7 +288,8 @@ class Measurement:
     ) -> tuple[CheckResult, ...]:
         given = {check.name: check for check in instead}
         is_concluded = self._world.closed and not is_interrupted
-        end = replace(end, concluded=is_concluded, interrupted=is_interrupted)
+        proven = tuple(culprit for culprit, _ in self.history.evidence)
+        end = replace(end, concluded=is_concluded, interrupted=is_interrupted, proven=proven)
         verdicts = self._suite.finish(end)
         for violation in self._suite.violations():
             if violation.check not in given:

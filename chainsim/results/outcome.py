@@ -90,5 +90,5 @@ def idle_faults(run: RunResult | RunSummary) -> list[FaultLine]:
     was cut short, because their effects might have come later."""
     if run.ended in ("interrupted", "failed"):
         return []
-    effective = {it.index for it in run.faults if not it.nothing}
+    effective = {it.index for it in run.faults if not it.no_effect}
     return list({it.index: it for it in run.faults if it.index not in effective}.values())

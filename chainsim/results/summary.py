@@ -238,8 +238,8 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def effective_faults(self) -> list[FaultLine]:
-        """The faults that had an effect; charts show only these."""
-        return [fault for fault in self.faults if not fault.nothing]
+        """The faults that had an effect, as they were carried out; charts show only these."""
+        return [fault.as_carried_out() for fault in self.faults if not fault.no_effect]
 
     @property
     def ends_stalled(self) -> bool:

@@ -239,7 +239,7 @@ def without_effect(faults: Iterable[FaultLine], max_reasons: int | None = None) 
 
     After ``max_reasons`` phrases, the remaining faults are only counted.
     """
-    idle = Counter((fault.kind, fault.nothing) for fault in faults if fault.nothing)
+    idle = Counter((fault.kind, fault.no_effect) for fault in faults if fault.no_effect)
     named = idle.most_common(max_reasons)
     for (kind, reason), count in named:
         yield Phrase("idle-faults", f"{plural(count, f'{kind} fault')} did nothing", f": {reason}")

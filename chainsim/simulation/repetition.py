@@ -104,7 +104,8 @@ class Repetition:
     def _counters(self) -> list[dict[Any, int]]:
         network = self._world.network
         effects = (it.touched.counts for it in self._faults.active)
-        return [network.sent, network.dropped, network.transmission.duplicated, *effects]
+        deeds = (it.counts for each in self._faults.active for it in each.touched.nodes.values())
+        return [network.sent, network.dropped, network.transmission.duplicated, *effects, *deeds]
 
     def _meters(self) -> list[Meter]:
         return [meter for host in self._world.validators for meter in host.meters()]

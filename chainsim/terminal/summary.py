@@ -243,10 +243,12 @@ def _faults(faults: Iterable[FaultLine], clock: Clock) -> Table:
     table = grid("fault", "nodes", ">from", ">until")
     for fault in faults:
         nodes = Text(fault.who)
-        if fault.nothing:
-            nodes.append("\n" if nodes else "").append(f"did nothing: {fault.nothing}", "yellow")
+        if fault.no_effect:
+            nodes.append("\n" if nodes else "").append(f"did nothing: {fault.no_effect}", "yellow")
         if fault.places:
             nodes.append(f": {', '.join(map(shown_node, fault.nodes))}", "dim")
+        for line in fault.what_each_did(clock):
+            nodes.append(f"\n{line}")
         if fault.censorship:
             nodes.append(f"\n{fault.censorship}")
         if fault.note:

@@ -16,6 +16,7 @@ from consensus.misbehaviour import Misbehaviour
 from consensus.promises import Promises
 from consensus.types import Digest, NodeId, Sequence, View
 from nodes.block import Block, Header
+from nodes.touched import Deeds
 
 
 class Record(msgspec.Struct, frozen=True, tag_field="record"):
@@ -208,6 +209,8 @@ class FaultTouched(Record, frozen=True, tag="touched"):
     """Counts of effects by kind (``nodes.touched``)."""
     nothing: str = ""
     """The reason why the fault had no effect."""
+    deeds: tuple[Deeds, ...] = ()
+    """What each validator of a Byzantine fault did."""
 
 
 class NodeChanged(Record, frozen=True, tag="node"):

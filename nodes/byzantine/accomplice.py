@@ -20,6 +20,9 @@ class Accomplice(Rewriter):
     """
 
     STOPPED_BY = (1, 34)
+    ATTACKS_WITH = (Vote,)
+    CONFLICTS = True
+    NO_ATTACK = "it never voted for two batches"
     STEADY = True
 
     def __init__(self, attacker: Attacker) -> None:

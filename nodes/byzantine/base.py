@@ -12,7 +12,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from collections.abc import Sequence as Items
-from itertools import repeat
 from operator import is_
 from typing import Any, ClassVar, Final, Protocol, TypeVar
 
@@ -25,12 +24,15 @@ from consensus.events import Event, Receive, TimerFired
 from consensus.messages import Message, Request, Statement, signed
 from consensus.protocol import DEFAULT, Parameters, declaration_of
 from consensus.types import Committee, NodeId, View
+from nodes.byzantine.alterations import alterations, difference, sendings
 from nodes.entry import EntryRequest
 from nodes.ledger.transactions import type_of
 from nodes.node import Node
-from nodes.touched import DISTORTED, IGNORED, Touched
+from nodes.touched import DISTORTED, IGNORED, Act, Deeds, Touched
 
 SENDING: Final = (Send, Broadcast)
+MAX_STEPS: Final = 4_096
+"""Maximum number of steps for which a behaviour's first signed content is remembered."""
 
 T = TypeVar("T")
 M = TypeVar("M", bound=Message)
@@ -178,6 +180,12 @@ class Behaviour:
     IDLE: ClassVar[str] = ""
     """A reason that is true whenever the behaviour handled events without any effect. By default,
     the kinds of message that it left unchanged are reported."""
+    ATTACKS_WITH: ClassVar[tuple[type[Message], ...]] = (Message,)
+    """The messages whose alteration is the attack. Any other one is a side effect."""
+    CONFLICTS: ClassVar[bool] = False
+    """Whether only such a message is an attack that conflicts with an earlier one of its signer."""
+    NO_ATTACK: ClassVar[str] = ""
+    """Replaces ``IDLE`` as the reason why a validator that had its chance did not attack."""
     STEADY: ClassVar[bool] = False
     """Whether the behaviour treats each repetition of a message alike, without counting it or
     drawing what to send. The simulator may then skip idle time."""
@@ -190,6 +198,24 @@ class Behaviour:
         self.attacker = attacker
         self.is_leader = False
         """With ``AS_PRIMARY``: whether the node leads, after the event that it has just handled."""
+        self._signed: Final[dict[object, bytes]] = {}
+        """With ``CONFLICTS``: the first content that was sent for each signer and step."""
+
+    def is_attack(self, act: Act, message: Message) -> bool:
+        """Whether this act on ``message`` is what the behaviour is named for."""
+        return not self.CONFLICTS and isinstance(message, self.ATTACKS_WITH)
+
+    def conflicts(self, message: Message) -> bool:
+        """Note an outgoing message; return whether its signer has sent another for that step."""
+        if not (self.CONFLICTS and isinstance(message, self.ATTACKS_WITH)):
+            return False
+        if message.sender not in (self.attacker.id, *(it.id for it in self.attacker.accessories)):
+            return False  # it is only relayed
+        step = message.sender, message.TYPE, message.epoch, message.slot()
+        content = message.digest if isinstance(message, Statement) else message.digest_bytes
+        if step not in self._signed:
+            remember(self._signed, step, content, MAX_STEPS)
+        return content != self._signed[step]
 
     def inbound(self, event: Event) -> Iterable[Event]:
         """Return the events that the wrapped node receives in place of ``event``."""
@@ -283,19 +309,44 @@ class Byzantine:
             due = behaviour.woken(event.now_us)
             if not self.touched.counts:  # else they may be messages that were counted as withheld
                 self._count(True, [], due)
+            self._record(event.now_us, [], due, is_ignored=False)
             return self._track_alarm(due)
         effects: list[Effect] = []
         heard = False
         for passed in behaviour.inbound(event):
             heard = heard or passed is event
             effects.extend(self.inner.handle(passed))
-        behaviour.is_leader = behaviour.AS_PRIMARY and self._leads()
+        behaviour.is_leader = behaviour.AS_PRIMARY and is_leading(self.inner)
         done = behaviour.outbound(event.now_us, effects)
         is_entrusted = not heard and type(getattr(event, "message", None)) is EntryRequest
         if is_entrusted and behaviour.AS_PRIMARY and not behaviour.is_leader:
             self.touched.add(IGNORED)  # an entry node needn't lead to keep a request out
         self._count(heard, effects, done)
+        is_ignored = not heard and (is_entrusted or behaviour.is_leader)
+        self._record(event.now_us, effects, done, is_ignored=is_ignored)
         return self._track_alarm(done)
+
+    def _record(
+        self, local_us: int, honest: list[Effect], done: list[Effect], *, is_ignored: bool
+    ) -> None:
+        """Add what the behaviour did at one event to the deeds of the validators."""
+        behaviour, deeds, leads = self.behaviour, self.touched.nodes, is_leading(self.inner)
+        own = deeds.setdefault(self.id, Deeds(self.id))
+        at_us = self.touched.virtual_us(self.id, local_us)
+        own.has_led = own.has_led or leads
+        if is_ignored:
+            own.add("ignored", at_us, is_attack=True, leads=leads)
+        for _, message in sendings(done):
+            if behaviour.conflicts(message):  # in a coalition, the key may be another member's
+                signer = deeds.setdefault(message.sender, Deeds(message.sender))
+                signer.add("conflicting", at_us, is_attack=True, leads=leads and signer is own)
+        # A behaviour may send its own votes in place of the node's broadcasts, and do no harm. But
+        # the node sends a vote to a single peer only if that peer lacks it.
+        lacked = [effect.message for effect in honest if isinstance(effect, Send)]
+        for act, message in alterations(honest, done):
+            is_attack = behaviour.is_attack(act, message)
+            if is_attack or act == "changed" or (act == "withheld" and message in lacked):
+                own.add(act, at_us, is_attack=is_attack, leads=leads)
 
     def _count(self, heard: bool, honest: list[Effect], done: list[Effect]) -> None:
         """Add the events ignored and messages altered by the behaviour to the fault's counters."""
@@ -313,12 +364,6 @@ class Byzantine:
             sent = (effect.message for effect in honest if isinstance(effect, SENDING))
             touched.unchanged.update(message.KIND or message.TYPE for message in sent)
 
-    def _leads(self) -> bool:
-        node: Any = self.inner
-        while hasattr(node, "inner"):  # the wrappers of other faults
-            node = node.inner
-        return getattr(node, "leader", "") == self.id and bool(node.status()[1])
-
     def _track_alarm(self, effects: list[Effect]) -> list[Effect]:
         for effect in effects:
             if type(effect) is SetTimer and effect.key == self.behaviour.alarm_key:
@@ -330,40 +375,18 @@ class Byzantine:
         return (self.behaviour.alarm_key,) if self._armed else ()
 
 
+def is_leading(node: Any) -> bool:
+    """Whether a validator is the leader of a view that it has entered."""
+    while hasattr(node, "inner"):  # the wrappers of other faults
+        node = node.inner
+    return getattr(node, "leader", "") == node.id and bool(node.status()[1])
+
+
 def remember(table: dict[Any, T], key: object, value: T, limit: int) -> None:
     """Add an entry to ``table``, evicting the oldest to keep at most ``limit``."""
     while len(table) >= limit:
         del table[next(iter(table))]
     table[key] = value
-
-
-def difference(honest: Iterable[Effect], done: Iterable[Effect]) -> int:
-    """Count the messages that a Byzantine node changed, added or dropped, once per receiver."""
-    asked, actual = _sendings(honest), _sendings(done)
-    if asked == actual:
-        return 0
-    left: dict[NodeId, list[Message]] = {}
-    for to, message in actual:
-        left.setdefault(to, []).append(message)
-    missing = 0
-    for to, message in asked:
-        given = left.get(to, [])
-        same = next((place for place, other in enumerate(given) if other is message), None)
-        if same is None:
-            missing += 1
-        else:
-            del given[same]
-    return max(missing, sum(map(len, left.values())))
-
-
-def _sendings(effects: Iterable[Effect]) -> list[tuple[NodeId, Message]]:
-    sendings = []
-    for effect in effects:
-        if isinstance(effect, Send):
-            sendings.append((effect.to, effect.message))
-        elif isinstance(effect, Broadcast):
-            sendings += zip(effect.to, repeat(effect.message))
-    return sendings
 
 
 def receivers(effect: Send | Broadcast) -> tuple[NodeId, ...]:

@@ -24,6 +24,8 @@ class BogusNewView(Rewriter):
     NEEDS = (NewView,)
     STOPPED_BY = (15, 33)
     AS_PRIMARY = True
+    ATTACKS_WITH = (NewView,)
+    NO_ATTACK = "it led, but falsified no NEW-VIEW"
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)

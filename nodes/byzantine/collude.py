@@ -23,6 +23,9 @@ class Collude(Rewriter):
     """
 
     STOPPED_BY = (1, 34)
+    ATTACKS_WITH = (Statement,)
+    CONFLICTS = True
+    NO_ATTACK = "its key never signed two batches"
     STEADY = True
 
     def __init__(self, attacker: Attacker) -> None:

@@ -9,6 +9,7 @@ from consensus.effects import Broadcast, Effect, Send
 from consensus.events import Boot, Event
 from consensus.messages import Message, Proposal
 from nodes.byzantine.base import Attacker, Behaviour
+from nodes.touched import Act
 
 
 class DelayProposals(Behaviour):
@@ -32,6 +33,9 @@ class DelayProposals(Behaviour):
         self._delay_us = attacker.options.delay_us or default_us
         self._kept: deque[tuple[int, Send | Broadcast]] = deque()
         """Delayed sends, each with its due time."""
+
+    def is_attack(self, act: Act, message: Message) -> bool:
+        return act == "withheld"  # when it is sent at last, it must not count a second time
 
     def inbound(self, event: Event) -> Iterable[Event]:
         if isinstance(event, Boot):

@@ -37,6 +37,9 @@ class Equivocate(Rewriter):
 
     STOPPED_BY = (1, 33)
     AS_PRIMARY = True
+    ATTACKS_WITH = (Proposal, NewView)
+    CONFLICTS = True
+    NO_ATTACK = "it led, but never proposed two batches"
     STEADY = True
     CHANGES = (*BOTH, "request", CERTIFICATE)
 

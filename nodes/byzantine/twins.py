@@ -12,9 +12,9 @@ from consensus.effects import Broadcast, CancelTimer, Compute, Effect, Send, Set
 from consensus.events import Boot, Event, LinkChanged, Receive, TimerFired
 from consensus.messages import Message
 from consensus.types import NodeId, View
-from nodes.byzantine.base import Attacker
+from nodes.byzantine.base import Attacker, is_leading
 from nodes.node import Node
-from nodes.touched import DISTORTED, Touched
+from nodes.touched import DISTORTED, Deeds, Touched
 
 SECOND: Final = "twin"
 """Suffix of the second copy's timer keys."""
@@ -39,6 +39,7 @@ class Twins:
     STOPPED_BY: ClassVar[tuple[int, ...]] = (1, 24)
     AS_PRIMARY: ClassVar[bool] = False
     IDLE: ClassVar[str] = "its second copy sent nothing"
+    NO_ATTACK: ClassVar[str] = ""
 
     def __init__(self, first: Node, second: Node, attacker: Attacker) -> None:
         self.inner = first
@@ -139,6 +140,9 @@ class Twins:
             sends = sum(isinstance(effect, Send) for effect in done)
             if sends:
                 self.touched.add(DISTORTED, sends)
+                at_us = self.touched.virtual_us(self.id, event.now_us)
+                deeds = self.touched.nodes.setdefault(self.id, Deeds(self.id))
+                deeds.add("added", at_us, sends, is_attack=True, leads=is_leading(self.inner))
         return done
 
 

@@ -26,6 +26,8 @@ class WrongDigest(Rewriter):
     """
 
     STOPPED_BY = (3,)
+    ATTACKS_WITH = (Proposal, BatchReply, CertifiedBatch)
+    NO_ATTACK = "it swapped no batch"
     STEADY = True
 
     def rewrite(self, to: NodeId, message: Message) -> list[Message]:

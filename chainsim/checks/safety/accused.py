@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from chainsim.checks.base import Check, Text
-from chainsim.checks.context import CheckContext
+from chainsim.checks.context import CheckContext, RunEnd
 from chainsim.trace.records import Accused, NodeChanged, Record, Signed
 from consensus.evidence import public_rules, verify
 from consensus.misbehaviour import Misbehaviour
@@ -54,6 +54,10 @@ class Accusations(Check):
         )
         verdict = verify(evidence, rules)
         return f": {verdict.why}" if verdict.holds else f", and it proves nothing: {verdict.why}"
+
+    def at_end(self, end: RunEnd) -> None:
+        # A leader's two proposals prove its guilt even if each validator received only one.
+        self._culprits.update(dict.fromkeys(end.proven))
 
     def empty(self) -> str:
         return "" if self._acted else self.say("nothing was proposed, and no view was changed")

@@ -56,7 +56,8 @@ def _money_key(scene: Scene) -> object:
 
 def _faults_key(scene: Scene) -> object:
     acted = tuple(scene.model.history.faults)
-    return acted, scene.info.faults, scene.now_us * 1_000 // scene.info.duration_us
+    place = scene.now_us * 1_000 // scene.info.duration_us
+    return acted, scene.info.faults, scene.probe.deeds, place
 
 
 PANELS: Final[dict[str, Panel]] = {

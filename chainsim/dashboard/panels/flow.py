@@ -13,6 +13,7 @@ from chainsim.dashboard.scene import Scene
 from chainsim.dashboard.wording import sparkline
 from chainsim.results.figures import HOUR_US, percentile
 from chainsim.results.summary import FaultLine
+from chainsim.results.summary_parts.node_values import shown_deeds
 from chainsim.text.moments import SECOND_US
 from chainsim.text.quantities import per_second, seconds
 
@@ -70,13 +71,24 @@ def timeline(scene: Scene, width: int, height: int) -> list[Row]:
     first = order if len(faults) > height - 1 else range(len(faults))
     for index in list(first)[: height - 1]:
         fault, periods = faults[index], acted.get(index, [])
-        if any(it.nothing for it in periods) and not any(it.touched for it in periods):
+        ended = [it for it in periods if it.nothing or it.touched]
+        if ended and all(it.no_effect for it in ended):
             fault = msgspec.structs.replace(fault, what=f"did nothing: {fault.what}")
         rows.append(_fault(scene, fault, [it for it in periods if it.began], (label, chart)))
         times = periods[-1] if periods and not _active(periods) else fault
         if clock.is_real and times.from_us is not None and 2 * len(faults) < height:
             rows.append(row(span(f"   {clock.span(times.from_us, times.until_us)}", "dim")))
+        if fault_rows(scene) < height:
+            for deeds in scene.probe.deeds.get(index, ()):
+                rows.append(row(span(f"   {shown_deeds(deeds, clock)}", "dim")))
     return rows
+
+
+def fault_rows(scene: Scene) -> int:
+    """The rows that the fault panel needs: one per fault, or two if dates are shown, and one per
+    Byzantine validator."""
+    deeds = sum(map(len, scene.probe.deeds.values()))
+    return len(scene.info.faults) * (1 + scene.info.clock.is_real) + deeds
 
 
 def _active(windows: list[FaultLine]) -> bool:

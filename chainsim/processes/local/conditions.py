@@ -22,6 +22,7 @@ from consensus.declaration import Declaration
 from consensus.effects import TimerKey
 from consensus.messages import Message
 from consensus.types import NodeId
+from nodes.touched import Deeds
 from scenarios.faults.primitives import FullDisk, PowerCut
 
 
@@ -97,7 +98,9 @@ class Conditions(World):
         """Yields each fault's effects since the last call, such as the messages it dropped."""
         for window in (*self._ended, *self._active):
             touched, reported = window.touched, self._reported.get(window.order, {})
-            if touched.counts != reported or touched.chances or touched.covered or touched.why:
+            deeds = tuple(it for it in touched.nodes.values() if it != Deeds(it.node))
+            has_more = touched.counts != reported or touched.chances or touched.covered
+            if has_more or touched.why or deeds:
                 more = {
                     what: count - reported.get(what, 0) for what, count in touched.counts.items()
                 }
@@ -109,7 +112,9 @@ class Conditions(World):
                     touched.why,
                     touched.matches,
                     tuple(sorted(touched.unchanged)),
+                    deeds,
                 )
+                touched.nodes.update((it.node, Deeds(it.node)) for it in deeds)
                 self._reported[window.order] = dict(touched.counts)
                 touched.chances, touched.covered, touched.why = 0, 0, ""
         self._ended.clear()

@@ -191,6 +191,8 @@ class RealWorld(World):
                 touched.matches = max(touched.matches, entry.matches)
                 touched.unchanged.update(entry.unchanged)
                 touched.why = entry.why or touched.why
+                for deeds in entry.deeds:
+                    touched.nodes[deeds.node].merge(deeds)
                 if is_first:
                     self.network.transmission.struck(self.processes.now_us)
 

@@ -14,6 +14,7 @@ from chainsim.results.money.summary.setbacks import plain_cause
 from chainsim.results.money.summary.values import Settlements, Usage
 from chainsim.results.outcome import Outcome, outcome_of
 from chainsim.results.story.alarms import alarms, caveats, holdings
+from chainsim.results.story.attacks import delay, missing_attacks
 from chainsim.results.story.business import reversals, rulings, settled
 from chainsim.results.story.faults import fault_clauses, unreliable_links
 from chainsim.results.story.names import Names, party_names, party_of
@@ -100,8 +101,8 @@ def story_of(
         reversals=tuple(reversals(summary)),
         faults=tuple(fault_clauses(summary, names, scenario)),
         links=unreliable_links(scenario),
-        defences=tuple(defences(summary, outcome, names)),
-        aftermath=tuple(aftermath(summary, outcome, names)),
+        defences=(*missing_attacks(summary, names), *defences(summary, outcome, names)),
+        aftermath=(delay(summary, outcome), *aftermath(summary, outcome, names)),
         has_faulty_leader=any(line.leader and line.behaviour for line in summary.effective_faults),
         has_planned_faults=bool(summary.faults),
         money=replace(

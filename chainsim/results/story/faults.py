@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
+from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.results.story.business import noun_of
@@ -12,7 +13,10 @@ from chainsim.results.story.names import Names
 from chainsim.results.summary import FaultLine, RunSummary
 from chainsim.text.prose import MAX_NAMED, listed
 from chainsim.text.quantities import percent, plural, seconds
+from nodes.byzantine import COALITION
+from nodes.touched import Deeds
 from scenarios.faults.base import several
+from scenarios.faults.byzantine import ALTER, IN_ROUND
 from scenarios.faults.clock import Drift, Jump, Skew
 from scenarios.faults.network import Link, Mangle, Partition
 from scenarios.faults.process import Crash, Restart
@@ -44,7 +48,7 @@ DEEDS: Final = {
     "silent": "stayed silent on purpose",
     "stale-replay": "sent old messages again",
     "stall-view": "stalled decisions on purpose",
-    "twins": "ran as two copies that voted with the same key",
+    "twins": "ran as two copies with the same key",
     "usurp-view": "tried to become the leader out of turn",
     "withhold": "withheld messages from some validators",
     "wrong-allotment": "forged the allotment of an auction",
@@ -79,7 +83,9 @@ def fault_clauses(summary: RunSummary, names: Names, scenario: Scenario | None) 
     """Yield a clause for each fault that had an effect. Repeated faults share one, and so do all
     faults of a kind if there would be too many."""
     by_deed: dict[str, list[FaultLine]] = {}
-    for line in _simultaneous(fault for fault in summary.effective_faults if fault.began):
+    planned = _simultaneous(it for it in summary.faults if it.began and not it.no_effect)
+    done = [line for fault in planned for line in _as_done(fault)]
+    for line in sorted(done, key=lambda line: line.from_us):
         by_deed.setdefault(_deed(line, names, scenario), []).append(line)
     if len(by_deed) > MAX_SENTENCES:
         by_deed = _by_kind(by_deed, names)
@@ -109,7 +115,37 @@ def _merged(lines: Sequence[FaultLine]) -> FaultLine:
     is_one_fault = len({line.index for line in lines}) == 1
     # The settings of one fault don't describe the others, so a merged line refers to none.
     index = lines[0].index if is_one_fault else -1
-    return replace(lines[0], nodes=nodes, targets=targets, index=index)
+    deeds = tuple(each for line in lines for each in line.deeds or ())
+    return replace(lines[0], nodes=nodes, targets=targets, index=index, deeds=deeds or UNSET)
+
+
+def _as_done(line: FaultLine) -> Iterator[FaultLine]:
+    """Yield a Byzantine fault as its validators carried it out: a line for each phrase of ``DEEDS``
+    that fits some of them, from their first act to their last. Other faults stay as they are."""
+    if not line.deeds:
+        yield line
+        return
+    by_behaviour: dict[str, list[Deeds]] = {}
+    for deeds in line.deeds:
+        if deeds.counts:
+            by_behaviour.setdefault(_fitting(line.behaviour, deeds), []).append(deeds)
+    for behaviour, group in by_behaviour.items():
+        done = replace(line, behaviour=behaviour, deeds=tuple(group)).as_carried_out()
+        # A validator that withholds messages doesn't stop just because it has none to send.
+        if not all(map(_only_withheld, group)):
+            done = replace(done, until_us=max(deeds.last_us or 0 for deeds in group))
+        yield done
+
+
+def _fitting(behaviour: str, deeds: Deeds) -> str:
+    """The behaviour whose phrase says what a validator did; usually its own."""
+    if not deeds.attacked or behaviour == IN_ROUND:  # that behaviour either alters or drops
+        return "withhold" if _only_withheld(deeds) else ALTER
+    return behaviour
+
+
+def _only_withheld(deeds: Deeds) -> bool:
+    return deeds.counts.keys() == {"withheld"}
 
 
 def _by_kind(by_deed: dict[str, list[FaultLine]], names: Names) -> dict[str, list[FaultLine]]:
@@ -152,6 +188,12 @@ def _period(summary: RunSummary, line: FaultLine) -> str:
 
 def _deed(line: FaultLine, names: Names, scenario: Scenario | None) -> str:
     """The phrase for a fault; the ``scenario`` adds settings that tell it from similar faults."""
+    # Up to release 0.9.0, a run counted all altered messages of a fault together. That doesn't show
+    # a conflict, or which members of a group acted, unless they act as one.
+    is_group = len(line.nodes) > 1 and line.behaviour not in ("", COALITION)
+    if not line.deeds and (is_group or line.behaviour == "accomplice"):
+        template = f"{{who}} {{was}} set to cheat ({line.behaviour}); who did what was not recorded"
+        return names.fault(line, template, with_leader=True)
     if line.censored:
         noun = noun_of(entry.type for entry in line.censored)
         count = plural(sum(entry.count for entry in line.censored), noun)

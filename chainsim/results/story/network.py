@@ -16,7 +16,7 @@ from chainsim.text.quantities import plural
 from scenarios.units import PPM
 
 MAX_ATTACKS: Final = 4
-_NOTABLE_PPM: Final = 50_000
+NOTABLE_PPM: Final = 50_000
 
 _REPAIRS: Final = {
     "disk-repaired": "on restarting, {who} found and discarded damaged data",
@@ -119,12 +119,14 @@ def _pace(summary: RunSummary) -> Iterator[str]:
     """Compare waits and throughput with the run without faults, where they differ notably."""
     if not (beside := summary.beside):
         return
-    if summary.figures.get("beside_finality_p99_ppm", PPM) > PPM + _NOTABLE_PPM:
+    is_slower = summary.figures.get("beside_finality_p99_ppm", PPM) > PPM + NOTABLE_PPM
+    # The waits during an attack have a sentence of their own.
+    if is_slower and not all(fault.deeds for fault in summary.effective_faults):
         yield (
             f"99 % of the answers came within {beside.disturbed.finality('p99')}, against "
             f"{beside.undisturbed.finality('p99')} without the faults"
         )
-    if summary.figures.get("beside_throughput_ppm", PPM) < PPM - _NOTABLE_PPM:
+    if summary.figures.get("beside_throughput_ppm", PPM) < PPM - NOTABLE_PPM:
         yield f"the faults cut throughput to {summary.throughput_ratio}"
 
 

@@ -7,6 +7,7 @@ from typing import Literal
 import msgspec
 
 from chainsim.results.money.summary.obligations import Kind
+from chainsim.results.summary_parts.work_values import Wait
 
 Completion = Literal["missed", "unknown", "apart", "complete"]
 """The settlement of the days on which service stopped, worst first. ``apart`` means complete,
@@ -57,6 +58,16 @@ class Move(msgspec.Struct, frozen=True):
     is_client: bool
 
 
+class AttackWaits(msgspec.Struct, frozen=True):
+    """The waits of the workload's requests that were open while a Byzantine validator acted."""
+
+    during: Wait
+    are_over: bool
+    """False if some were still open at the end, so that ``during`` has lower bounds."""
+    undisturbed: Wait | None
+    """The waits of the same requests in the run without faults; None if there is none."""
+
+
 class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     """Events on the ledger and among the validators, apart from settlements and outages."""
 
@@ -82,3 +93,5 @@ class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     completion: Completion = "unknown"
     moves: tuple[Move, ...] | msgspec.UnsetType = msgspec.UNSET
     """The switches between sites; unset if there were none."""
+    attack_waits: AttackWaits | msgspec.UnsetType = msgspec.UNSET
+    """Unset if no request waited while a Byzantine validator acted, and up to release 0.9.0."""

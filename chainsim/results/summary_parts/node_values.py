@@ -1,10 +1,14 @@
 """The parts of a run's summary that describe its nodes, and the faults that hit them."""
 
+from __future__ import annotations
+
 import msgspec
+from msgspec.structs import replace
 
 from chainsim.text.moments import Clock
 from chainsim.text.names import names, shown_node
 from chainsim.text.quantities import plural
+from nodes.touched import Deeds
 
 
 class Term(msgspec.Struct, frozen=True, kw_only=True):
@@ -75,6 +79,18 @@ class Censored(msgspec.Struct, frozen=True):
     """The number of these requests that the ledger accepted later; None up to release 0.7.0."""
 
 
+def shown_deeds(deeds: Deeds, clock: Clock) -> str:
+    """What a Byzantine validator did, such as ``v0: 3 withheld messages from 1.3 s``."""
+    parts = [deeds.no_attack] if deeds.no_attack else []
+    if deeds.first_us is not None:
+        counts = (
+            plural(count, "ignored request" if act == "ignored" else f"{act} message")
+            for act, count in deeds.counts.items()
+        )
+        parts.append(f"{', '.join(counts)} from {clock.at(deeds.first_us)}")
+    return f"{deeds.node}: {'; '.join(parts)}"
+
+
 class FaultLine(msgspec.Struct, frozen=True, kw_only=True):
     """One active period of a fault; ``until_us`` is None if it never ended."""
 
@@ -103,6 +119,34 @@ class FaultLine(msgspec.Struct, frozen=True, kw_only=True):
     """What the behaviour ``censor`` left out; unset for other faults."""
     leader: str | msgspec.UnsetType = msgspec.UNSET
     """The one of ``nodes`` that was the leader when the fault began, if any."""
+    deeds: tuple[Deeds, ...] | msgspec.UnsetType = msgspec.UNSET
+    """What each validator of a Byzantine fault did; unset for other faults, and up to 0.9.0."""
+
+    @property
+    def no_effect(self) -> str:
+        """Like ``nothing``, but also if no validator did anything that matters to its behaviour."""
+        if self.nothing or not self.deeds or any(deeds.counts for deeds in self.deeds):
+            return self.nothing
+        return "; ".join(dict.fromkeys(deeds.no_attack for deeds in self.deeds))
+
+    def as_carried_out(self) -> FaultLine:
+        """A Byzantine fault with only the validators that acted, from their first act on."""
+        acted = tuple(deeds for deeds in self.deeds or () if deeds.counts)
+        if not acted:
+            return self
+        nodes = tuple(deeds.node for deeds in acted)
+        return replace(
+            self,
+            nodes=nodes,
+            targets=self.targets if nodes == self.nodes else nodes,
+            from_us=min(deeds.first_us or 0 for deeds in acted),
+            leader=next((deeds.node for deeds in acted if deeds.began_as_leader), msgspec.UNSET),
+            deeds=acted,
+        )
+
+    def what_each_did(self, clock: Clock) -> list[str]:
+        """A line for each Byzantine validator; none if ``no_effect`` says it all."""
+        return [] if self.no_effect else [shown_deeds(it, clock) for it in self.deeds or ()]
 
     @property
     def places(self) -> tuple[str, ...]:

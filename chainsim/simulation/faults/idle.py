@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from enum import Enum, auto
+from enum import IntEnum, auto
 from typing import Final
 
 from chainsim.text.names import names
 from nodes.byzantine import BEHAVIOURS, Twins
 from nodes.ledger.governance.validators import IN_PROGRESS
 from nodes.ledger.receipts import Receipt
-from nodes.touched import Touched
+from nodes.touched import Deeds, Touched
 from scenarios.faults.primitives import Hostile, HostileClient, Mangle, OnLinks, Primitive
 
 NOBODY: Final = "it hit nobody"
@@ -22,24 +22,29 @@ TOO_LATE: Final = "the run ended before it began"
 ONE_AT_A_TIME: Final = "only one change of the validator set can be in progress"
 
 
-class Processes(Enum):
-    """The state of the processes that a fault selected, throughout its period."""
+class Processes(IntEnum):
+    """The state of a process that a fault selected, throughout its period. The state of several
+    processes is the greatest of theirs."""
 
     DOWN = auto()
     PAUSED = auto()
     RUNNING = auto()
-    """At least one of them ran at some time."""
+    """It ran at some time."""
     LEADING = auto()
-    """One of them ran, and is the leader at the end."""
+    """It ran, and is the leader at the end."""
+
+
+_STOPPED: Final = {
+    Processes.DOWN: "its process was down",
+    Processes.PAUSED: "its process was paused",
+}
 
 
 def reason(primitive: Primitive, touched: Touched, processes: Processes) -> str:
     """Explain why a fault's action had no effect, from what was observed while it was active."""
-    if isinstance(primitive, Hostile | HostileClient) and not touched.chances:
-        if processes is Processes.DOWN:
-            return "its process was down"
-        if processes is Processes.PAUSED:
-            return "its process was paused"
+    wraps_node = isinstance(primitive, Hostile | HostileClient)
+    if wraps_node and not touched.chances and processes in _STOPPED:
+        return _STOPPED[processes]
     if isinstance(primitive, Hostile):
         return _of_behaviour(primitive, touched, processes)
     if isinstance(primitive, OnLinks) and not touched.chances:
@@ -60,6 +65,16 @@ def _of_behaviour(primitive: Hostile, touched: Touched, processes: Processes) ->
     if not touched.unchanged:
         return "it had no message to send while the fault was active"
     return f"it changed none of the messages that it sent ({names(sorted(touched.unchanged))})"
+
+
+def no_attack(primitive: Hostile, deeds: Deeds, processes: Processes) -> str:
+    """Explain why one validator never did what its Byzantine behaviour is named for."""
+    kind = BEHAVIOURS.get(primitive.behaviour, Twins)
+    if processes in _STOPPED:
+        return _STOPPED[processes]
+    if kind.AS_PRIMARY and not deeds.has_led and processes is not Processes.LEADING:
+        return "it never led"
+    return kind.NO_ATTACK or kind.IDLE or "it sent only what an honest validator would"
 
 
 def not_triggered(matches: int, count: int) -> str:

@@ -6,6 +6,8 @@ from collections.abc import Callable, Iterable
 from hashlib import sha256
 from typing import Final
 
+from msgspec.structs import replace
+
 from chainsim.simulation.cluster import Cluster
 from chainsim.simulation.environment import STEPPED
 from chainsim.simulation.faults.interpreter import Interpreter
@@ -23,7 +25,7 @@ from consensus.cycles import break_cycles
 from consensus.encoding import encode
 from consensus.messages import Message
 from consensus.types import NodeId
-from nodes.touched import LOST
+from nodes.touched import LOST, Deeds
 from scenarios.faults import Fault
 from scenarios.faults.base import SENT, STAGE_ENDED
 from scenarios.faults.primitives import EVERYBODY, Gate, Hold
@@ -184,6 +186,10 @@ class FaultScheduler:
     def is_hostile(self, host: Host) -> bool:
         """Whether an active fault makes the node Byzantine."""
         return any(window.disguises_host(host) for window in self.active)
+
+    def deeds(self) -> dict[int, tuple[Deeds, ...]]:
+        """For each fault that has begun, what its validators have done in its latest period."""
+        return {it.index: it.latest.deeds() for it in self._planned if it.latest is not None}
 
     def is_pending(self) -> bool:
         """Whether the run must wait for a fault to begin or end, or for a node to move."""
@@ -354,11 +360,7 @@ class FaultScheduler:
     def _emit(self, now_us: int, window: Window) -> None:
         """Write a trace record of the effects of a fault's activation, if they have changed."""
         outcome = window.outcome(now_us)
-        emitted = window.emitted
-        if emitted is None or (outcome.touched, outcome.nothing) != (
-            emitted.touched,
-            emitted.nothing,
-        ):
+        if window.emitted is None or outcome != replace(window.emitted, at_us=now_us):
             window.emitted = outcome
             self._world.recorder.detail(outcome)
 

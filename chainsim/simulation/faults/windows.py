@@ -6,6 +6,8 @@ from collections.abc import Iterable, Iterator
 from hashlib import sha256
 from typing import Any, Final, TypeVar
 
+from msgspec.structs import replace
+
 from chainsim.simulation.cluster import Cluster
 from chainsim.simulation.faults import idle
 from chainsim.simulation.faults.selectors import Selection
@@ -13,9 +15,10 @@ from chainsim.simulation.host import Host
 from chainsim.simulation.links import LinkRule, chance
 from chainsim.simulation.mangling import Clogged, Flapping, Holding, Mangler, Ranks
 from chainsim.trace.records import FaultTouched
+from consensus.types import NodeId
 from nodes.byzantine import BEHAVIOURS, Disguise, HostileNode
 from nodes.byzantine.base import Behaviour
-from nodes.touched import STOPPED, Touched
+from nodes.touched import STOPPED, Deeds, Touched
 from scenarios.faults import Fault
 from scenarios.faults.primitives import (
     EVERYBODY,
@@ -96,8 +99,12 @@ class Window:
         self._first_cities: Final = {host: host.city for host in world.hosts[1:] if host.standby}
         """Where the hosts with two sites were when the fault began."""
         self._has_moves = False
-        self._incarnations: Final = [host.incarnation for host in self.hosts]
-        self._stood_still: Final = not any(host.up and not host.paused for host in self.hosts)
+        self._incarnations: Final = {host: host.incarnation for host in self.hosts}
+        self._ran: Final = {host for host in self.hosts if host.up and not host.paused}
+        if any(self.of(Hostile)):
+            validators = {host.id: host for host in self.hosts if host.kind == "validator"}
+            self.touched.nodes.update((id_, Deeds(id_)) for id_ in validators)
+            self.touched.virtual_us = lambda id_, local_us: _virtual_us(validators[id_], local_us)
         self.held_down = {host.instance for down in self.of(Down) for host in self.hit(down.nodes)}
         """The indexes of the hosts that the fault keeps down, or did before they moved."""
         self.rules: Final = tuple(
@@ -107,7 +114,7 @@ class Window:
         )
         self.links: list[tuple[int, int, LinkRule]] | None = None
         """The affected links as (sender, receiver, rule); None until computed."""
-        self.processes_at_end: idle.Processes | None = None
+        self.processes_at_end: dict[NodeId, idle.Processes] | None = None
         self.struck = False
         """Whether this ``power-loss`` fault has already cut the power."""
         self.disguises: Final[dict[int, Disguise]] = {}
@@ -232,8 +239,17 @@ class Window:
         """The record of the fault's effects so far, or of why it had none."""
         planned, touched = self.planned, dict(self.touched.counts)
         nothing = "" if touched else self._idle_reason()
-        since_us = self.began_us
-        return FaultTouched(now_us, "", planned.index, planned.kind, since_us, touched, nothing)
+        head = now_us, "", planned.index, planned.kind, self.began_us
+        return FaultTouched(*head, touched, nothing, self.deeds())
+
+    def deeds(self) -> tuple[Deeds, ...]:
+        """What each validator that the fault makes Byzantine has done so far."""
+        copies = [replace(it, counts=dict(it.counts)) for it in self.touched.nodes.values()]
+        for deeds in copies:
+            if not deeds.attacked:
+                process = (self.processes_at_end or self.processes())[deeds.node]
+                deeds.no_attack = idle.no_attack(next(self.of(Hostile)), deeds, process)
+        return tuple(copies)
 
     def _idle_reason(self) -> str:
         touched = self.touched
@@ -247,22 +263,29 @@ class Window:
         primitives = self.planned.primitives
         if not primitives:
             return idle.NOT_ORDERED
-        return idle.reason(primitives[-1], touched, self.processes_at_end or self.processes())
+        states = (self.processes_at_end or self.processes()).values()
+        return idle.reason(primitives[-1], touched, max(states, default=idle.Processes.DOWN))
 
-    def processes(self) -> idle.Processes:
-        """The state of the selected nodes' processes from the start of the fault until now."""
-        hosts = self.hosts
-        has_booted = self._incarnations != [host.incarnation for host in hosts]
-        has_resumed = any(host.resumed_us > self.began_us for host in hosts)
-        if self._stood_still and not (has_booted or has_resumed):
-            return idle.Processes.PAUSED if any(host.up for host in hosts) else idle.Processes.DOWN
-        leads = any(getattr(host.node, "leader", "") == host.id for host in hosts)
+    def processes(self) -> dict[NodeId, idle.Processes]:
+        """The state of each selected node's process from the start of the fault until now."""
+        return {host.id: self._process(host) for host in self.hosts}
+
+    def _process(self, host: Host) -> idle.Processes:
+        has_booted = host.incarnation != self._incarnations[host]
+        if not (host in self._ran or has_booted or host.resumed_us > self.began_us):
+            return idle.Processes.PAUSED if host.up else idle.Processes.DOWN
+        leads = getattr(host.node, "leader", "") == host.id
         return idle.Processes.LEADING if leads else idle.Processes.RUNNING
 
     def reseed(self) -> None:
         """Reseed the fault's random streams after ``World.reseed``."""
         for name, stream in self._streams:
             stream.reseed(self._world.settings.seed, name + self._world.reseeded)
+
+
+def _virtual_us(host: Host, local_us: int) -> int:
+    """The virtual time of the event that a host is handling at ``local_us`` of its own clock."""
+    return local_us if host.clock is None else host.clock.read_at_us
 
 
 def _rule(window: Window, number: int, primitive: Primitive, now_us: int) -> LinkRule | None:

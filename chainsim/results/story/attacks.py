@@ -1,0 +1,51 @@
+"""Says which Byzantine validators did not attack, and how long users waited for those that did."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from chainsim.results.outcome import Outcome
+from chainsim.results.story.names import Names
+from chainsim.results.story.network import NOTABLE_PPM
+from chainsim.results.summary import RunSummary
+from chainsim.text.prose import listed
+from chainsim.text.quantities import plural, seconds
+from scenarios.units import PPM
+
+
+def missing_attacks(summary: RunSummary, names: Names) -> Iterator[str]:
+    """Yield clauses on the Byzantine validators that did nothing in any of their faults."""
+    every = [deeds for fault in summary.faults for deeds in fault.deeds or ()]
+    acted = {deeds.node for deeds in every if deeds.counts}
+    reasons = {deeds.node: deeds.no_attack for deeds in every if deeds.node not in acted}
+    for reason in dict.fromkeys(reasons.values()):
+        first, *others = (node for node in reasons if reasons[node] == reason)
+        yield f"there was no attack by {names.of([first])}: {reason}"
+        if others:
+            yield f"the same holds for {names.of(others)}"
+
+
+def delay(summary: RunSummary, outcome: Outcome) -> str:
+    """A clause on the waits during an attack that broke no rule; empty if there were none, or if
+    the run without faults shows that they were as usual."""
+    waits = summary.highlights and summary.highlights.attack_waits
+    if not waits or outcome.violated:
+        return ""
+    during, usual = waits.during, waits.undisturbed
+    bound = "" if waits.are_over else "at least "
+    median, longest = bound + seconds(during.p50), bound + seconds(during.max)
+    figures = f"the median wait was {median} and the longest {longest}"
+    if during.requests == 1:
+        figures = f"the wait was {longest}"
+    requests = plural(during.requests, "request")
+    if usual is None:
+        return f"during the attack, {figures} ({requests})"
+    limit = PPM + NOTABLE_PPM
+    if during.p50 * PPM <= usual.p50 * limit and during.max * PPM <= usual.max * limit:
+        return ""
+    # The run without faults lacks all of them, so it can't tell which one is to blame.
+    is_only_cause = all(fault.behaviour for fault in summary.effective_faults)
+    cause = "the attack" if is_only_cause else "the attack and the other faults"
+    against = listed([seconds(usual.p50), seconds(usual.max)][: during.requests])
+    without = "it" if is_only_cause else "them"
+    return f"{cause} slowed {requests}: {figures}, against {against} without {without}"

@@ -1,0 +1,62 @@
+"""Compares the messages that an honest node asked to send with those that its behaviour sent."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from itertools import repeat
+from operator import eq, is_
+
+from consensus.effects import Broadcast, Effect, Send
+from consensus.messages import Message
+from consensus.types import NodeId
+from nodes.touched import Act
+
+Sending = tuple[NodeId, Message]
+
+
+def alterations(honest: Iterable[Effect], done: Iterable[Effect]) -> Iterator[tuple[Act, Message]]:
+    """Yield each message that was changed, added or withheld, once per receiver. Messages are
+    compared by value, because a forgery may turn out to be the original."""
+    missing, extra = _unmatched(sendings(honest), sendings(done), eq)
+    replaced = {*map(_step, missing)} & {*map(_step, extra)}
+    for sending in extra:
+        yield "changed" if _step(sending) in replaced else "added", sending[1]
+    for sending in missing:
+        if _step(sending) not in replaced:
+            yield "withheld", sending[1]
+
+
+def difference(honest: Iterable[Effect], done: Iterable[Effect]) -> int:
+    """Count the messages that a Byzantine node built anew, added or dropped, once per receiver."""
+    asked, actual = sendings(honest), sendings(done)
+    return 0 if asked == actual else max(map(len, _unmatched(asked, actual, is_)))
+
+
+def _unmatched(
+    asked: list[Sending], actual: list[Sending], are_same: Callable[[Message, Message], bool]
+) -> tuple[list[Sending], list[Sending]]:
+    """The sendings that were only asked for, and those that only happened."""
+    missing, extra = [], list(actual)
+    for to, message in asked:
+        for place, (receiver, other) in enumerate(extra):
+            if receiver == to and are_same(message, other):
+                del extra[place]
+                break
+        else:
+            missing.append((to, message))
+    return missing, extra
+
+
+def _step(sending: Sending) -> object:
+    return sending[0], sending[1].TYPE, sending[1].slot()
+
+
+def sendings(effects: Iterable[Effect]) -> list[Sending]:
+    """Each message that ``effects`` send, with its receiver."""
+    pairs = []
+    for effect in effects:
+        if isinstance(effect, Send):
+            pairs.append((effect.to, effect.message))
+        elif isinstance(effect, Broadcast):
+            pairs += zip(effect.to, repeat(effect.message))
+    return pairs

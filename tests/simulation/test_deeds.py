@@ -1,0 +1,158 @@
+"""A run tells each Byzantine validator by what it did, and an attack by the waits during it."""
+
+from __future__ import annotations
+
+from functools import cache
+
+import pytest
+from msgspec import UNSET
+from msgspec.structs import replace
+
+from chainsim.results.outcome import outcome_of
+from chainsim.results.story.facts import story_of
+from chainsim.results.story.wording import sentences_of
+from chainsim.results.summary import RunSummary, from_json, to_json
+from chainsim.runs.build import build
+from chainsim.runs.recorded import summarise
+from scenarios.loader import load_text
+
+SECOND = 1_000_000
+BOTH = pytest.mark.parametrize("protocol", ["pbft", "qbft"])
+SCENARIO = """
+schema = 4
+name = "deeds"
+duration = "30s"
+consensus = {{ protocol = "{protocol}", signatures = "fast" }}
+network = {{ jitter = 0, latency = {{ kind = "constant", value = "10ms" }} }}
+genesis.include = "cash"
+workload = [{{ kind = "transfers", rate = "2/s", start = "1s", stop = "2500ms" }}]
+validators = {validators}
+faults = [{faults}]
+expect = {{ {expect} }}
+"""
+
+
+def byzantine(behaviour: str, *nodes: str, more: str = 'at = "0s"') -> str:
+    return f'{{ kind = "byzantine", behaviour = "{behaviour}", nodes = {[*nodes]}, {more} }}'
+
+
+@cache
+def run(*faults: str, protocol: str = "pbft", validators: int = 4, expect: str = "") -> RunSummary:
+    fields = {"protocol": protocol, "validators": validators, "expect": expect}
+    scenario = load_text(SCENARIO.format(faults=", ".join(faults), **fields))
+    return summarise(scenario, build(scenario, memoise=True).run(), 0)
+
+
+def story(summary: RunSummary) -> str:
+    return " ".join(sentences_of(story_of(summary)))
+
+
+def never_led(protocol: str = "pbft") -> RunSummary:
+    return run(byzantine("equivocate", "v0", "v6"), protocol=protocol, validators=7)
+
+
+@BOTH
+def test_of_two_equivocators_only_the_one_that_led_is_told_as_acting(protocol: str) -> None:
+    summary = never_led(protocol)
+    assert "v0 (the leader) sent conflicting proposals" in story(summary)
+    assert "There was no attack by v6: it never led." in story(summary)
+    assert "no proof against" not in story(summary)
+    (planned,), (drawn,) = summary.faults, summary.effective_faults
+    assert (planned.nodes, planned.from_us) == (("v0", "v6"), 0)
+    assert drawn.nodes == ("v0",)
+    assert SECOND < drawn.from_us < SECOND + 50_000
+    assert planned.what_each_did(summary.clock)[1] == "v6: it never led"
+    assert from_json(to_json(summary).encode()).faults == summary.faults
+
+
+@BOTH
+def test_the_check_of_accusations_names_a_leader_whose_proposals_prove_its_guilt(
+    protocol: str,
+) -> None:
+    (check,) = (it for it in never_led(protocol).checks if it.name == "no-honest-accused")
+    assert check.detail == "only Byzantine validators were accused: v0"
+
+
+def test_a_summary_without_deeds_accuses_no_member_of_a_group() -> None:
+    summary = never_led()
+    stored = replace(summary, faults=(replace(summary.faults[0], deeds=UNSET),))
+    assert "sent conflicting proposals" not in story(stored)
+    assert "who did what was not recorded" in story(stored)
+
+
+@BOTH
+def test_an_accomplice_without_a_conflict_has_no_effect_but_keeps_its_counts(protocol: str) -> None:
+    summary = run(byzantine("accomplice", "v3"), protocol=protocol)
+    (fault,) = summary.faults
+    assert fault.touched
+    assert (fault.nothing, fault.no_effect) == ("", "it never voted for two batches")
+    assert (summary.exit_code, outcome_of(summary).concerns) == (0, ("idle-faults",))
+    assert "both sides" not in story(summary)
+    assert "The planned faults had no effect" in story(summary)
+
+
+def test_an_accomplice_that_keeps_back_a_vote_that_a_peer_lacks_is_told_as_withholding() -> None:
+    lost = '{ kind = "mangle", from = "v3", drop = true, at = "0s", for = "1500ms" }'
+    down = '{ kind = "crash", node = "v2", at = "0s", for = "9s" }'
+    text = story(run(byzantine("accomplice", "v3"), lost, down))
+    assert "v3 withheld messages from some validators" in text
+
+
+def test_a_forgery_that_equals_the_original_is_no_attack() -> None:
+    # Each batch has one request, so the reverse order is the same order.
+    summary = run(byzantine("equivocate", "v0", more='changes = ["order"]'))
+    assert summary.faults[0].no_effect == "it led, but never proposed two batches"
+
+
+def test_a_follower_with_wrong_digests_is_not_told_as_swapping_proposals() -> None:
+    assert "v2 sent altered messages" in story(run(byzantine("wrong-digest", "v2")))
+
+
+@BOTH
+def test_votes_that_a_coalition_signs_count_for_the_owner_of_the_key(protocol: str) -> None:
+    down = '{ kind = "crash", node = "v6", at = "0s", for = "9s" }'
+    summary = run(byzantine("collude", "v0", "v6"), down, protocol=protocol, validators=7)
+    leader, member = summary.faults[0].deeds
+    assert (leader.began_as_leader, member.began_as_leader) == (True, False)
+    assert member.counts.keys() == {"conflicting"}
+    assert member.first_us == leader.first_us
+
+
+def test_deeds_have_virtual_times_even_if_the_clock_is_wrong() -> None:
+    skew = '{ kind = "skew", node = "v2", by = "400ms", at = "0s" }'
+    summary = run(byzantine("conflicting-votes", "v2"), skew)
+    assert SECOND < summary.faults[0].deeds[0].first_us < SECOND + 50_000
+
+
+SLOW = byzantine("delay-proposals", "v0", more='delay = "400ms"')
+
+
+@BOTH
+def test_a_slowing_attack_is_told_with_the_waits_during_it(protocol: str) -> None:
+    summary = run(SLOW, protocol=protocol)
+    assert summary.highlights.attack_waits.during.max > 400_000
+    assert "During the attack, the " in story(summary)
+    assert "slowed" not in story(summary)  # that is unknown without a comparison
+
+
+@BOTH
+def test_a_slowing_attack_is_compared_with_the_run_without_faults(protocol: str) -> None:
+    summary = run(SLOW, protocol=protocol, expect='beside = "undisturbed"')
+    waits = summary.highlights.attack_waits
+    assert waits.undisturbed.requests == waits.during.requests
+    assert waits.undisturbed.max < 100_000 < 400_000 < waits.during.max
+    assert "The attack slowed " in story(summary)
+
+
+def test_the_waits_of_a_short_attack_leave_out_the_requests_after_it() -> None:
+    summary = run(
+        byzantine("delay-proposals", "v0", more='delay = "200ms", at = "0s", for = "1400ms"')
+    )
+    waits = summary.highlights.attack_waits
+    assert (waits.during.requests, summary.transactions.final) == (1, 3)
+
+
+def test_an_attack_that_slows_nothing_is_not_told_as_slowing() -> None:
+    summary = run(byzantine("false-reply", "v3"), expect='beside = "undisturbed"')
+    assert summary.highlights.attack_waits
+    assert "wait" not in story(summary)
