@@ -20,6 +20,7 @@ from rich.table import Table
 
 import chainsim
 from tools.acceptance import (
+    attacks,
     bugs,
     capacity,
     credit,
@@ -74,6 +75,7 @@ AREAS: dict[str, Area] = {
     "speed": (speed.steps, speed.verdicts),
     "verdicts": (verdicts.steps, verdicts.verdicts),
     "service": (service.steps, service.verdicts),
+    "attacks": (attacks.steps, attacks.verdicts),
     "capacity": (capacity.steps, capacity.verdicts),
     "overload": (overload.steps, overload.verdicts),
     "operators": (operators.steps, operators.verdicts),

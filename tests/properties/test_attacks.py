@@ -1,0 +1,28 @@
+"""What generated runs say about their Byzantine validators agrees with their traces."""
+
+from collections import Counter
+
+import pytest
+
+from scenarios.faults.byzantine import NAMES
+from tests.cases import sized
+from tests.properties.attack_relations import examine
+from tests.properties.attacks import attack_market
+
+
+def test_generated_attacks_have_every_behaviour_under_both_protocols():
+    drawn = {"pbft": set(), "qbft": set()}
+    for market in map(attack_market, range(90)):
+        drawn[market["consensus"]["protocol"]] |= {it.get("behaviour") for it in market["faults"]}
+    assert set(NAMES) - drawn["pbft"] == {"alter-messages"}  # it is only for external protocols
+    assert drawn["pbft"] - drawn["qbft"] == {"bogus-new-view", "bogus-view-change", "usurp-view"}
+
+
+@pytest.mark.slow
+def test_every_relation_applies_and_holds_in_generated_attacks():
+    applied = Counter()
+    for seed in sized((0, 1, 20, 24, 51), range(90)):
+        findings = examine(seed)
+        assert (seed, findings.broken) == (seed, [])
+        applied.update(findings.applied)
+    assert [name for name, count in applied.items() if not count] == []
