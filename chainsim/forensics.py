@@ -13,10 +13,11 @@ from pathlib import Path
 import msgspec
 
 from chainsim.results import run_folder
+from chainsim.results.misbehaviour.logs import Investigation, Logs
 from chainsim.results.run_result import RunResult
 from chainsim.results.summary import from_json
 from chainsim.runs.build import build
-from chainsim.runs.investigation import Archive, Investigation
+from chainsim.runs.investigation import archive_of
 from chainsim.runs.recorded import play
 from chainsim.runs.replay import (
     CHANGED,
@@ -44,12 +45,12 @@ def investigate_scenario(
 ) -> tuple[Investigation, str]:
     """Runs and investigates ``scenario``; also returns the run's digest."""
     simulation = build(scenario, Recorder(), baseline="unread")
-    archive = Archive(simulation)
+    archive = archive_of(simulation)
     result, _ = play(simulation, progress)
     return _judged(archive, result), result.digest
 
 
-def _judged(archive: Archive, result: RunResult) -> Investigation:
+def _judged(archive: Logs, result: RunResult) -> Investigation:
     return msgspec.structs.replace(archive.investigate(), interrupted=result.ended == "interrupted")
 
 
@@ -67,9 +68,9 @@ def investigate_run(
     if recorded is not None and recorded.real:
         if not (folder / run_folder.TRACE).exists():
             raise NotReproducible(REAL)
-        return _completed(Archive(simulation).investigate(), folder, REAL)
+        return _completed(archive_of(simulation).investigate(), folder, REAL)
     comparison = comparison_with(folder, recorded, simulation.recorder)
-    archive = Archive(simulation)
+    archive = archive_of(simulation)
     result, _ = play(simulation, progress)
     complete = recorded is not None and "interrupted" not in (recorded.ended, result.ended)
     if recorded is None or not complete or recorded.digest == result.digest:

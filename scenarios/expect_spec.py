@@ -102,7 +102,7 @@ class Expect(Table, frozen=True, kw_only=True):
     finality_p99: Duration | None = None
     """99 % of the transactions are final within this time."""
     culprits: tuple[Name, ...] | None = None
-    """Misbehaviour is proven against exactly these validators."""
+    """Misbehaviour is proven against exactly these validators; a fork's culprits may be added."""
     sometimes: tuple[str, ...] = ()
     """Events and fault kinds that must occur at least once, to rule out a vacuous pass."""
     halt_alone_never: tuple[Group, ...] = ()

@@ -21,9 +21,11 @@ from chainsim.results.complaints import complaints
 from chainsim.results.money.summary import wording
 from chainsim.results.outcome import outcome_of
 from chainsim.results.run_result import RunResult
+from chainsim.results.story.facts import story_of
 from chainsim.results.summary import RunSummary
 from chainsim.results.verdict import counted, full_verdict
 from chainsim.stress_testing.ranking import Ranking
+from chainsim.terminal.fork import fork_text
 from chainsim.terminal.layout import UNICODE
 from chainsim.text.foreign import harmless
 from scenarios.files.summary import FileSummary
@@ -57,17 +59,23 @@ class Outcome:
     def _details(self) -> Table | None:
         return None
 
+    def _lead(self) -> str:
+        """Lines that come before the heading; usually none."""
+        return ""
+
     def __repr__(self) -> str:
-        return harmless("\n  ".join((self._heading(), *self.failures)))
+        lines = "\n  ".join((self._heading(), *self.failures))
+        return harmless("\n\n".join(filter(None, (self._lead(), lines))))
 
     def _mark(self) -> str:
         return "✓" if self.ok else "✗"
 
     def _repr_html_(self) -> str:
         items = "".join(f"<li>{as_html(line)}</li>" for line in self.failures)
-        details = self._details()
+        lead, details = self._lead(), self._details()
         return without_math(
-            f"<p><b>{self._mark()}</b> {as_html(self._heading())}</p>"
+            (f"<pre>{as_html(lead)}</pre>" if lead else "")
+            + f"<p><b>{self._mark()}</b> {as_html(self._heading())}</p>"
             + (f"<ul>{items}</ul>" if items else "")
             + (details._repr_html_() if details else "")
         )
@@ -97,6 +105,9 @@ class Run(Outcome):
         self.warnings: Final = summary.warnings
         """Warnings about the data files, such as unread columns, or about a schedule's steps."""
         self.digest: Final = summary.digest
+        self.fork: Final = summary.fork or None
+        """The branches, their differences and the culprits if the ledger forked; else None. A run
+        stored by release 0.9.0 or earlier has None even then."""
         self.exit_code = ExitCode(summary.exit_code)
         self.verdict = full_verdict(summary)
         self.failures = tuple(complaints(summary, scenario.expect))
@@ -204,6 +215,10 @@ class Run(Outcome):
 
     def _mark(self) -> str:
         return UNICODE.of(outcome_of(self.summary).tone)
+
+    def _lead(self) -> str:
+        account = self.fork and story_of(self.summary, self.scenario).fork
+        return fork_text(account) if account else ""
 
     def _heading(self) -> str:
         summary = self.summary

@@ -14,7 +14,7 @@ from chainsim.external.commands import require_internal
 from chainsim.results import run_folder
 
 if TYPE_CHECKING:
-    from chainsim.runs.investigation import Investigation
+    from chainsim.results.misbehaviour.logs import Investigation
     from consensus.declaration import Declaration
     from scenarios.schema import Scenario
 

@@ -37,6 +37,7 @@ CAPTIONS: Final = {
     "explore-twins": "One block in each of the first views, for Twins schedules",
     "failing-disks": "Slow disks, full disks, bit rot and lost fsyncs",
     "forced-view-changes": "Each primary in turn is cut off until it is replaced",
+    "fork-bond": "Two exchanges collude, and one bill gets two owners",
     "freeze-races-transfer": "Freeze orders race transfers out of the accounts",
     "future-flood": "A validator floods its peers with early votes",
     "gridlock": "Three payments block each other until netted",

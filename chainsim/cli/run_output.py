@@ -17,7 +17,9 @@ if TYPE_CHECKING:
 def show(summary: RunSummary, scenario: Scenario | None = None, *, as_json: bool) -> None:
     """Prints the summary to standard output, as JSON or as text."""
     if as_json:
-        output.write_json(summary)
+        from chainsim.results.summary import fork_first
+
+        output.write_json(fork_first(summary))
         return
     from chainsim.terminal.summary import print_summary
 
@@ -35,6 +37,9 @@ def next_steps(summary: RunSummary) -> list[tuple[str, str]]:
     timeline = f"{output.invocation()} replay {folder} --timeline"
     folder += flag(summary.protocol)
     steps = [("replay", f"{output.invocation()} replay {folder} --verify")]
+    if summary.fork and summary.fork.proofs:
+        proof = shlex.quote(f"{summary.run_dir}/{summary.fork.proofs[0].evidence}")
+        steps.append(("check a proof", f"{output.invocation()} verify {proof}"))
     if summary.exit_code in (ExitCode.SAFETY, ExitCode.LIVENESS):
         steps.append(("timeline", timeline))
         steps.append(("shrink", f"{output.invocation()} shrink {folder}"))

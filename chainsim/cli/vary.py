@@ -302,6 +302,9 @@ def _show(rows: Sequence[Row], answer: Capacity | None) -> None:
             console.print(f"{verdict}: no violation, but {PHRASES[harm]}", style="yellow")
     if any(row.verdict == "unmet" for row in rows):
         console.print("unmet: no violation, but an expectation of the scenario failed", style="dim")
+    if forks := sum(bool(row.money.story and row.money.story.fork) for row in rows):
+        note = "their figures describe one branch, or a mix of branches"
+        console.print(f"the ledger forked in {forks} of {len(rows)} runs; {note}", style="red")
     if any(row.rising for row in rows):
         console.print("at least: a lower bound, because requests were still pending", style="dim")
     for fault, runs in Counter(fault for row in rows for fault in set(row.idle)).items():

@@ -15,6 +15,7 @@ from chainsim.report.compared_money import (
 )
 from chainsim.report.compared_settings import MAX_SETTINGS, Edits, Setting, describe, edits_of
 from chainsim.report.plain_words import plain
+from chainsim.results.fork.wording import headline, scope
 from chainsim.results.outcome import outcome_of
 from chainsim.results.story.alarms import holdings
 from chainsim.results.story.facts import story_of
@@ -65,7 +66,12 @@ def in_words(
     edits = edits_of(settings)
     is_change = effect is not None
     money = money_result(names, summaries, effect)
-    lines = [money]
+    lines = [
+        f"{name}: {headline(run.fork)}, and its figures were measured {scope(run.fork)}."
+        for name, run in zip(names, summaries, strict=True)
+        if run.fork
+    ]
+    lines.append(money)
     if _is_related(summaries, edits):
         changes = describe(edits, names, wordings, is_change=is_change)
         lines.append(sentences(changes or [_same_settings(summaries)]))

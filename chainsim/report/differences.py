@@ -23,6 +23,7 @@ from chainsim.report.compared_settings import ABSENT, aligned
 from chainsim.report.comparison_words import change_between, in_words
 from chainsim.report.observed import read_summary
 from chainsim.results import run_folder
+from chainsim.results.fork.wording import side
 from chainsim.results.measured import FORMATS
 from chainsim.results.money.summary import credit_wording, wording
 from chainsim.results.money.summary.values import Line, TotalHarm
@@ -267,6 +268,7 @@ def _validators(summary: RunSummary) -> dict[str, str]:
         + ("unknown" if node.untraced else "" if node.up else node.standing or "down")
         + ("" if node.active or not node.up else ", changing view")
         + (f", {node.came_and_went}" if node.came_and_went else "")
+        + (f", {side(summary, node)}" if summary.fork and node.up else "")
         for node in (*summary.nodes, *summary.observers)
     }
 

@@ -127,4 +127,5 @@ def _setting(summary: RunSummary) -> str:
     when = f"from {clock.span(0, end_us)}" if clock.is_real else f"for {seconds(end_us)}"
     if clock.is_real and clock.date(0) != clock.date(end_us):
         when = f"from {clock.date(0)} to {clock.date(end_us)}"
-    return f"{where}, {members} kept a common ledger {when}"
+    is_split = any(check.name == "agreement" and not check.ok for check in summary.checks)
+    return f"{where}, {members} {'ran' if is_split else 'kept a common ledger'} {when}"

@@ -33,6 +33,7 @@ from chainsim.report.observed import Observed
 from chainsim.report.style import DASHES, STATES, Strokes
 from chainsim.report.templates import environment
 from chainsim.results.changes import wording as changes_wording
+from chainsim.results.fork.wording import scope, side
 from chainsim.results.money.summary import row_wording as wording
 from chainsim.results.money.summary import wording as money_wording
 from chainsim.results.money.summary.market_values import auction_overview
@@ -115,6 +116,8 @@ def page(observed: Observed) -> str:
             notes=notes(summary),
             story=story,
             sentences_of=sentences_of,
+            scope=scope,
+            side=side,
             narrative=narrative(summary, observed.requests),
             cause=cause(observed),
             money_cause=money_cause(observed),
@@ -313,8 +316,8 @@ def _packed(value: Any) -> str:
 
 def _evidence(observed: Observed) -> list[dict[str, str]]:
     """Each proof of misbehaviour for the page: validator, kind, file name and file content."""
-    found = []
-    for number, line in enumerate(observed.summary.misbehaviour):
+    found, fork = [], observed.summary.fork
+    for number, line in enumerate((*(fork.proofs if fork else ()), *observed.summary.misbehaviour)):
         text = ""
         if line.evidence and number < MAX_PROOFS:
             try:

@@ -75,6 +75,11 @@ class AgreedChain(Sequence[Block]):
         # Forked processes share the file's position, so a read must not depend on it.
         return self._decoder.decode(os.pread(file.fileno(), length, start))
 
+    def at(self, height: int) -> Block | None:
+        """The block at a height; None if there is none."""
+        block = self._blocks.get(height)
+        return None if block is None else self._read(block)
+
     def __len__(self) -> int:
         return len(self._blocks)
 

@@ -9,17 +9,18 @@ from msgspec.structs import replace
 
 from chainsim.checks import CheckContext, CheckResult, CheckSuite
 from chainsim.checks.context import RunEnd
-from chainsim.results.agreed_chain import AgreedChain
 from chainsim.results.changes.causes import Causes
 from chainsim.results.changes.outcomes import Outcomes
 from chainsim.results.changes.totals import compare
 from chainsim.results.changes.values import Changes
 from chainsim.results.downtime.yearly import Downtime
 from chainsim.results.expectations import Facts, evaluate, exit_code
+from chainsim.results.fork.finder import ForkFinder
 from chainsim.results.history import History
 from chainsim.results.log_table import log_delays, log_lines
 from chainsim.results.measures import Measures, pace
 from chainsim.results.misbehaviour.equivocation import Equivocations
+from chainsim.results.misbehaviour.logs import Logs
 from chainsim.results.money.baseline import Join
 from chainsim.results.money.clock import planned_openings
 from chainsim.results.money.curve import curves
@@ -47,7 +48,7 @@ from chainsim.simulation.world import World
 from chainsim.text.moments import clock_of
 from chainsim.trace.availability import Availability
 from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import Executed
+from consensus.crypto import Scheme
 from consensus.types import NodeId
 from scenarios.market.genesis import decimals_of, has_assets
 from scenarios.plan.openings import hours_of
@@ -74,9 +75,11 @@ class Measurement:
         plan: Sequence[Submission] | None,
         client_of: Callable[[str], NodeId],
         downtime: Callable[[], Downtime | None],
+        scheme: Scheme,
     ) -> None:
         """``plan`` has the scenario's submissions; a deployed network has none.
-        ``downtime`` computes the expected downtime per year, which takes further simulations."""
+        ``downtime`` computes the expected downtime per year, which takes further simulations.
+        ``scheme`` verifies the signatures in proofs."""
         context, audit = suite.cluster.context, suite.audit
         assert audit is not None, "a run has a genesis"
         self._scenario = scenario
@@ -106,7 +109,9 @@ class Measurement:
         )
         self._watchers: Final = Watchers(context.watchers)
         self._away: Final = AwayLog(context.availability(world.faults.fault))
-        self._chain: Final = AgreedChain()
+        logs = Logs(world, context, self.history.epochs, scheme, scenario.consensus.protocol)
+        self.forks: Final = ForkFinder(scenario, suite, logs)
+        self._chain: Final = self.forks.tree.chain
         self._sealed: Tables | None = None
         """The tables at the end of the measured run; None unless the run continued."""
 
@@ -118,13 +123,8 @@ class Measurement:
         evidence = Equivocations(self.history, self._context)
         for each in (self._suite, self.history, self.log, self.service, evidence, self._watchers):
             each.listen(recorder)
-        recorder.subscribe(Executed, self._keep_block)
+        self.forks.listen(recorder)
         Availability.subscribe(recorder, self._away.follow)
-
-    def _keep_block(self, record: Executed) -> None:
-        """Stores the first block that an honest validator executes at each height."""
-        if record.block is not None and record.node in self._context.honest:
-            self._chain.add(record.sequence, record.block)
 
     def seal(self, ended: Ending, at_us: int) -> None:
         """End the measured part of the run, and freeze its digest and tables. Later events serve
@@ -134,6 +134,7 @@ class Measurement:
         recorder.seal()
         self._suite.listen(recorder)
         self.log.listen(recorder)
+        self.forks.listen(recorder)
 
     def requests(self, at_us: int, service: Service | None = None) -> Requests:
         """The table of requests at the present time, ``at_us``."""
@@ -210,10 +211,12 @@ class Measurement:
         )
         measures, planned = Measures(tables), tables.requests.planned
         obligations = replace(tables.settlements.owed, decimals=dict(decimals_of(scenario)))
+        fork = self.forks.fork()
         facts = Facts(
             checks=checks,
             figures=measures.figures,
             culprits=[culprit for culprit, _ in measures.evidence],
+            fork_culprits=fork.culprits if fork else (),
             receipts=Receipts(chain),
             submissions=[(row.plan, row.number or -row.ticket) for row in planned if row.plan],
             requests=tables.requests,
@@ -252,6 +255,7 @@ class Measurement:
             height=len(chain),
             messages=messages,
             checks=checks,
+            fork=fork,
         )
 
     def _compared(self, tables: Tables, baseline: Reference) -> tuple[Tables, Changes]:

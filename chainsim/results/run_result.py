@@ -12,6 +12,7 @@ from chainsim.checks.context import RunEnd
 from chainsim.checks.results import all_receipts
 from chainsim.exit_codes import ExitCode
 from chainsim.results.changes.values import Changes
+from chainsim.results.fork.values import Fork
 from chainsim.results.log_table import LogLine
 from chainsim.results.measures import Measures
 from chainsim.results.money.clock import RealCalendar
@@ -76,6 +77,8 @@ class RunResult(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     log_lines: Sequence[LogLine] = ()
     """The outcome of each row of the scenario's logs."""
     calendar: RealCalendar | None = None
+    fork: Fork | None = None
+    """The branches of the ledger, if honest validators executed conflicting blocks."""
 
     @property
     def ok(self) -> bool:

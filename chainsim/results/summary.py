@@ -11,6 +11,7 @@ from typing import Any, Literal, get_args
 import msgspec
 
 from chainsim.results.changes.values import Changes
+from chainsim.results.fork.values import Fork
 from chainsim.results.measured import Measured, worth_showing
 from chainsim.results.money.figures import money_figure
 from chainsim.results.money.summary.market_values import Settlement
@@ -79,6 +80,7 @@ __all__ = [
     "Transactions",
     "Wait",
     "WatcherLine",
+    "fork_first",
     "from_json",
     "to_json",
 ]
@@ -174,6 +176,15 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
     """Further events for the run's story; None up to release 0.7.0."""
     schedule: ScheduleRun | msgspec.UnsetType = msgspec.UNSET
     """Only in a run of the protocol alone, which has no transactions, figures or ledger."""
+    fork: Fork | msgspec.UnsetType | None = msgspec.UNSET
+    """None unless honest validators executed conflicting blocks; unset up to release 0.9.0, and in
+    a run of the protocol alone."""
+
+    @property
+    def has_unrecorded_fork(self) -> bool:
+        """Whether the run ended with a fork, but its release did not record the branches."""
+        is_split = any(it.name == "agreement" and not (it.ok or it.repair) for it in self.checks)
+        return is_split and self.fork is msgspec.UNSET
 
     @property
     def is_cut_short(self) -> bool:
@@ -261,9 +272,14 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
         return str(self.measured.get(f"finality_{name}") or seconds(None))
 
 
+def fork_first(summary: RunSummary) -> object:
+    """The summary for a JSON encoder. A fork comes before all other fields."""
+    return {"fork": None, **msgspec.to_builtins(summary)} if summary.fork else summary
+
+
 def to_json(summary: RunSummary, *, indent: int = 0) -> str:
     """Serialises the summary as one JSON object, ending in a newline."""
-    encoded = msgspec.json.encode(summary)
+    encoded = msgspec.json.encode(fork_first(summary))
     return (msgspec.json.format(encoded, indent=indent) if indent else encoded).decode() + "\n"
 
 

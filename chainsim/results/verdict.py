@@ -9,6 +9,7 @@ from typing import Final, Literal, NamedTuple
 
 from chainsim.exit_codes import ExitCode
 from chainsim.results.changes.wording import outage_of
+from chainsim.results.fork import wording as fork_wording
 from chainsim.results.money.summary import credit_wording, wording
 from chainsim.results.money.summary.row_wording import still_due
 from chainsim.results.outcome import LONG_OUTAGE_US, idle_faults, outcome_of
@@ -67,13 +68,19 @@ def verdict(summary: RunSummary) -> str:
 
 def result_line(summary: RunSummary) -> str:
     """The closing line below a run's story: only the result, with the counts of checks."""
-    return f"{conclusion(outcome_of(summary), summary.exit_code)}: {_counts(summary)}"
+    return f"{_result(summary)}: {_counts(summary)}"
+
+
+def _result(summary: RunSummary) -> str:
+    result = conclusion(outcome_of(summary), summary.exit_code)
+    return f"{fork_wording.headline(summary.fork)}; {result}" if summary.fork else result
 
 
 def headline(summary: RunSummary) -> tuple[str, ...]:
     """The phrases that begin the closing line: the result, the most serious others that fit, and
-    the counts of checks if there is still room. Only a violation stands before the money."""
-    result = conclusion(outcome_of(summary), summary.exit_code)
+    the counts of checks if there is still room. Only a violation or a fork stands before the
+    money."""
+    result = _result(summary)
     room = (MAX_LINES - 1) * LINE_WIDTH + LINE_WIDTH // 2 - len(result)
     before, after = list[str](), list[str]()
     for phrase in _serious(summary):
@@ -81,6 +88,7 @@ def headline(summary: RunSummary) -> tuple[str, ...]:
             ExitCode.OK: phrase.topic != "repair",
             ExitCode.EXPECTATION: phrase.topic == "money",
         }.get(ExitCode(summary.exit_code))
+        leads = leads and not summary.fork
         long = phrase.long if before or after else shorten(phrase.long, room, placeholder=" ...")
         for words in (long, phrase.short):
             line = ([*before, words], after) if leads else (before, [*after, words])
@@ -116,15 +124,15 @@ def _with_notes(summary: RunSummary) -> tuple[list[str], list[str]]:
     """The phrases of the closing line, and the notes that it has no room for."""
     found = (
         *(phrase.long for phrase in _omitted(summary)),
-        wording.late(summary.money),
-        still_due(summary.obligations),
-        wording.delayed(summary.money),
+        _on_branch(summary, wording.late(summary.money)),
+        _on_branch(summary, still_due(summary.obligations)),
+        _on_branch(summary, wording.delayed(summary.money)),
         *losses(summary),
         *summary.notes,
         *(fault.note for fault in summary.faults),
         *full_windows(summary.service),
         *saturation(summary.resources),
-        *lag(summary.nodes, summary.faults, summary.observers),
+        *laggards(summary),
         *(f"warning: {it}" for it in summary.warnings),
     )
     line = list(headline(summary))
@@ -174,7 +182,17 @@ def money(run: RunResult | RunSummary) -> Iterator[str]:
     return (phrase.long for phrase in _money(run))
 
 
+def _on_branch(run: RunResult | RunSummary, words: str) -> str:
+    """After a fork, a statement on money is true only of the blocks that were measured."""
+    return f"{fork_wording.scope(run.fork)}, {words}" if run.fork and words else words
+
+
 def _money(run: RunResult | RunSummary) -> Iterator[Phrase]:
+    for phrase in _harms(run):
+        yield phrase._replace(short=_on_branch(run, phrase.short))
+
+
+def _harms(run: RunResult | RunSummary) -> Iterator[Phrase]:
     found, totals = outcome_of(run).concerns, run.money
     failed = wording.failed(totals, is_cut_short=run.ended in ("interrupted", "failed"))
     harms = [failed, wording.late(totals) if "late" in found else ""]
@@ -285,6 +303,12 @@ def full_windows(service: Service) -> Iterator[str]:
     if limited := [period for period in service.periods if period.reason.kind == "windows-full"]:
         length = long_duration(sum(period.length_us for period in limited))
         yield f"throughput was limited for {length} because {limited[0].cause}"
+
+
+def laggards(summary: RunSummary) -> Iterator[str]:
+    """The run's ``lag``. It has none after a fork: a shorter branch is not behind a longer one."""
+    if not (summary.fork or summary.has_unrecorded_fork):
+        yield from lag(summary.nodes, summary.faults, summary.observers)
 
 
 def lag(

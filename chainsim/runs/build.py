@@ -107,6 +107,7 @@ class Simulation(Setup):
             self.plan if self.FOLLOWS_PLAN else None,
             self.nodes.client_of,
             partial(_bounded_downtime, scenario),
+            scheme,
         )
         self.measurement.listen(recorder)
         self._keep_order()

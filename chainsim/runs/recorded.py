@@ -171,8 +171,6 @@ def record(
             if isinstance(error, Exception) and not isinstance(error, MemoryError | ForeignDigest):
                 raise RunFailed(kept) from error
             raise
-    with suppress(Exception):  # the verdict stands; ``forensics`` would replay and show the error
-        store_forks(Path(summary.run_dir), played.scenario, played.result)
     return summary, played
 
 
@@ -210,6 +208,7 @@ def _save(folder: Path, played: Played, wall_s: float) -> RunSummary:
     """Writes evidence, chain and summary, and gives the run folder its final name."""
     scenario, simulation, result = played
     misbehaviour = write_evidence(folder, result.measures.evidence, origin_of(simulation))
+    fork = store_forks(folder, simulation.measurement.forks.logs, result)
     meta = {
         "scenario": scenario.name,
         "seed": str(scenario.seed),
@@ -236,6 +235,7 @@ def _save(folder: Path, played: Played, wall_s: float) -> RunSummary:
     try:
         with _removed_if_cut(final):
             summary = summarise(scenario, result, wall_s, os.fspath(final), misbehaviour)
+            summary = msgspec.structs.replace(summary, fork=fork)
             stored = msgspec.structs.replace(summary, run_dir=run_folder.portable(final))
             write_file(final / run_folder.SUMMARY, to_json(stored, indent=2))
     except Exception as error:
@@ -314,4 +314,5 @@ def summarise(
         settlements=result.money,
         party_names=obscured_names(merged(scenario).parties),
         highlights=highlights_of(result),
+        fork=result.fork,
     )

@@ -1,8 +1,7 @@
 """``forensics.json``: the forks of a run and the proofs against their culprits.
 
 The release that makes a forked run also investigates it, because a later release may execute the
-seed differently. It executes the run a second time for that, so runs without a fork collect no
-logs.
+seed differently.
 """
 
 from __future__ import annotations
@@ -15,12 +14,13 @@ from msgspec.structs import replace
 
 from chainsim.checks.safety.agreement import Agreement
 from chainsim.output_files import write_file
-from chainsim.results.misbehaviour.evidence import Origin, evidence_file
+from chainsim.results.fork.values import Fork
+from chainsim.results.misbehaviour.evidence import Origin, evidence_file, write_found
+from chainsim.results.misbehaviour.logs import Investigation, Logs
 from chainsim.results.run_folder import FORENSICS
 from chainsim.results.run_result import RunResult
-from chainsim.runs.build import build
-from chainsim.runs.investigation import Archive, Investigation
-from consensus.forensics import Findings, Fork
+from consensus import forensics
+from consensus.messages import Message
 from consensus.messages.common import M_co
 from consensus.misbehaviour import Misbehaviour
 from consensus.types import Committee, Member, NodeId
@@ -36,36 +36,42 @@ class StoredForks(msgspec.Struct, Generic[M_co], frozen=True, kw_only=True):
     committees: dict[int, tuple[Member, ...]]
     """The validators of each epoch, with their public keys."""
     honest: tuple[NodeId, ...]
-    forks: tuple[Fork, ...]
+    forks: tuple[forensics.Fork, ...]
     """The conflicting decisions, without their votes."""
     proofs: tuple[Misbehaviour[M_co], ...]
 
 
-def store_forks(folder: Path, scenario: Scenario, result: RunResult) -> None:
-    """Writes the file if the simulated run has forked and its protocol declares forensics."""
+def store_forks(folder: Path, logs: Logs, result: RunResult) -> Fork | None:
+    """Writes the file if the run's logs show conflicting decisions, and an evidence file for each
+    proof of its fork. Returns the run's fork, whose proofs name these files."""
     agrees = all(check.ok for check in result.checks if check.name == Agreement.name)
-    if agrees or result.world != "simulated" or declared(scenario).forensics is None:
-        return
-    simulation = build(scenario, memoise=True, baseline="unread")
-    archive = Archive(simulation)
-    if result.ended == "interrupted":
-        simulation.world.run(min(result.virtual_time_us, scenario.duration))
-    elif simulation.run().digest != result.digest:
-        return  # the protocol isn't deterministic, so these are the logs of another execution
-    found = archive.investigate()
+    if agrees or not logs.are_kept:
+        return result.fork
+    found = logs.investigate()
+    if found.findings.forks:
+        write_file(folder / FORENSICS, msgspec.json.encode(_content(found)))
+    if result.fork is None:
+        return None
+    paths = write_found(folder, found.findings.proofs, found.origin)
+    proofs = (
+        replace(proof, evidence=path.relative_to(folder).as_posix())
+        for proof, path in zip(result.fork.proofs, paths, strict=True)
+    )
+    return replace(result.fork, proofs=tuple(proofs))
+
+
+def _content(found: Investigation) -> StoredForks[Message]:
     forks = tuple(
-        Fork(replace(fork.first, votes={}), replace(fork.second, votes={}))
+        forensics.Fork(replace(fork.first, votes={}), replace(fork.second, votes={}))
         for fork in found.findings.forks
     )
-    content = StoredForks(
+    return StoredForks(
         chain=found.origin.chain,
         committees={epoch: it.members for epoch, it in found.origin.committees.items()},
         honest=found.honest,
         forks=forks,
         proofs=found.findings.proofs,
     )
-    if forks:
-        write_file(folder / FORENSICS, msgspec.json.encode(content))
 
 
 def stored_forks(folder: Path, scenario: Scenario) -> Investigation | None:
@@ -93,5 +99,5 @@ def stored_forks(folder: Path, scenario: Scenario) -> Investigation | None:
     )
     if any(evidence_file(proof, origin) is None for proof in stored.proofs):
         return None
-    findings = Findings(forks=stored.forks, proofs=stored.proofs)
+    findings = forensics.Findings(forks=stored.forks, proofs=stored.proofs)
     return Investigation(findings=findings, honest=stored.honest, f=f, origin=origin)

@@ -8,6 +8,7 @@ from typing import Final
 from rich.table import Table
 from rich.text import Text
 
+from chainsim.results.fork.wording import scope, side
 from chainsim.results.money.summary import credit_wording
 from chainsim.results.money.summary import row_wording as wording
 from chainsim.results.money.summary import wording as settlements
@@ -16,7 +17,7 @@ from chainsim.results.money.summary.obligations import BREACHES, Obligations, To
 from chainsim.results.money.summary.values import Settlements
 from chainsim.results.service.periods import Service
 from chainsim.results.summary import OF_WORKLOAD, NodeLine, RunSummary
-from chainsim.results.verdict import concerns, lag, losses, saturation, without_effect
+from chainsim.results.verdict import concerns, laggards, losses, saturation, without_effect
 from chainsim.terminal.baseline import change_lines
 from chainsim.terminal.layout import figure_rows, grid
 from chainsim.terminal.log_delays import delay_lines
@@ -109,8 +110,12 @@ def _states(summary: RunSummary, nodes: Sequence[NodeLine], room: int) -> list[s
     for node in nodes:
         state = "down" if not node.up else "behind" if node.height < top else "caught up"
         state = "unknown" if node.untraced else node.standing or state
-        states.setdefault("removed" if node.removed else state, []).append(node.id)
+        states.setdefault(side(summary, node) or ("removed" if node.removed else state), []).append(
+            node.id
+        )
     words = [f"{len(states.pop('caught up'))} at height {top}"]
+    if summary.fork or summary.has_unrecorded_fork:
+        words, room = [], 3 * room  # the sides matter more than the length of the row
     return words + [f"{fit_names(ids, room // 3)} {state}" for state, ids in states.items() if ids]
 
 
@@ -168,6 +173,8 @@ def _auction(auction: Auction) -> str:
 def _money(summary: RunSummary, gap: str) -> Iterator[str]:
     checks = [check for check in summary.checks if check.kind == "money" and check.judged]
     failed = sum(not check.ok for check in checks)
+    if summary.fork:
+        yield f"measured {scope(summary.fork)}"
     if failed or not checks:
         yield f"{failed} of {len(checks)} checks FAIL" if failed else "not judged"
     money = summary.money
@@ -223,7 +230,7 @@ def _warnings(summary: RunSummary) -> Iterator[str]:
     yield from summary.notes
     yield from losses(summary)
     yield from (fault.note for fault in summary.faults if fault.note)
-    yield from lag(summary.nodes, summary.faults, summary.observers)
+    yield from laggards(summary)
     yield from saturation(summary.resources)
     for watcher in summary.watchers:
         if watcher.stopped:

@@ -12,6 +12,7 @@ from rich.rule import Rule
 from rich.table import Table
 from rich.text import Text
 
+from chainsim.results.fork.wording import scope, side
 from chainsim.results.outcome import outcome_of
 from chainsim.results.schedule_wording import ending
 from chainsim.results.story.facts import story_of
@@ -31,6 +32,7 @@ from chainsim.terminal.account import account_lines, is_brief
 from chainsim.terminal.auction import auction_sections
 from chainsim.terminal.baseline import baseline_table, change_lists
 from chainsim.terminal.brief import overview
+from chainsim.terminal.fork import fork_view
 from chainsim.terminal.layout import ASCII, COLOURS, UNICODE, Marks, figure_rows, grid, section
 from chainsim.terminal.log_delays import delay_lines
 from chainsim.terminal.queues import queue_rows
@@ -67,7 +69,7 @@ def print_summary(
         console.print(Group(*_schedule_sections(summary, summary.schedule, console.options)))
     else:
         sections = _brief_sections if brief else _sections
-        console.print(Group(*_opening(summary, scenario, console.options)))
+        console.print(Group(*_opening(summary, scenario, console)))
         console.print(Group(*sections(with_labels(summary, summary.party_names), console.options)))
     offers = [("run folder", summary.run_dir)] if summary.run_dir else []
     offers += commands
@@ -98,8 +100,9 @@ def _sections(summary: RunSummary, options: ConsoleOptions) -> Iterable[Renderab
         yield section("Light observers", _watchers(summary.watchers, marks))
     yield from auction_sections(summary.settlement.auctions, marks.good, marks.bad)
     if (money := summary.money).totals:
+        title = f"Settlements {scope(summary.fork)}" if summary.fork else "Settlements"
         yield section(
-            "Settlements", settlements_view(money, summary.clock, marks.dot, summary.is_cut_short)
+            title, settlements_view(money, summary.clock, marks.dot, summary.is_cut_short)
         )
     if money.liquidity:
         yield section("Largest needs of liquidity", liquidity_table(money))
@@ -160,7 +163,8 @@ def _failures(summary: RunSummary, marks: Marks, width: int) -> Iterable[Rendera
     for kind, found in failures.items():
         for name, detail in found[:MAX_FAILURES]:
             words = Text(f"{name}: ", "bold").append(detail, "not bold")
-            words.truncate(max(80, 2 * width - 36), overflow="ellipsis")
+            if not summary.fork:
+                words.truncate(max(80, 2 * width - 36), overflow="ellipsis")
             table.add_row(_mark(False, marks), words)
         if rest := found[MAX_FAILURES:]:
             names = fit_names([name for name, _ in rest], width - 36)
@@ -171,15 +175,19 @@ def _failures(summary: RunSummary, marks: Marks, width: int) -> Iterable[Rendera
 
 
 def _opening(
-    summary: RunSummary, scenario: Scenario | None, options: ConsoleOptions
+    summary: RunSummary, scenario: Scenario | None, console: Console
 ) -> Iterable[RenderableType]:
-    """The run's name and title, and its story."""
+    """The run's name and title, any fork, and its story."""
+    options, story = console.options, story_of(summary, scenario)
     yield Rule(Text(summary.scenario, style="bold"), characters="-" if options.ascii_only else "─")
     if summary.title:
         yield Text(summary.title, style="italic", justify="center")
     if summary.clock.is_real:
         yield Text(summary.clock.span(0, summary.virtual_time_us), style="dim", justify="center")
-    yield Text("\n\n".join(sentences_of(story_of(summary, scenario))))
+    if story.fork:
+        yield fork_view(story.fork, console)
+        yield Text()
+    yield Text("\n\n".join(sentences_of(story, draws_fork=True)))
 
 
 def _provenance(summary: RunSummary, marks: Marks) -> Iterable[RenderableType]:
@@ -207,7 +215,9 @@ def _nodes(summary: RunSummary, nodes: Sequence[NodeLine], marks: Marks, *, wide
     places = ("role", "city") if summary.shows_places else ()
     table = grid("node", *places, ">height", say(">view"), "state")
     for node in nodes:
-        if node.untraced:
+        if branch := side(summary, node):
+            state = Text(f"{marks.bad} {branch}", style="yellow")
+        elif node.untraced:
             state = Text(f"{marks.open} unknown: no trace", style="dim")
         elif node.standing:
             state = Text(f"{marks.open} {node.standing}", style="dim")

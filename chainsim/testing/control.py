@@ -385,7 +385,7 @@ class Cluster(Readings):
         result = self.result()
         found = complaints(result, self._recording.base.expect, names)
         if found:
-            raise CheckFailed("\n".join(found), self)
+            raise CheckFailed(verdict.failure(result, found), self)
         for name in names:
             verdict.warn_if_unjudged(name, result.checks)
         return result

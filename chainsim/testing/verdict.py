@@ -1,18 +1,34 @@
-"""The texts with which the kit reports a stalled cluster, or a check without a verdict."""
+"""The texts with which the kit reports a failure, a stall, or a check without a verdict."""
 
 from __future__ import annotations
 
 import warnings
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 
 from chainsim.checks import CheckResult
 from chainsim.checks.liveness.progress import Liveness
 from chainsim.external.replica import ExternalReplica
+from chainsim.results.fork.wording import account_of
+from chainsim.results.run_result import RunResult
 from chainsim.runs.build import Simulation
 from chainsim.simulation.world import World
+from chainsim.terminal.fork import fork_text
 from chainsim.testing.errors import NoVerdict
 from chainsim.trace.records import FaultChanged, Record
 from consensus.external import known_term
+
+
+def failure(result: RunResult, complaints: Sequence[str]) -> str:
+    """The message of ``CheckFailed``: the account of any fork, and then the complaints."""
+    lines = "\n".join(complaints)
+    if result.fork is None:
+        return lines
+    cheats = [culprit for culprit, _ in result.measures.evidence]
+    has_assets = any(check.kind == "money" for check in result.checks)
+    account = account_of(result.fork, result.clock, cheats, has_assets=has_assets)
+    # Users' tests match the start of this message, which names the check and then the time.
+    heading = f"agreement: at {result.clock.at(result.fork.at_us)}: a fork of the ledger"
+    return f"{fork_text(account._replace(heading=heading))}\n\n{lines}"
 
 
 def warn_if_unjudged(name: str, results: Iterable[CheckResult]) -> None:

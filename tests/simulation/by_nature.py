@@ -17,7 +17,6 @@ EVERYWHERE: Final = {
 ONE_BY_ONE: Final = "more is offered than blocks of two transactions hold, one after another"
 
 SOMEWHERE: Final = {
-    "colluders-fork": {"culprits": "no node sees both votes; `chainsim forensics` convicts both"},
     "delayed-proposals": dict.fromkeys(
         ("liveness", "metric beside_finality_p99_ppm", "metric throughput", "metric finality_max"),
         ONE_BY_ONE,

@@ -9,7 +9,7 @@ import pytest
 from chainsim.exit_codes import ExitCode
 from chainsim.forensics import investigate_run, investigate_scenario
 from chainsim.results.misbehaviour.evidence import evidence_file, judge
-from chainsim.runs.investigation import Investigation
+from chainsim.results.misbehaviour.logs import Investigation
 from chainsim.runs.recorded import run_recorded
 from consensus.types import max_faulty, quorum_size
 from scenarios.loader import load, load_text

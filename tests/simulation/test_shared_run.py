@@ -69,7 +69,7 @@ def test_a_branch_has_the_digests_and_figures_of_a_run_from_the_start(monkeypatc
     monkeypatch.setattr(shared_run, "MAX_SNAPSHOTS", 3)
     monkeypatch.setattr(shared_run, "measure", None)
     monkeypatch.setattr(shared_run, "run_undisturbed", None)
-    monkeypatch.setattr("chainsim.results.measurement.AgreedChain", partial(AgreedChain, kept=1))
+    monkeypatch.setattr("chainsim.results.fork.tree.AgreedChain", partial(AgreedChain, kept=1))
     assert branched(tasks) == from_the_start(tasks)
 
 

@@ -26,6 +26,8 @@ class Facts(msgspec.Struct, frozen=True, kw_only=True):
     checks: tuple[CheckResult, ...]
     figures: Mapping[str, Measured]
     culprits: Sequence[str] = ()
+    fork_culprits: Sequence[str] = ()
+    """The validators that forensics proves guilty of a fork."""
     receipts: Iterable[Receipt]
     """The receipts of the agreed chain, in order."""
     submissions: Sequence[tuple[Submission, int]]

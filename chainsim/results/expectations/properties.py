@@ -63,6 +63,9 @@ def culprits(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     """Compares the validators against which the run has evidence with the expected ones."""
     if scenario.expect.culprits is not None:
         wanted, got = sorted(set(scenario.expect.culprits)), sorted(set(facts.culprits))
+        # Scenarios from before runs named a fork's culprits list only the others, and still pass.
+        if got != wanted:
+            got = sorted({*facts.culprits, *facts.fork_culprits})
         covered = "only misbehaviour that signed messages prove"
         if declared(scenario).opaque:
             covered = "the protocol shows no votes that could prove misbehaviour"

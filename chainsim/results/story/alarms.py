@@ -22,6 +22,10 @@ BROKEN: Final = {it.name: it.phrase for it in sorted(RANKS, key=RANKS.__getitem_
 DOUBTFUL: Final = frozenset(check.name for check in RANKS if check.doubts_ownership)
 FORMAL: Final = frozenset(check.name for check in RANKS if check.formal)
 
+UNEXECUTED_CONFLICT: Final = (
+    "honest validators decided conflicting blocks, but their ledgers show no second branch"
+)
+
 STALLS: Final = {
     "lost-state": "the network stood still, as too many validators were not to be relied on",
     "no-quorum": "the network stood still, as too few validators could work together",
@@ -74,6 +78,12 @@ def alarms(summary: RunSummary, outcome: Outcome) -> Iterator[str]:
         yield "the simulator failed before the end, so this covers only the part that ran"
     yield from (f"the ledger split for a time: {it.repair}" for it in summary.checks if it.repair)
     yield from _broken(summary)
+    if summary.has_unrecorded_fork:
+        yield (
+            f"release {summary.version} did not record who is on which branch, which balances "
+            "differ, or which branch the figures describe; run the scenario again for these, and "
+            "chainsim forensics for the culprits"
+        )
     if not outcome.judged:
         yield "nothing could be judged, so the run proves nothing"
     if summary.ended != "interrupted":
@@ -111,10 +121,13 @@ def _broken(summary: RunSummary) -> list[str]:
     checks are omitted after a fork, because they then compare different branches."""
     failed = {check.name: check for check in _failures(summary)}
     if _has_forked(summary):
-        failed = {name: check for name, check in failed.items() if check.kind != "money"}
+        told = ("money", "safety") if summary.fork else ("money",)  # by the account of the fork
+        failed = {name: check for name, check in failed.items() if check.kind not in told}
     if has_only_false_receipts(summary):  # the ledger can't lose what it never held
         failed.pop("durability", None)
     found: dict[str, str] = {}
+    if summary.fork is None and "agreement" in failed and _has_forked(summary):
+        found["safety"] = UNEXECUTED_CONFLICT
     for name in sorted(failed, key=[*BROKEN, *failed].index):
         kind = failed[name].kind
         if kind == "liveness":

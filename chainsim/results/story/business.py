@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator
 from typing import Final
 
+from chainsim.results.fork.wording import scope
 from chainsim.results.money.summary import wording
 from chainsim.results.money.summary.obligations import Kind, Total
 from chainsim.results.money.summary.row_wording import is_exchange
@@ -110,6 +111,8 @@ def settled(summary: RunSummary, outcome: Outcome) -> Iterator[str]:
         worth += " in all"
     is_doubtful = "safety" in outcome.violated and not has_only_false_receipts(summary)
     doubt = "by a record that may not stand, " if is_doubtful else ""
+    if summary.fork:
+        doubt = f"{scope(summary.fork)}, "
     yield f"{doubt}{listed(what)} settled on time: {worth}"
     yield _tax(money)
     queues = summary.settlement.queues

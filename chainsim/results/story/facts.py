@@ -8,6 +8,7 @@ import msgspec
 from msgspec.structs import replace
 
 from chainsim.results.changes.values import Cause, joint
+from chainsim.results.fork.wording import ForkAccount, account_of
 from chainsim.results.money.summary import credit_wording, wording
 from chainsim.results.money.summary.obligations import BREACHES
 from chainsim.results.money.summary.setbacks import plain_cause
@@ -72,6 +73,7 @@ class Story(msgspec.Struct, frozen=True, kw_only=True):
     """The moves to standby sites."""
     entry_failures: tuple[str, ...] = ()
     """The parties that their entry nodes kept from a working network."""
+    fork: ForkAccount | None = None
 
 
 def story_of(
@@ -92,6 +94,9 @@ def story_of(
     breaches = tuple(total for total in money.details.totals if total.outcome in BREACHES)
     details = replace(money.details, totals=breaches, worst=(), longest_delays=())
     needs = (replace(need, party=names.party(need.party)) for need in money.liquidity if need.extra)
+    # While a fork lasts, its account says whose holdings are in doubt.
+    is_split = summary.fork and summary.fork.ledgers > 1
+    doubts_holdings = summary.has_assets and "safety" in outcome.violated and not is_split
     return Story(
         outcome=outcome,
         alarms=tuple(alarms(summary, outcome)),
@@ -115,7 +120,7 @@ def story_of(
             credit=msgspec.UNSET,
         ),
         delayed=wording.delayed(money),
-        holdings=holdings(summary) if summary.has_assets and "safety" in outcome.violated else "",
+        holdings=holdings(summary) if doubts_holdings else "",
         late_bidders=tuple(dict.fromkeys(names.party(bid.bidder) for bid in late_bids)),
         parties=tuple(party_tables(money, names)),
         held_up=tuple(first_few(map(names.party, _held_up(summary)))),
@@ -128,7 +133,16 @@ def story_of(
         moves=tuple(moves(summary, names)),
         entry_failures=tuple(entry_failures(summary, names)),
         caveats=tuple(caveats(summary, outcome)),
+        fork=_fork(summary, names),
     )
+
+
+def _fork(summary: RunSummary, names: Names) -> ForkAccount | None:
+    if not summary.fork:
+        return None
+    cheats = summary.highlights.culprits if summary.highlights else ()
+    clock, has_assets = summary.clock, summary.has_assets
+    return account_of(summary.fork, clock, cheats, has_assets=has_assets, name=names.party)
 
 
 def _cause_of_change(summary: RunSummary, names: Names) -> Cause | None:

@@ -30,7 +30,9 @@ def defences(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[st
     highlights = summary.highlights or Highlights()
     faults = [fault for fault in summary.effective_faults if fault.began]
     proven = [*highlights.culprits, *(line.node for line in summary.misbehaviour)]
-    if proven:
+    if summary.fork:  # its account has named them
+        proven += summary.fork.culprits
+    elif proven:
         yield f"there is signed proof that {names.of(proven)} cheated"
     caught = [node for watcher in summary.watchers for node in watcher.liars]
     if caught:

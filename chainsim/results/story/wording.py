@@ -41,9 +41,12 @@ AMBER: Final[dict[Concern, str]] = {
 """The reason for an amber mark that each concern gives."""
 
 
-def sentences_of(story: Story, *, has_objectives: bool = False) -> tuple[str, ...]:
-    """The story's sentences, joined into a string for each paragraph: any alarms, the business, the
-    faults, and what they added. A page that ``has_objectives`` shows those itself."""
+def sentences_of(
+    story: Story, *, has_objectives: bool = False, draws_fork: bool = False
+) -> tuple[str, ...]:
+    """The story's sentences, joined into a string for each paragraph: any fork and alarms, the
+    business, the faults, and what they added. An output that ``has_objectives`` or ``draws_fork``
+    shows those itself."""
     objectives = [] if has_objectives else _objectives(story.recovery)
     closing = [*objectives, wording.extension(story.money), *story.caveats, _amber(story)]
     cost = list(added_by_faults(story))
@@ -64,7 +67,10 @@ def sentences_of(story: Story, *, has_objectives: bool = False) -> tuple[str, ..
         story.credit,
         closing,
     )
-    return tuple(filter(None, map(sentences, paragraphs)))
+    fork = ""
+    if (told := story.fork) and not draws_fork:
+        fork = " ".join((told.heading, sentences(told.branches), *told.findings, told.remarks))
+    return tuple(filter(None, (fork, *map(sentences, paragraphs))))
 
 
 def _faults(story: Story) -> Iterator[str]:

@@ -1,0 +1,105 @@
+"""Compares the transactions and balances of a fork's branches, from their blocks' receipts."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+from fractions import Fraction
+from itertools import islice
+
+from chainsim.checks.context import BalanceKey
+from chainsim.checks.money.books import Books
+from chainsim.checks.results import ENVELOPE_CODES
+from chainsim.results.fork.tree import BlockTree, Hashes
+from chainsim.results.fork.values import Differences, DisputedBalance, DisputedTransaction
+from chainsim.results.money.valuation import Valuation
+from chainsim.results.run_result import receipts_of
+from chainsim.text.amounts import Units, tokens_of, unit_of
+from nodes.block import Block
+from nodes.ledger.currencies import places_of
+from nodes.ledger.receipts import Receipt
+from nodes.ledger.succession import opening_balances
+from scenarios.plan.probe import user_receipts
+from scenarios.schema import Scenario
+
+
+def differences_of(
+    tree: BlockTree, split: int, chains: Sequence[Hashes], books: Books, scenario: Scenario
+) -> Differences | None:
+    """Compares the branches at the greatest height that all of them reached, since a branch that is
+    only longer disputes nothing. Returns None if their blocks don't show the differences."""
+    branches = []
+    for chain in chains:
+        top = max(chain)
+        blocks = list(islice(tree.lineage(top, chain[top]), top - split + 1))[::-1]
+        if not blocks or blocks[0].header.height != split:
+            return None
+        branches.append(blocks)
+    rivals = [blocks[0].header for blocks in branches]
+    if len({(header.batch_digest, header.receipts_root) for header in rivals}) == 1:
+        return None  # the states differ in a way that no posting shows
+    if any(sum(1 for _ in tree.lineage(split - 1, it.parent)) < split - 1 for it in rivals):
+        return None
+    length = min(map(len, branches))
+    compared = [blocks[:length] for blocks in branches]
+    shared = _changes(tree.lineage(split - 1, rivals[0].parent))
+    shared.update(opening_balances(books.genesis))
+    series = {id_: unit_of(security.terms) for id_, security in books.securities.items()}
+    units, valuation = Units(series, tokens_of(books.genesis)), Valuation(scenario, books.genesis)
+    balances = _balances(shared, compared, books)
+    return Differences(
+        height=split + length - 1,
+        balances=tuple(sorted(balances, key=lambda it: -_at_stake(it, units, valuation))),
+        transactions=tuple(_transactions(compared)),
+        later_transactions=tuple(len(_results(blocks[length:])) for blocks in branches),
+        units=units,
+    )
+
+
+def _changes(blocks: Iterable[Block]) -> Counter[BalanceKey]:
+    changes = Counter[BalanceKey]()
+    for receipt in receipts_of(blocks):
+        for posting in receipt.postings:
+            changes[posting.account, posting.asset, posting.partition] += posting.delta
+    return changes
+
+
+def _balances(
+    shared: Counter[BalanceKey], branches: Sequence[Sequence[Block]], books: Books
+) -> Iterator[DisputedBalance]:
+    changes = [_changes(blocks) for blocks in branches]
+    for key in sorted(set().union(*changes)):
+        amounts = tuple(shared[key] + own[key] for own in changes)
+        if len(set(amounts)) > 1:
+            account = books.accounts.get(key[0])
+            yield DisputedBalance(*key, account.owner if account else "", amounts)
+
+
+def _at_stake(balance: DisputedBalance, units: Units, valuation: Valuation) -> Fraction:
+    """The size of a difference in major units, of the home currency if the scenario has a rate for
+    it. A security counts with its face value."""
+    currency = units.series.get(balance.asset, balance.asset)
+    worth = valuation.worth(max(balance.amounts) - min(balance.amounts), currency)
+    return worth / Fraction(10) ** places_of(valuation.unit_of(currency), units.decimals)
+
+
+def _results(blocks: Iterable[Block]) -> dict[tuple[str, int, str], Receipt]:
+    """The receipt of each transaction by its party, number and type."""
+    results: dict[tuple[str, int, str], Receipt] = {}
+    for block in blocks:
+        for receipt in user_receipts(block):
+            key = receipt.client, receipt.number, receipt.type
+            # Of a request that was decided twice, the receipt that used up its number counts.
+            if key not in results or results[key].code in ENVELOPE_CODES:
+                results[key] = receipt
+    return results
+
+
+def _transactions(branches: Sequence[Sequence[Block]]) -> Iterator[DisputedTransaction]:
+    results = [_results(blocks) for blocks in branches]
+    for key in sorted(set().union(*results)):
+        receipts = [own.get(key) for own in results]
+        # A receipt's place in its block is no part of its result.
+        outcomes = {receipt and (receipt.code, receipt.postings) for receipt in receipts}
+        if len(outcomes) > 1:
+            yield DisputedTransaction(*key, tuple(it.code if it else None for it in receipts))

@@ -1,0 +1,100 @@
+"""Builds the ``Fork`` of a run, during it or at its end."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from string import ascii_uppercase
+from typing import Final
+
+from chainsim.checks import CheckSuite
+from chainsim.results.fork.differences import differences_of
+from chainsim.results.fork.tree import BlockTree, Hashes, fitting
+from chainsim.results.fork.values import Branch, Fork
+from chainsim.results.misbehaviour.logs import Logs
+from chainsim.results.summary import MisbehaviourLine
+from chainsim.trace.recorder import Recorder
+from chainsim.trace.records import Executed, Installed
+from scenarios.schema import Scenario, ledger_nodes
+
+
+class ForkFinder:
+    """Follows the blocks of a run, and builds its ``Fork`` on request."""
+
+    def __init__(self, scenario: Scenario, suite: CheckSuite, logs: Logs) -> None:
+        self.tree: Final = BlockTree(suite.cluster.context.honest)
+        self.logs: Final = logs
+        self._scenario: Final = scenario
+        self._suite: Final = suite
+        self._nodes: Final = [node.id for node in ledger_nodes(scenario)]
+
+    def listen(self, recorder: Recorder) -> None:
+        """Subscribes to the trace. A fork is described as it stood when the run was sealed, like
+        the other results. If there is none by then, one may still arise while the run settles."""
+        if self.tree.split_height() is None:
+            self.tree.is_sealed = recorder.sealed
+            recorder.subscribe(Executed, self.tree.on_executed)
+            recorder.subscribe(Installed, self.tree.on_installed)
+            self.logs.listen(recorder)
+
+    def fork(self) -> Fork | None:
+        """The fork so far, or None. Calling it doesn't change the run."""
+        tree, split = self.tree, self.tree.split_height()
+        if split is None:
+            return None
+        chains = tree.branches(split)
+        branches = tuple(self._branches(split, chains))
+        placed = {node for branch in branches for node in branch.validators}
+        rivals = {chain[split] for chain in chains if split in chain}
+        self._suite.catch_up()  # so that the books know all accounts and series
+        assert self._suite.audit is not None
+        proofs = self.logs.investigate().findings.proofs if self.logs.are_kept else ()
+        has_forensics = self._suite.cluster.context.protocol.forensics is not None
+        return Fork(
+            height=split,
+            at_us=sorted(tree.first_seen_us[hash_] for hash_ in rivals)[1],
+            branches=branches,
+            on_no_branch=tuple(it for it in self._nodes if it in tree.honest - placed),
+            not_compared=tuple(it for it in self._nodes if it not in tree.honest),
+            measured=tuple(branches[index].name for index in self._measured(split, chains)),
+            differences=differences_of(
+                tree, split, chains, self._suite.audit.books, self._scenario
+            ),
+            inquiry="done"
+            if self.logs.are_kept
+            else "no-logs"
+            if has_forensics
+            else "no-forensics",
+            culprits=tuple(dict.fromkeys(proof.culprit for proof in proofs)),
+            proofs=tuple(
+                MisbehaviourLine(node=it.culprit, kind=it.kind, evidence="") for it in proofs
+            ),
+        )
+
+    def _branches(self, split: int, chains: list[Hashes]) -> Iterator[Branch]:
+        tree = self.tree
+        now = {id_: fitting(tree.chain_to(tip, split), chains) for id_, tip in tree.tips.items()}
+        before = [
+            (id_, fitting(tree.chain_to(tip, split), chains)) for id_, tip in tree.former_tips
+        ]
+        for index, chain in enumerate(chains):
+            holders = [node for node in self._nodes if now.get(node) == [index]]
+            former_holders = [node for node in self._nodes if (node, [index]) in before]
+            lap, letter = divmod(index, len(ascii_uppercase))
+            yield Branch(
+                name=ascii_uppercase[letter] * (lap + 1),
+                validators=tuple(holders),
+                height=max(chain),
+                abandoned_by=tuple(node for node in former_holders if node not in holders),
+            )
+
+    def _measured(self, split: int, chains: list[Hashes]) -> list[int]:
+        """The indexes of the branches that the run's chain has blocks of. It takes the first block
+        of each height, so it changes over to a branch that overtakes."""
+        indexes: set[int] = set()
+        # From the top down, a block that several branches share counts for one that is named.
+        for height in range(max(map(max, chains)), split - 1, -1):
+            if block := self.tree.chain.at(height):
+                owners = [n for n, it in enumerate(chains) if it.get(height) == block.header.hash]
+                if indexes.isdisjoint(owners):
+                    indexes.update(owners[:1])
+        return sorted(indexes)

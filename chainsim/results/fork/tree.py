@@ -1,0 +1,122 @@
+"""Follows the blocks of honest nodes, and finds the branches among them.
+
+A header names its parent, so the blocks form a tree, and a node's last block (its *tip*) implies
+its whole chain. This also holds for a node that is down, or that skipped blocks with a snapshot.
+Two chains conflict if they have different blocks at one height. A branch is a chain that no other
+one extends.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from chainsim.results.agreed_chain import AgreedChain
+from chainsim.trace.records import Executed, Installed
+from consensus.types import Digest, NodeId, Sequence
+from nodes.block import Block, Header
+
+Hashes = dict[Sequence, Digest]
+"""The known blocks of one chain from the split on, by height."""
+
+
+class BlockTree:
+    """All blocks that honest nodes executed. The first one of each height goes into ``chain``."""
+
+    def __init__(self, honest: frozenset[NodeId]) -> None:
+        self.honest: Final = honest
+        self.chain: Final = AgreedChain()
+        self.is_sealed = False
+        """Whether the measured run is over, so that ``chain`` must not grow any more."""
+        self.tips: Final[dict[NodeId, Header]] = {}
+        self.former_tips: Final[list[tuple[NodeId, Header]]] = []
+        """The tips that a restart or a snapshot replaced by another block than their child."""
+        self.first_seen_us: Final[dict[Digest, int]] = {}
+        self._other_blocks: Final[dict[Digest, Block]] = {}
+        self._snapshots: Final[dict[Digest, Header]] = {}
+        """The headers that came with a snapshot, and whose blocks no honest node has executed."""
+
+    def on_executed(self, record: Executed) -> None:
+        block, hash_ = record.block, record.header_hash
+        if block is None or record.node not in self.honest:
+            return
+        if hash_ not in self.first_seen_us or hash_ in self._snapshots:
+            self._snapshots.pop(hash_, None)
+            if self.is_sealed or not self.chain.add(record.sequence, block):
+                self._other_blocks[hash_] = block
+        self._move(record, block.header)
+
+    def on_installed(self, record: Installed) -> None:
+        if record.header is not None and record.node in self.honest:
+            if record.header_hash not in self.first_seen_us:
+                self._snapshots[record.header_hash] = record.header
+            self._move(record, record.header)
+
+    def _move(self, record: Executed | Installed, header: Header) -> None:
+        self.first_seen_us.setdefault(record.header_hash, record.at_us)
+        tip = self.tips.get(record.node)
+        if tip is not None and tip.hash != header.parent:
+            self.former_tips.append((record.node, tip))
+        self.tips[record.node] = header
+
+    def split_height(self) -> Sequence | None:
+        """The first height with two blocks; None without a fork, which is quick to tell."""
+        headers = [*self._snapshots.values(), *(it.header for it in self._other_blocks.values())]
+        first_hashes: Hashes = {}
+        for header in sorted(headers, key=lambda header: header.height):
+            agreed = self.chain.at(header.height)
+            first = header if agreed is None else agreed.header
+            if first_hashes.setdefault(header.height, first.hash) != header.hash:
+                return header.height
+        return None
+
+    def branches(self, split: Sequence) -> list[Hashes]:
+        """The branches from the height ``split`` on, in the order in which they were executed."""
+        tips = {tip.hash: tip for _, tip in (*self.tips.items(), *self.former_tips)}
+        chains = [self.chain_to(tip, split) for tip in tips.values() if tip.height >= split]
+        # Longer chains come first, and take in the shorter ones. A chain that begins with a
+        # snapshot may fit several branches, so it waits until they are known.
+        chains.sort(key=lambda chain: (min(chain), -max(chain)))
+        branches: list[Hashes] = []
+        for chain in chains:
+            places = fitting(chain, branches)
+            if not places:
+                branches.append(chain)
+            elif len(places) == 1:
+                branches[places[0]].update(chain)
+        return sorted(branches, key=self._order_of_execution)
+
+    def _order_of_execution(self, branch: Hashes) -> list[tuple[bool, int]]:
+        # Of two blocks that were executed in the same microsecond, ``chain`` has the first.
+        hashes = (branch[height] for height in sorted(branch))
+        return [(it in self._other_blocks, self.first_seen_us[it]) for it in hashes]
+
+    def chain_to(self, tip: Header, lowest: Sequence) -> Hashes:
+        """The hashes of ``tip`` and of its known ancestors, down to the height ``lowest``."""
+        hashes: Hashes = {}
+        header: Header | None = tip
+        while header is not None and header.height >= lowest:
+            hashes[header.height] = header.hash
+            parent = self.block(header.height - 1, header.parent)
+            header = parent.header if parent else self._snapshots.get(header.parent)
+        return hashes
+
+    def block(self, height: Sequence, hash_: Digest) -> Block | None:
+        """The block with this height and hash; None if no honest node executed it."""
+        block = self._other_blocks.get(hash_) or self.chain.at(height)
+        return block if block is not None and block.header.hash == hash_ else None
+
+    def lineage(self, height: Sequence, hash_: Digest) -> Iterator[Block]:
+        """A block and its ancestors, the latest first, as far as honest nodes executed them."""
+        while block := self.block(height, hash_):
+            yield block
+            height, hash_ = height - 1, block.header.parent
+
+
+def fitting(chain: Hashes, branches: list[Hashes]) -> list[int]:
+    """The indexes of the branches that conflict with ``chain`` at no height."""
+    return [
+        index
+        for index, branch in enumerate(branches)
+        if all(branch.get(height, hash_) == hash_ for height, hash_ in chain.items())
+    ]

@@ -1,0 +1,82 @@
+"""The part of a run's summary that describes a fork."""
+
+from typing import Literal
+
+import msgspec
+
+from chainsim.results.summary_parts.check_values import MisbehaviourLine
+from nodes.ledger.currencies import Units
+
+
+class Branch(msgspec.Struct, frozen=True, kw_only=True):
+    """One of the conflicting chains that honest validators executed."""
+
+    name: str
+    """A letter. Branch A has the block that was executed first at the split."""
+    validators: tuple[str, ...]
+    """The honest validators, and any full observers, whose last block is on this branch alone."""
+    height: int
+    abandoned_by: tuple[str, ...]
+    """Those that were on this branch, and have since lost or replaced its blocks."""
+
+
+class DisputedBalance(msgspec.Struct, frozen=True):
+    """A balance on which the branches disagree, with its minor units on each of them."""
+
+    account: str
+    asset: str
+    partition: str
+    owner: str
+    """Empty if the account was opened in a block that the run's own chain lacks."""
+    amounts: tuple[int, ...]
+
+
+class DisputedTransaction(msgspec.Struct, frozen=True):
+    """A transaction that some branch lacks, or whose code or postings differ between branches."""
+
+    party: str
+    number: int
+    type: str
+    codes: tuple[str | None, ...]
+    """The code of its receipt on each branch; None where it was not executed."""
+
+
+class Differences(msgspec.Struct, frozen=True, kw_only=True):
+    """What differs between the branches after block ``height``, the last that all of them have."""
+
+    height: int
+    balances: tuple[DisputedBalance, ...]
+    """The largest difference first; ``units`` formats the amounts."""
+    transactions: tuple[DisputedTransaction, ...]
+    later_transactions: tuple[int, ...]
+    """The number of each branch's transactions above ``height``, which are not compared."""
+    units: Units
+
+
+class Fork(msgspec.Struct, frozen=True, kw_only=True):
+    """Honest validators executed different blocks at ``height``, the second of them at ``at_us``.
+    A tuple with an entry for each branch is in the order of ``branches``."""
+
+    height: int
+    at_us: int
+    branches: tuple[Branch, ...]
+    on_no_branch: tuple[str, ...]
+    """The honest validators whose blocks fit several branches, such as one that stopped early."""
+    not_compared: tuple[str, ...]
+    """The validators that don't count as honest, so that their blocks make no branch."""
+    measured: tuple[str, ...]
+    """The branches from which the run's chain, and so its figures of money, took blocks."""
+    differences: Differences | None
+    """None if the blocks don't show them: a snapshot stands for blocks that no honest validator
+    executed, or equal receipts led to different states."""
+    inquiry: Literal["done", "no-logs", "no-forensics"]
+    """Whether culprits were sought. A run may keep no logs, or its protocol may have none."""
+    culprits: tuple[str, ...]
+    """The validators that provably caused the fork, as ``chainsim forensics`` names them."""
+    proofs: tuple[MisbehaviourLine, ...]
+    """The proofs against the culprits; they name no file unless the run was saved."""
+
+    @property
+    def ledgers(self) -> int:
+        """The number of branches that honest validators still hold."""
+        return len([branch for branch in self.branches if branch.validators])
