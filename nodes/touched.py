@@ -7,6 +7,7 @@ A Byzantine fault also keeps the ``Deeds`` of each of its validators.
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 from typing import Final, Literal
 
 import msgspec
@@ -68,25 +69,13 @@ class Deeds(msgspec.Struct):
         """Add the deeds that a real process has reported."""
         self.has_led = self.has_led or later.has_led
         for act, count in later.counts.items():
-            for at_us, part in ((later.first_us, count), (later.last_us, 0)):
-                self.add(
-                    act, at_us or 0, part, is_attack=later.attacked, leads=later.began_as_leader
-                )
+            add = partial(self.add, act, is_attack=later.attacked, leads=later.began_as_leader)
+            add(later.first_us or 0, count)
+            add(later.last_us or 0, 0)  # this only moves the end
 
 
 class Touched:
     """Counts what an injected fault actually did, such as messages lost, while it was active."""
-
-    __slots__ = (
-        "chances",
-        "counts",
-        "covered",
-        "matches",
-        "nodes",
-        "unchanged",
-        "virtual_us",
-        "why",
-    )
 
     def __init__(self) -> None:
         self.counts: Final[dict[str, int]] = {}

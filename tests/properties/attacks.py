@@ -80,6 +80,8 @@ def _attack(draw: Stream, market: Table, ids: list[str], behaviour: str) -> Tabl
             attack["field"] = draw.pick(("digest", "view", "batch", "prepared", "all"))
         case "silent" | "withhold" if draw.below(2):
             attack["types"] = [draw.pick(("commit", "checkpoint"))]
+        case "bogus-new-view" | "usurp-view":  # they need a change of leader; v1 is next
+            attack["nodes"] = ids[1 : 1 + count]
         case "false-proofs":
             market["observers"].append({"id": "watch", "city": draw.pick(CITIES), "light": True})
     return attack
@@ -118,7 +120,10 @@ def _add_opportunities(draw: Stream, market: Table, attacks: list[Table], start:
     honest = [it["id"] for it in market["validators"] if it["id"] not in cheats]
     if draw.below(2):
         market["consensus"] |= {"checkpoint_interval": 2, "window": 4}
-    if draw.below(2):
+    if attacks[0]["behaviour"] in ("bogus-new-view", "usurp-view"):
+        crash = {"kind": "crash", "node": honest[0], "at": f"{60 * start + 30}s", "for": "3m"}
+        market["faults"].append(crash)
+    elif draw.below(2):
         crash = {"kind": "crash", "node": draw.pick(honest), "at": f"{start - draw.pick((0, 40))}m"}
         market["faults"].append(crash | {"until": f"{60 * start + 90}s"})
 

@@ -8,6 +8,7 @@ import pytest
 from msgspec import UNSET
 from msgspec.structs import replace
 
+from chainsim.dashboard.app import App
 from chainsim.results.outcome import outcome_of
 from chainsim.results.story.facts import story_of
 from chainsim.results.story.wording import sentences_of
@@ -15,6 +16,7 @@ from chainsim.results.summary import RunSummary, from_json, to_json
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from scenarios.loader import load_text
+from tests.unit.dashboard.support import live, screen, until
 
 SECOND = 1_000_000
 BOTH = pytest.mark.parametrize("protocol", ["pbft", "qbft"])
@@ -156,3 +158,13 @@ def test_an_attack_that_slows_nothing_is_not_told_as_slowing() -> None:
     summary = run(byzantine("false-reply", "v3"), expect='beside = "undisturbed"')
     assert summary.highlights.attack_waits
     assert "wait" not in story(summary)
+
+
+def test_the_dashboard_shows_the_deeds_of_each_validator_while_the_fault_is_active() -> None:
+    faults = byzantine("equivocate", "v0", "v6")
+    text = SCENARIO.format(faults=faults, protocol="pbft", validators=7, expect="")
+    app = App(live(load_text(text)), 1_000)
+    until(app.run, SECOND + 200_000)
+    frame = screen(app, 170, 45)
+    assert "v0: 3 conflicting messages" in frame
+    assert "v6: it never led" in frame
