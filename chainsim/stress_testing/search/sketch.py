@@ -8,14 +8,15 @@ from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
 from collections import Counter, defaultdict
-from collections.abc import Container, Iterable, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
+from itertools import pairwise
 from operator import attrgetter
 from typing import Final, Literal
 
 import msgspec
 
 from chainsim.results.money.valuation import Valuation
-from chainsim.results.spans import NEVER_US
+from chainsim.results.spans import NEVER_US, Spans
 from chainsim.stress_testing.screening.estimates import Undisturbed
 from nodes.ledger.codes import E_CAP, OK, Refused
 from nodes.ledger.genesis import Genesis
@@ -153,14 +154,22 @@ class Sketch:
             run.settled_us.get(step.position, step.at_us) for step in self._steps
         ]
 
-    def harm(self, absent: Container[str], start_us: int, length_us: int) -> Harm:
-        """The harm of an outage of these parties."""
-        end_us = start_us + length_us
-        first, last = (bisect_left(self._times_us, at_us) for at_us in (start_us, end_us))
+    def harm(self, unserved: Mapping[str, Spans], start_us: int) -> Harm:
+        """The harm of an outage in which parties are unserved at these times after its start."""
+        first = last = bisect_left(self._times_us, start_us)
         checkpoint = first // self._stride
         run = _Run(self._block_size, *self._checkpoints[checkpoint])
         run.play(self._steps[checkpoint * self._stride : first])
-        run.play(self._steps[first:last], absent)
+        edges_us = sorted(
+            {0, *(us for spans in unserved.values() for span in spans for us in span)}
+        )
+        for since_us, next_us in pairwise(edges_us):
+            absent = {party for party, spans in unserved.items() if since_us in spans}
+            played, last = last, bisect_left(self._times_us, start_us + next_us)
+            backlog, run.withheld = run.withheld, []
+            run.play(backlog, absent, start_us + since_us)
+            run.play(self._steps[played:last], absent)
+        end_us = start_us + edges_us[-1]
         # The hold-up is decided by now, unless something has failed or is about to.
         self._fail_overdue(run, end_us)
         until_us = end_us
@@ -191,13 +200,14 @@ class Sketch:
             if expected_us < until_us:
                 changes[step.unit][expected_us] += step.value
                 changes[step.unit][settled_us] -= step.value
+            close_us, finish_us = self._close_after(step.at_us), min(settled_us, end_us)
             if position in run.failed or settled_us == until_us == NEVER_US:
                 harm["failed", step.unit] += step.value
                 harm["failed or late", step.unit] += step.value
-            elif expected_us <= (close_us := self._close_after(step.at_us)) <= end_us <= settled_us:
+            elif expected_us <= close_us <= finish_us:
                 harm["late", step.unit] += step.value
                 harm["failed or late", step.unit] += step.value
-                harm["finish", step.unit] = max(harm["finish", step.unit], end_us - close_us + 1)
+                harm["finish", step.unit] = max(harm["finish", step.unit], finish_us - close_us + 1)
         for unit, own in changes.items():
             held = 0
             for at_us in sorted(own):

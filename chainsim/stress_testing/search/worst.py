@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 import msgspec
 
 from chainsim.results.money.valuation import Valuation
+from chainsim.results.spans import Spans
 from chainsim.stress_testing.outages.planned import CITY, Target
 from chainsim.stress_testing.outages.variants import MINUTE_US
 from chainsim.stress_testing.screening.forks import Forks
@@ -100,26 +101,32 @@ def finalists(
 
     with Forks[_Tried](jobs, report) as forks:
         for target, fault in faults.items():
-            forks.start(partial(search.tried, *_absence(screening, fault)), partial(keep, target))
+            forks.start(partial(search.tried, _unserved(screening, fault)), partial(keep, target))
         forks.wait()
     ordered = {target: results[target] for target in faults}
     picks = dict.fromkeys(search.picks(ordered))
     return Finalists(list(picks), sum(len(tried.harms) for tried in results.values()))
 
 
-def _absence(screening: Screening, fault: Fault) -> tuple[frozenset[str], int]:
-    """The parties that an outage keeps from sending, and for how long. These are all parties if the
-    ledger stops, and the time is shorter than the outage if a standby site takes over."""
+def _unserved(screening: Screening, fault: Fault) -> dict[str, Spans]:
+    """When each party is unserved during an outage, counted from its start.
+
+    Times are rounded to minutes. So parties that return together are one group, and a change of
+    the leader, which keeps all waiting for seconds, makes none absent.
+    """
     start_us, length_us = fault.at or 0, fault.for_ or 0
-    lengths_us = {}
+    unit_us = min(MINUTE_US, length_us)
+
+    def rounded(at_us: int) -> int:
+        if at_us >= start_us + length_us:
+            return length_us
+        return min(length_us, round(max(0, at_us - start_us) / unit_us) * unit_us)
+
+    unserved = {}
     for client, spans in screening.probe.schedule([fault]).unserved.items():
-        unserved_us = spans.within(start_us, start_us + length_us)
-        # A change of the leader keeps everyone waiting too, but only for seconds.
-        if unserved_us >= min(MINUTE_US, length_us // 2):
-            lengths_us[screening.setup.clients[client]] = unserved_us
-    longest_us = max(lengths_us.values(), default=0)
-    # The probe's request is sent a moment after the start.
-    return frozenset(lengths_us), length_us if length_us - longest_us < 1000 else longest_us
+        if own := Spans((rounded(from_us), rounded(until_us)) for from_us, until_us in spans):
+            unserved[screening.setup.clients[client]] = own
+    return unserved
 
 
 class _Search:
@@ -138,22 +145,28 @@ class _Search:
         self._finalists: Final = finalist_count(screening)
         self._side_finalists: Final = max(1, self._finalists // SIDE_SHARE)
 
-    def tried(self, parties: frozenset[str], length_us: int) -> _Tried:
+    def tried(self, unserved: Mapping[str, Spans]) -> _Tried:
         """Sketch the outages of one target."""
-        starts = own_starts(self._instructions, parties, self._timing, length_us)
         harms: dict[int, Harm] = {}
+        unsure_us = []
 
         def sketch(starts_us: Iterable[int]) -> None:
             for start_us in starts_us:
                 if start_us not in harms:
-                    harms[start_us] = self._sketch.harm(parties, start_us, length_us)
+                    harms[start_us] = self._sketch.harm(unserved, start_us)
 
-        sketch(first_choice(starts, self._sketches, self._timing.closes_us, length_us))
-        for _ in range(ROUNDS_BESIDE):
-            for key in _keys(harms.values(), [self._ranked]):
-                sizes = {start_us: harm.get(key, 0) for start_us, harm in harms.items()}
-                sketch(beside_worst(starts, sizes))
-        return _Tried(harms, self._unsure_us(starts))
+        # Parties that are away for longer get a share of the starts, however small they are.
+        back_us = {party: max(spans)[1] for party, spans in unserved.items()}
+        for length_us in sorted(set(back_us.values())):
+            parties = {party for party in unserved if back_us[party] >= length_us}
+            starts = own_starts(self._instructions, parties, self._timing, length_us)
+            sketch(first_choice(starts, self._sketches, self._timing.closes_us, length_us))
+            for _ in range(ROUNDS_BESIDE if starts else 0):
+                for key in _keys(harms.values(), [self._ranked]):
+                    sizes = {start_us: harm.get(key, 0) for start_us, harm in harms.items()}
+                    sketch(beside_worst(starts, sizes))
+            unsure_us += self._unsure_us(starts)
+        return _Tried(harms, unsure_us)
 
     def _unsure_us(self, starts: Sequence[Start]) -> list[int]:
         if len(starts) <= self._finalists:
