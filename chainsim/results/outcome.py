@@ -55,7 +55,7 @@ def outcome_of(run: RunResult | RunSummary) -> Outcome:
         "extended": bool(run.money.extension and run.money.extension.used_us),
         "outage": is_long,
         "short-outages": not is_long and run.service.time_us(*OUTAGE_STATES) >= LONG_OUTAGE_US,
-        "doubt": any(check.doubt for check in checks),
+        "doubt": any(check.doubt for check in checks) or any(it.doubt for it in run.expectations),
         "dropped": run.transactions.dropped > 0,
         "held": run.transactions.held > 0,
         "liveness-not-judged": _is_liveness_unjudged(run),

@@ -236,6 +236,7 @@ def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:
             yield Phrase(concern, f"no service for {length} in {count:,} short outages")
         elif concern == "doubt":
             yield from (Phrase(concern, check.doubt) for check in run.checks if check.doubt)
+            yield from (Phrase(concern, line.doubt) for line in run.expectations if line.doubt)
         elif concern == "dropped":
             lost, why = plural(work.dropped, "transaction"), ", ".join(work.without_result)
             yield Phrase(concern, f"{lost} got no result", f" ({why})")

@@ -91,6 +91,8 @@ class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
     """Set where it differs from ``wanted`` and ``got``, which are in a scenario's notation."""
     covered: str = ""
     """What the expectation examined, and what it left out."""
+    doubt: str | msgspec.UnsetType = msgspec.UNSET
+    """A warning that the run's closing line shows, although the expectation is met."""
 
     @property
     def shown(self) -> Shown:

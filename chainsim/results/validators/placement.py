@@ -13,6 +13,7 @@ from chainsim.results.downtime.wording import cause, length
 from chainsim.results.downtime.yearly import Downtime
 from chainsim.results.summary import ExpectationLine, Shown
 from chainsim.results.validators.coalitions import closest, to_fork, to_halt
+from chainsim.text.names import names
 from chainsim.text.quantities import plural
 from consensus.types import Committee
 from scenarios.expect_spec import Group
@@ -73,9 +74,18 @@ def downtime_within(downtime: Downtime, bound_us: int) -> ExpectationLine:
     when = "; only opening hours count" if downtime.counted_hours_per_year < YEAR_HOURS else ""
     wanted, excess = f"at most {show_duration(bound_us)}", hours - bound_us / HOUR_US
     is_missed = is_known and excess > 0
+    is_met = is_known and (hours + error) * HOUR_US <= bound_us
+    entry = next(iter(downtime.entry_nodes or ()), None)  # the longest comes first
+    doubt = None
+    if is_met and entry and entry.hours_per_year * HOUR_US > bound_us:
+        doubt = (
+            "only the validators meet the limit on yearly downtime: the entry nodes of some "
+            f"parties ({names(entry.nodes)}) are down for {length(entry.hours_per_year)} a year"
+        )
     return ExpectationLine(
         name="max_downtime_per_year",
-        ok=is_known and (hours + error) * HOUR_US <= bound_us,
+        ok=is_met,
+        doubt=doubt or msgspec.UNSET,
         covered=f"failures of {', '.join(units)}{when}",
         wanted=wanted,
         got=got,
