@@ -11,6 +11,7 @@ from msgspec import UNSET
 
 from chainsim.results.history import History
 from chainsim.results.measures import wait_of
+from chainsim.results.money.clock import BusinessClock
 from chainsim.results.money.movement import Movement
 from chainsim.results.money.summary.obligations import BREACHES, Kind
 from chainsim.results.money.summary.setbacks import Portion, ground_of, portions
@@ -177,13 +178,12 @@ def _reconfigurations(history: History) -> Iterator[Reconfiguration]:
 
 
 def _completion(result: RunResult) -> Completion:
-    """Judge the rows that fell due between the start of an outage and the end of its last day."""
+    """Judge the rows that fell due on the days of the outages."""
     if not result.clock.is_real:
         return "unknown"
     table = result.measures.tables.settlements
     stopped = result.service.spans(*OUTAGE_STATES)
-    # A row may be due at the very end of its day, and a span leaves out its end.
-    days = Spans.merged((start, table.clock.end_of_day_at(end - 1) + 1) for start, end in stopped)
+    days = Spans.merged(_whole_days(table.clock, *outage) for outage in stopped)
     verdicts: set[Completion] = {"complete"}
     for row in table.rows:
         if row.due.at_us is None and row.plan.at_us is not None and row.settled_us:
@@ -201,20 +201,23 @@ def _completion(result: RunResult) -> Completion:
     return min(verdicts, key=get_args(Completion).index)
 
 
+def _whole_days(clock: BusinessClock, from_us: int, until_us: int) -> tuple[int, int]:
+    """Extend an outage to its business days. A row may be due at the very end of its day, so each
+    day is shifted by a microsecond."""
+    if from_us < (end_us := clock.end_of_day_at(from_us)):  # or else it began on a closed day
+        from_us = min(from_us, end_us - clock.day_us + 1)
+    return from_us, clock.end_of_day_at(until_us - 1) + 1
+
+
 def _decided_us(row: Movement) -> int:
     """When a row fell due, or failed if that was earlier."""
     return min(filter(None, (row.due.at_us, row.ended_us)), default=row.plan.at_us or 0)
 
 
 def _judged(part: Portion, table: SettlementTable, stopped: Spans) -> Completion:
-    """The verdict on the network's recovery that follows from a failed or late row."""
-    is_due_in_outage = _decided_us(part.row) - 1 in stopped
-    if part.origin == "anyway":
-        return "apart"
-    if part.origin == "unknown":
-        ground, code = ground_of(part.row, table)
-        is_kept_out = is_due_in_outage and (ground == "not-received" or code == E_DEADLINE)
-        return "missed" if is_kept_out else "unknown"
-    # A party's absence is no failure of the network, unless that was out at the deadline too.
-    is_absence = part.cause and part.cause.kind == "absent" and not part.cause.outage
-    return "apart" if is_absence and not is_due_in_outage else "missed"
+    """The verdict on the day's settlement that follows from a failed or late row."""
+    if part.origin != "unknown":
+        return "apart" if part.origin == "anyway" else "missed"
+    ground, code = ground_of(part.row, table)
+    is_kept_out = ground == "not-received" or code == E_DEADLINE
+    return "missed" if is_kept_out and _decided_us(part.row) - 1 in stopped else "unknown"

@@ -11,7 +11,7 @@ from chainsim.results.summary_parts.work_values import Wait
 
 Completion = Literal["missed", "unknown", "apart", "complete"]
 """The settlement of the days on which service stopped, worst first. ``apart`` means complete,
-apart from rows that the stop did not hold up."""
+apart from rows that also fail or are late without the faults."""
 
 
 class Tally(msgspec.Struct, frozen=True):
