@@ -40,8 +40,13 @@ class ClientTimers(Rules):
 
     def _on_skip(self, record: Skipped) -> None:
         """Account for skipped idle time, in which retransmissions leave no trace records."""
-        skipped = [key for key in self._sent_us if record.node in ("", key[0])]
-        self._sent_us |= dict.fromkeys(skipped, record.at_us)
+        for client, number in self._sent_us:
+            if record.node in ("", client):
+                # A client's timer is skipped by whole turns through its entry nodes, so its last
+                # skipped retransmission can lie after the end of the skipped time.
+                further_nodes = len(self._context.entry_nodes.get(client, ())[1:])
+                rest_of_turn_us = further_nodes * self._context.client_retry_us
+                self._sent_us[client, number] = record.at_us + rest_of_turn_us
 
     def at_end(self, end: RunEnd) -> Iterator[Finding]:
         for client, number in self._sent_us:
