@@ -86,7 +86,6 @@ MOVED: Final = {
     "planning.failover": "runs.failover",
     "processes.deployed.station": "processes.deployed.driver",
     "processes.standing": "processes.driver",
-    "results.away": "results.transactions.away",
     "results.censored": "results.misbehaviour.censored",
     "results.check_values": "results.summary_parts.check_values",
     "results.coalitions": "results.validators.coalitions",

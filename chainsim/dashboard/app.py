@@ -304,10 +304,9 @@ class App:
         sides = groups(
             [node.id for node in probe.nodes if node.up], probe.cut(), run.model.committee
         )
-        outside = cut_off(sides, run.model.committee)
         service, is_idle = run.service(), player.idle()
         has_figures = run.over or not self._shows_market
-        reading = self._collector.reading(run, outside, is_idle=is_idle, is_shown=has_figures)
+        reading = self._collector.reading(run, is_idle=is_idle, is_shown=has_figures)
         verdict = statements(run.result) if run.result else []
         verdict += [self._replay(run)] if self._replay else []
         message = self._message if wall_clock.now_ns() < self._message_until_ns else ""
@@ -317,7 +316,7 @@ class App:
             probe=probe,
             margin=self._collector.margin(run, probe),
             groups=sides,
-            cut_off=outside,
+            cut_off=cut_off(sides, run.model.committee),
             ledger=self._collector.ledger_status(run),
             properties=properties(run),
             service=service,
@@ -327,7 +326,7 @@ class App:
             mode=player.mode(),
             speed="in real time" if run.REAL else show_speed(player.pace.speed),
             stretch="waiting for you" if self._holds_clock() else player.stretch,
-            read_market=lambda: self._collector.market(run).for_frame(outside, is_idle=is_idle),
+            read_market=lambda: self._collector.market(run).for_frame(is_idle=is_idle),
             shows_market=self._shows_market,
             party=self._party,
             selected=-1 if self._shows_market else self._selected,

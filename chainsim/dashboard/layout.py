@@ -107,7 +107,7 @@ def _column(sizes: list[PanelSize], x: int, y: int, width: int, rows: int) -> li
 
 
 def _market(scene: Scene, width: int, rows: int) -> list[PanelSize]:
-    """The panels of the market view. The list of what is due grows while items are held up."""
+    """The panels of the market view. The list of what is due grows while items wait."""
     # Overdue items displace all else but the selected party, on which the keys act.
     needed = max(3, min(1 + overdue_height(scene, width, rows), rows - 2))
     wanted = max(needed + 2, rows // 3) if scene.market.held else max(needed, rows // 5)

@@ -120,25 +120,6 @@ def _node(world: World, host: Host, unable: str) -> NodeProbe:
     )
 
 
-def absence(world: World, client: NodeId, cut_off: frozenset[NodeId]) -> str:
-    """Tells why a client can't reach any validator outside ``cut_off``; empty if it can."""
-    host = world.network.hosts[client]
-    if not host.up:
-        return "down"
-    if host.paused:
-        return "frozen"
-    if host.entry_nodes:
-        nodes = (world.network.hosts[id_] for id_ in host.entry_nodes)
-        working = [it for it in nodes if it.up and not it.paused and it.id not in cut_off]
-        if not working:
-            return "no entry"
-        marks = {_mark(world.now_us, host.rules.get(node.instance, ())) for node in working}
-        return "cut off" if marks == {CUT} else ""
-    links = zip(world.validators, _links_from(world, host), strict=True) if host.rules else ()
-    marks = {mark for other, mark in links if other.id not in cut_off}
-    return "cut off" if marks == {CUT} else ""
-
-
 def _links_from(world: World, host: Host) -> str:
     return "".join(
         " " if other is host else _mark(world.now_us, host.rules.get(other.instance, ()))

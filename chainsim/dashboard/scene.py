@@ -214,15 +214,13 @@ class Collector:
             self._market = MarketReader(run)
         return self._market
 
-    def reading(
-        self, run: LiveRun, cut_off: frozenset[NodeId], *, is_idle: bool, is_shown: bool
-    ) -> Reading:
+    def reading(self, run: LiveRun, *, is_idle: bool, is_shown: bool) -> Reading:
         """The run's figures, which are measured again only if the screen shows them."""
         if self._reading is None:
             self._reading = Reading(run)
         elif is_shown:
             self._reading = self._reading.for_frame(
-                run, lambda: self.market(run).tables(cut_off), is_idle=is_idle
+                run, lambda: self.market(run).tables(), is_idle=is_idle
             )
         return self._reading
 

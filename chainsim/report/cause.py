@@ -16,10 +16,10 @@ from chainsim.report.observed import Observed
 from chainsim.results.money.summary.obligations import Obligation
 from chainsim.results.money.summary.row_wording import LIMITS
 from chainsim.results.outcome import Outcome, outcome_of
-from chainsim.results.service.periods import ClientDowntime, Outage, Period
+from chainsim.results.service.periods import ClientDowntime, Outage, Period, spans_of
 from chainsim.results.story.names import city_name
 from chainsim.results.story.recovery import interruptions
-from chainsim.results.story.sites import entry_cause
+from chainsim.results.story.sites import cut_off_by
 from chainsim.results.summary import FaultLine, NodeLine
 from chainsim.results.verdict import RESOURCES
 from chainsim.runs.settings import parameters
@@ -133,6 +133,8 @@ class Causes:
             yield self._failed_leader(origin)
         elif origin.reason.kind == "day-not-opened":
             yield f"{origin.cause}{self._during(origin)}"
+        elif unreachable := cut_off_by(outage, self._names):
+            yield unreachable
         else:
             yield f"enough validators were running, but nothing was completed{self._during(origin)}"
 
@@ -196,17 +198,16 @@ class Causes:
             yield "other parties' systems were also unavailable, but not for longer"
 
     def _absence(self, client: ClientDowntime) -> str:
-        """Says how long a client was down, and when. Of lost links, only the length is recorded."""
+        """Says how long a client was cut off and how long it was down, and when it was down."""
         down = f"down for {long_duration(client.down_us)}"
         end_us = self._summary.virtual_time_us
-        stops = self._history.stops.get(client.id, ())
-        if stops := [it for it in stops if it.from_us < min(it.until_us, end_us)]:
-            until_us = stops[-1].until_us if stops[-1].until_us <= end_us else None
+        if stops := [*spans_of(client.absences or (), "down", "paused")]:
+            until_us = stops[-1][1] if stops[-1][1] <= end_us else None
             down += f" in {spelled(len(stops))} periods" if stops[1:] else ""
-            down += f", from {self._summary.clock.span(stops[0].from_us, until_us)}"
+            down += f", from {self._summary.clock.span(stops[0][0], until_us)}"
         cut_off = f"cut off for {long_duration(client.cut_off_us)}"
         if client.entry_nodes:
-            cut_off += f" because the {entry_cause(client, self._names)}"
+            cut_off += f" because the {self._names.entry_failure(client.entry_nodes.items())}"
         return listed(
             [it for it, us in ((cut_off, client.cut_off_us), (down, client.down_us)) if us]
         )
@@ -234,11 +235,14 @@ class Causes:
         """The validators that can't take part at a time, each with a word such as ``down``."""
         members, found = self._members(at_us), dict[str, str]()
         for fault in self._active(at_us, at_us + 1):
-            if fault.kind == "isolate":
-                found |= dict.fromkeys(fault.nodes, "cut off")
-            found |= self._split_off(fault, members)
-            if why := self._observed.scenario.faults[fault.index].inability():
-                found |= dict.fromkeys(fault.nodes, why)
+            hit = self._split_off(fault, members)
+            why = self._observed.scenario.faults[fault.index].inability()
+            if why or fault.kind == "isolate":
+                hit = dict.fromkeys(fault.nodes, why or "cut off")
+            # A node that has moved to its standby site has left the fault behind.
+            found |= {
+                it: how for it, how in hit.items() if at_us in self._history.at_site(fault, it)
+            }
         for node, stops in self._history.stops.items():
             found.update((node, it.state) for it in stops if it.from_us <= at_us < it.until_us)
         return {node.id: found[node.id] for node in members if node.id in found}

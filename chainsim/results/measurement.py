@@ -33,11 +33,10 @@ from chainsim.results.money.turns import turns_of
 from chainsim.results.money.valuation import Valuation
 from chainsim.results.reference import Reference
 from chainsim.results.run_result import Receipts, RunResult
-from chainsim.results.service.periods import Service
+from chainsim.results.service.periods import Service, spans_of
 from chainsim.results.service.tracker import ServiceTracker
 from chainsim.results.summary import Baseline, Ending
 from chainsim.results.tables import Tables
-from chainsim.results.transactions.away import AwayLog
 from chainsim.results.transactions.request_log import RequestLog
 from chainsim.results.transactions.requests import Requests, read_requests
 from chainsim.results.validators import final_state
@@ -46,7 +45,6 @@ from chainsim.results.window import hours_by_day, window_end_us
 from chainsim.simulation.status import MessageCounts
 from chainsim.simulation.world import World
 from chainsim.text.moments import clock_of
-from chainsim.trace.availability import Availability
 from chainsim.trace.recorder import Recorder
 from consensus.crypto import Scheme
 from consensus.types import NodeId
@@ -108,7 +106,6 @@ class Measurement:
             scenario, suite, plan, self.log.planned_us, self.service.late_us
         )
         self._watchers: Final = Watchers(context.watchers)
-        self._away: Final = AwayLog(context.availability(world.faults.fault))
         logs = Logs(world, context, self.history.epochs, scheme, scenario.consensus.protocol)
         self.forks: Final = ForkFinder(scenario, suite, logs)
         self._chain: Final = self.forks.tree.chain
@@ -124,7 +121,6 @@ class Measurement:
         for each in (self._suite, self.history, self.log, self.service, evidence, self._watchers):
             each.listen(recorder)
         self.forks.listen(recorder)
-        Availability.subscribe(recorder, self._away.follow)
 
     def seal(self, ended: Ending, at_us: int) -> None:
         """End the measured part of the run, and freeze its digest and tables. Later events serve
@@ -141,7 +137,10 @@ class Measurement:
         service = service or self.service.read(at_us)
         plan = ((step, self._client_of(step.party)) for step in self._plan or ())
         requests = read_requests(self.log, at_us, service, plan, self._window)
-        return replace(requests, away=self._away.spans())
+        absences, sidelined = self.service.absences.read(service), self.service.sidelined
+        away = {node: sidelined.spans(node) for node in sidelined.ever}
+        away.update((client, spans_of(own)) for client, own in absences.items())
+        return replace(requests, absences=absences, away=away)
 
     def tables(self, at_us: int) -> Tables:
         """The tables of requests, service and settlements of an unfinished run at ``at_us``."""

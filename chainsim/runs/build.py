@@ -111,6 +111,11 @@ class Simulation(Setup):
         )
         self.measurement.listen(recorder)
         self._keep_order()
+        if self.world.faults.standbys.hosts:
+            self.world.faults.standbys.availability = self.context.availability(
+                self.world.faults.fault
+            )
+        self._inform_standbys()
         self._progress: Callable[[Progress], None] | None = None
         self._closing: Reading | None = None
         """The measurements at the scenario's end, if the run continued afterwards; else None."""
@@ -160,6 +165,11 @@ class Simulation(Setup):
                 context.block_limit,
                 world.faults.interpreter.count_withheld,
             )
+
+    def _inform_standbys(self) -> None:
+        standbys = self.world.faults.standbys
+        if standbys.hosts:
+            standbys.availability.subscribe(self.world.recorder, standbys.availability.follow)
 
     def _on_offered(self, record: Offered) -> None:
         """Tells the fault scheduler which request carries out a fault's own transaction."""
@@ -239,6 +249,7 @@ class Simulation(Setup):
     def seal(self) -> None:
         """Freezes the run's trace digest and measurements; later events reach only the checks."""
         self.measurement.seal("settled" if self.settled() else "duration", self.world.now_us)
+        self._inform_standbys()  # nodes still move, but sealing ends all subscriptions
 
     def _decided(self) -> bool:
         world, cluster = self.world, self.suite.cluster

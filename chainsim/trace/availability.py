@@ -1,7 +1,7 @@
 """Follows the trace to tell whether a quorum works, and which clients a fault impairs.
 
-The dispatcher and the service periods both use this model. Each has an instance of its own, so that
-measuring a run can't steer it.
+``Availability.obstacles`` is the one rule for whether a party can be served. The dispatcher, the
+standby sites and the measurement each have an instance, so that measuring a run can't steer it.
 """
 
 from __future__ import annotations
@@ -10,9 +10,9 @@ from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import Final
 
-from chainsim.trace.entry_access import Access, Health, Loss, access_of
+from chainsim.trace.entry_access import Access, Health, Loss, Obstacle, access_of
 from chainsim.trace.epochs import Epochs
-from chainsim.trace.quorums import Link, voters
+from chainsim.trace.quorums import Link, outside, voters
 from chainsim.trace.recorder import Recorder, Subscriber
 from chainsim.trace.records import (
     Executed,
@@ -62,10 +62,9 @@ class Availability:
         forward a request only to a leader that stays until it fails, as in PBFT and Raft.
         ``entry_nodes`` has the nodes of each client that sends through any."""
         self._entry_nodes: Final = entry_nodes
-        self.entry_states: Mapping[NodeId, str] = {}
-        """The entry nodes that fail their clients or may do so, each with its state."""
-        self._unreliable: frozenset[NodeId] = frozenset()
-        """The clients that have no entry node without such a trouble."""
+        self._used: Final = sorted({node for nodes in entry_nodes.values() for node in nodes})
+        self._access = Access()
+        """The access through entry nodes while a quorum works."""
         self.committee = committee
         """The validators that decide the next block."""
         self.honest: Final = honest
@@ -85,7 +84,7 @@ class Availability:
         self._epoch_of: Final[dict[NodeId, int]] = defaultdict(lambda: committee.epoch)
         """The epoch that each validator has last entered."""
         self._stopped: Final[dict[NodeId, str]] = {}
-        """For each validator that has booted: "down", "paused", or nothing while it runs."""
+        """For each node that has booted: "down", "paused", or nothing while it runs."""
         self._halted: Final[set[NodeId]] = set()
         self._hit: Final[dict[int, tuple[NodeId, ...]]] = {}
         """The nodes that the selectors of each active fault resolved to."""
@@ -105,7 +104,7 @@ class Availability:
         """The clients that can't get a request to the leader, or hear too few working members."""
         self.blocked: frozenset[NodeId] = frozenset()
         """The clients that can get no result: they are cut off, or their messages are filtered."""
-        self.obstacles: Mapping[NodeId, frozenset[Loss]] = {}
+        self.losses: Mapping[NodeId, frozenset[Loss]] = {}
         """For each blocked client, the losses that keep it from a result."""
         self._unlinked: frozenset[NodeId] = frozenset(clients)
         """The clients whose requests reach no working member."""
@@ -148,10 +147,47 @@ class Availability:
         """The clients that are down, or whose requests reach no member of a working quorum."""
         return self._unlinked | self.down
 
+    @property
+    def lagging(self) -> Collection[NodeId]:
+        """The clients whose entry nodes answer late. That is no outage, even if it hits all."""
+        return self._access.lagging
+
+    def obstacles(self) -> dict[NodeId, Obstacle]:
+        """The clients that can't count on the service for a reason of their own. All others are
+        served whenever the ledger works."""
+        access, cut_off = self._access, self.blocked
+        if not self.working:
+            apart = self._apart(self.links.cut)
+            health = {node: self._health_without_quorum(node, apart) for node in self._used}
+            access = access_of(self._entry_nodes, health, frozenset(self.links.cut), frozenset())
+            cut_off = frozenset(apart.intersection(self.clients))
+        obstacles = dict.fromkeys(self.singled_out, Obstacle("degraded"))
+        obstacles.update(dict.fromkeys(cut_off, Obstacle("cut-off")))
+        for client, obstacle in access.obstacles.items():
+            if obstacle.kind != "degraded" or client in self.singled_out or client in self.lagging:
+                obstacles[client] = obstacle
+        # A client that a fault keeps down from the start has left no record of its own.
+        rebooting = (nodes for index, nodes in self._hit.items() if self._fault(index).REBOOTS)
+        unbooted = {node for nodes in rebooting for node in nodes if node not in self._stopped}
+        for client in self.down | unbooted.intersection(self.clients):
+            is_paused = self._stopped.get(client) == "paused"
+            obstacles[client] = Obstacle("paused" if is_paused else "down")
+        return obstacles
+
+    def sidelined(self) -> set[NodeId]:
+        """The members that can't vote, that the others don't reach, or whose links keep failing."""
+        members = set(self.committee.ids)
+        apart = members - self.working if self.working else self._apart(self.links.cut)
+        flapping = self._apart([link for fault in self.links.flapping for link in fault.links])
+        return members & (apart | flapping).union(self.out)
+
+    def _apart(self, cut: Collection[Link]) -> set[NodeId]:
+        return outside({*self.committee.ids, *self.clients, *self._used}, cut) if cut else set()
+
     def impaired(self) -> frozenset[NodeId]:
         """The clients whose wait says nothing of the network: those that are down, cut off, or hit
         by a fault that spares a quorum. Any other fault may be an outage for all."""
-        found = self.cut_off | self.down | self._unreliable
+        found = self.cut_off | self.down | self._access.unreliable
         for index, nodes in self._hit.items():
             clients = [node for node in nodes if node in self.clients]
             out = {*self.out, *(node for node in self.links.machines if node in nodes)}
@@ -242,22 +278,22 @@ class Availability:
         """Judge the paths to the leader again; return whether that has changed any obstacle."""
         if not (self._via_leader and (self.links.cut or self.links.filtered)):
             return False
-        before = self.cut_off, self.obstacles
+        before = self.cut_off, self.losses
         self._access_changed()
-        if before == (self.cut_off, self.obstacles):
+        if before == (self.cut_off, self.losses):
             return False
         self.revision += 1
         return True
 
     def _on_process(self, record: NodeChanged) -> bool:
         node, is_stopped = record.node, record.state in ("down", "paused")
+        self._stopped[node] = record.state if is_stopped else ""
         if node in self.clients:
             was_stopped = node in self.down
             (self.down.add if is_stopped else self.down.discard)(node)
             if self.blocked:
                 self._access_changed()
             return is_stopped != was_stopped
-        self._stopped[node] = record.state if is_stopped else ""
         (self._changing if record.state == "down" else self.untraced).discard(node)
         self._members_changed()
         return True
@@ -282,20 +318,19 @@ class Availability:
         committee, clients, links = self.committee, self.clients, self.links
         spare = len(self.working) - self._client_settings.replies_needed(committee)
         lost = (*links.cut, *links.filtered)
-        self.cut_off = frozenset(self._obstacles(frozenset(links.cut), spare))
+        self.cut_off = frozenset(self._losses(frozenset(links.cut), spare))
         unforwarded = (
             link
             for types, dropped in links.dropped
             if not types or Request.TYPE in types
             for link in dropped
-            if link[0] in committee and link[1] in committee
+            if link[1] in committee and (link[0] in committee or link[0] in self._used)
         )
         all_lost = frozenset((*lost, *unforwarded))
-        entries = self._judge_entry_nodes(all_lost)
-        self.obstacles = self._obstacles(all_lost, spare) | entries.obstacles
-        self.blocked = frozenset(self.obstacles)
-        self.cut_off = self.cut_off.union(entries.obstacles)
-        self.entry_states, self._unreliable = entries.states, entries.unreliable
+        entries = self._access = self._judge_entry_nodes(all_lost)
+        self.losses = self._losses(all_lost, spare) | entries.losses
+        self.blocked = frozenset(self.losses)
+        self.cut_off = self.cut_off.union(entries.losses)
         outgoing = [link for link in lost if link[0] in clients]
         self._unlinked = (
             self._clients_on(outgoing, len(self.working) - 1) | entries.unlinked
@@ -303,7 +338,7 @@ class Availability:
             else frozenset(clients)
         )
         slow = (node for node in links.machines if node in clients)
-        selected = self._clients_on(links.degraded, 0).union(slow, self.cut_off, entries.exposed)
+        selected = self._clients_on(links.degraded, 0).union(slow, self.cut_off, entries.obstacles)
         affected = selected | self.blocked
         if self._is_shared(self.blocked, selected) or self._leaves_none(self.blocked):
             self.singled_out = frozenset()
@@ -312,12 +347,12 @@ class Availability:
         else:
             self.singled_out = affected
 
-    def _obstacles(self, lost: frozenset[Link], spare: int) -> dict[NodeId, frozenset[Loss]]:
+    def _losses(self, lost: frozenset[Link], spare: int) -> dict[NodeId, frozenset[Loss]]:
         """For each client that gets no result, the ``lost`` links that are to blame. Each member
         sends its own reply, and a client can do without only ``spare`` of them."""
-        obstacles: dict[NodeId, frozenset[Loss]] = {}
+        blocked: dict[NodeId, frozenset[Loss]] = {}
         if not self.working:
-            return obstacles
+            return blocked
         on_lost = {node for link in lost for node in link if node in self.clients}
         for client in sorted(on_lost.difference(self._entry_nodes)):
             losses = {(Request.TYPE, link) for link in self._stopping_requests(client, lost)}
@@ -325,28 +360,54 @@ class Availability:
             if len(unheard) > spare:
                 losses.update((Reply.TYPE, link) for link in unheard)
             if losses:
-                obstacles[client] = frozenset(losses)
-        return obstacles
+                blocked[client] = frozenset(losses)
+        return blocked
 
     def _judge_entry_nodes(self, lost: frozenset[Link]) -> Access:
-        """The access of the clients that have entry nodes. Without a quorum, none is to blame."""
         if not (self._entry_nodes and self.working):
             return Access()
-        used = sorted({node for nodes in self._entry_nodes.values() for node in nodes})
-        health = {node: self._entry_health(node, lost) for node in used}
+        sources = self._sources()
+        health = {node: self._health(node, lost, sources.get(node)) for node in self._used}
         return access_of(self._entry_nodes, health, lost, frozenset(self.links.degraded))
 
-    def _entry_health(self, node: NodeId, lost: frozenset[Link]) -> Health:
-        faults = [self._fault(index) for index, nodes in self._hit.items() if node in nodes]
+    def _sources(self) -> dict[NodeId, NodeId]:
+        """For each node that gets the blocks, a node from which it can get them."""
+        silenced = (links for types, links in self.links.dropped if not types)
+        cut = set(self.links.cut).union(*silenced)
+        nodes = sorted({*self._used, *self.honest})
+        if self._elects and self._elected in self.working:  # in Raft, only the leader sends blocks
+            return {node: self._elected for node in nodes if (self._elected, node) not in cut}
+        # A node outside the quorum asks all others for blocks, so a chain of links is enough.
+        following = sorted(self.working)
+        sources = {member: member for member in following}
+        for source in following:  # the list grows
+            for node in nodes:
+                is_linked = cut.isdisjoint({(node, source), (source, node)})
+                if node not in sources and is_linked and not self._inability(node):
+                    sources[node] = source
+                    following.append(node)
+        return sources
+
+    def _faults_of(self, node: NodeId) -> list[Fault]:
+        return [self._fault(index) for index, nodes in self._hit.items() if node in nodes]
+
+    def _inability(self, node: NodeId) -> str:
+        """The reason why a node can do nothing, such as ``down``; empty if it works."""
         state = self._stopped.get(node, "down") or ("halted" if node in self._halted else "")
-        if state := state or next(filter(None, (fault.inability() for fault in faults)), ""):
+        return state or next(filter(None, (it.inability() for it in self._faults_of(node))), "")
+
+    def _health_without_quorum(self, node: NodeId, apart: Collection[NodeId]) -> Health:
+        state = self._inability(node) or ("cut off" if node in apart else "")
+        return Health(state, forwards=not state, follows=not state)
+
+    def _health(self, node: NodeId, lost: frozenset[Link], source: NodeId | None) -> Health:
+        if state := self._inability(node):
             return Health(state, forwards=False, follows=False)
-        # A node outside the quorum fetches its blocks from the members, so one link is enough.
-        links = (((node, member), (member, node)) for member in self.working)
-        follows = node in self.working or any(lost.isdisjoint(both) for both in links)
-        forwards = not self._stopping_requests(node, lost)
-        if not (forwards and follows):
-            return Health("cut off", forwards=forwards, follows=follows)
+        faults, forwards = self._faults_of(node), not self._stopping_requests(node, lost)
+        if not forwards or source is None:
+            return Health("cut off", forwards=forwards, follows=source is not None)
+        if source not in self.working:
+            return Health("badly connected", lags=True)
         if behaviours := [it.behaviour for it in faults if isinstance(it, ByzantineFault)]:
             return Health("censoring" if "censor" in behaviours else "Byzantine")
         if node in self.links.machines:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import NamedTuple
+from typing import Literal, NamedTuple
 
 import msgspec
 
@@ -13,10 +13,23 @@ from consensus.types import NodeId
 
 Loss = tuple[str, Link]
 """A message type, and a link that doesn't carry it."""
+Troubles = tuple[tuple[NodeId, str], ...]
+"""Entry nodes, each with a state such as ``down``."""
+ObstacleKind = Literal["down", "paused", "cut-off", "entry", "degraded"]
+"""A client is ``cut-off`` by its own links, and has the obstacle ``entry`` if all its entry nodes
+fail. Only a ``degraded`` client may still get results: it has bad links, a slow machine, or an
+entry node in trouble."""
+
+
+class Obstacle(NamedTuple):
+    """What keeps one client from the service, and the entry nodes that have a part in it."""
+
+    kind: ObstacleKind
+    entry_nodes: Troubles = ()
 
 
 class Health(NamedTuple):
-    """The condition of an entry node: whether it can forward requests and answer its clients."""
+    """The condition of an entry node."""
 
     state: str = ""
     """The node's trouble, such as ``down`` or ``slow``; empty if it has none."""
@@ -24,21 +37,23 @@ class Health(NamedTuple):
     """Whether the requests that it forwards can be ordered."""
     follows: bool = True
     """Whether it gets the blocks, from which it answers."""
+    lags: bool = False
+    """Whether it gets them only through other nodes outside the quorum, which takes a while."""
 
 
 class Access(msgspec.Struct):
-    """The clients that their entry nodes fail or may fail, while a quorum works."""
+    """The clients that their entry nodes fail or may fail."""
 
-    obstacles: dict[NodeId, frozenset[Loss]] = {}
+    losses: dict[NodeId, frozenset[Loss]] = {}
     """For each client that can get no result, the messages that don't get through."""
-    unlinked: frozenset[NodeId] = frozenset()
-    """The clients whose requests are not even ordered."""
-    unreliable: frozenset[NodeId] = frozenset()
-    """The clients that have trouble with each of their nodes."""
-    exposed: frozenset[NodeId] = frozenset()
+    obstacles: dict[NodeId, Obstacle] = {}
     """The clients that have trouble with some node, and so may lose a time-out or more."""
-    states: dict[NodeId, str] = {}
-    """The state of each entry node that has a trouble of its own."""
+    unlinked: set[NodeId] = set()
+    """The clients whose requests are not even ordered."""
+    unreliable: set[NodeId] = set()
+    """The clients that have trouble with each of their nodes."""
+    lagging: set[NodeId] = set()
+    """The clients whose requests are executed as usual, but answered late."""
 
 
 def access_of(
@@ -49,25 +64,25 @@ def access_of(
 ) -> Access:
     """Judge each client's ``entry_nodes``. The links in ``lost`` carry no requests or replies, and
     those in ``degraded`` lose or delay some."""
-    access = Access(states={node: it.state for node, it in health.items() if it.state})
+    access = Access()
     bad = lost | degraded
-    unlinked, unreliable, exposed = [], [], []
     for client, nodes in entry_nodes.items():
-        sending = [it for it in nodes if health[it].forwards and (client, it) not in lost]
-        if not any(health[it].follows and (it, client) not in lost for it in sending):
-            unsent = {(Request.TYPE, (client, it)) for it in nodes if it not in sending}
-            access.obstacles[client] = frozenset(
-                unsent | {(Reply.TYPE, (it, client)) for it in sending}
-            )
-        if not sending:
-            unlinked.append(client)
-        doubtful = [
-            it for it in nodes if health[it].state or (client, it) in bad or (it, client) in bad
-        ]
+        troubles = tuple((it, health[it].state) for it in nodes if health[it].state)
+        doubtful = [it for it in nodes if health[it].state or bad & {(client, it), (it, client)}]
         if doubtful:
-            exposed.append(client)
+            access.obstacles[client] = Obstacle("degraded", troubles)
         if len(doubtful) == len(nodes):
-            unreliable.append(client)
-    access.unlinked, access.exposed = frozenset(unlinked), frozenset(exposed)
-    access.unreliable = frozenset(unreliable)
+            access.unreliable.add(client)
+        sending = [it for it in nodes if health[it].forwards and (client, it) not in lost]
+        if not sending:
+            access.unlinked.add(client)
+        if answering := [it for it in sending if health[it].follows and (it, client) not in lost]:
+            if all(health[it].lags for it in answering):
+                access.lagging.add(client)
+            continue
+        unsent = {(Request.TYPE, (client, it)) for it in nodes if it not in sending}
+        access.losses[client] = frozenset(unsent | {(Reply.TYPE, (it, client)) for it in sending})
+        # A client that gets nothing although one of its nodes works has a fault of its own.
+        is_own = any(health[it].forwards and health[it].follows for it in nodes)
+        access.obstacles[client] = Obstacle("cut-off") if is_own else Obstacle("entry", troubles)
     return access

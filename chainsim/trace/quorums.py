@@ -56,3 +56,14 @@ def unbridged(cut: frozenset[Link], relays: Collection[NodeId]) -> frozenset[Lin
             reached.extend(found)
         bridged.update((source, to) for to in reached)
     return cut - bridged
+
+
+def outside(nodes: Iterable[NodeId], cut: Iterable[Link]) -> set[NodeId]:
+    """The nodes that are not on the largest side of a cut: that of those that lose fewest links."""
+    lost = {node: set[NodeId]() for node in nodes}
+    for one, other in cut:
+        if one in lost and other in lost:
+            lost[one].add(other)
+            lost[other].add(one)
+    fewest = min(map(len, lost.values()))
+    return set.intersection(*(peers for peers in lost.values() if len(peers) == fewest))

@@ -50,8 +50,8 @@ def test_a_party_with_one_entry_node_is_out_while_that_node_is(protocol):
     (client,) = summary.service.clients
     assert (client.id, client.cut_off_us, client.entry_nodes) == ("a", 20 * SECOND, {"v3": "down"})
     assert longest_wait_s(summary, "a") > 17
-    # Under QBFT, the turns of the missing validator stop the service too.
-    length = "a further 20 s" if protocol == "qbft" else "20 s"
+    # Under QBFT, the turns of the missing validator stop the service too, for 6 s of that time.
+    length = "a further 14 s" if protocol == "qbft" else "20 s"
     assert f"lost {length} of service, because its entry node (v3) was down" in story(summary)
     assert not summary.service.time_us("stalled", "no-quorum")
     assert not failed_checks(summary)

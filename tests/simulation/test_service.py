@@ -7,6 +7,7 @@ import pytest
 
 from chainsim.results.service.periods import Period, Service, overlay
 from chainsim.results.service.reasons import Reason
+from chainsim.results.service.triggers import Trigger
 from chainsim.results.verdict import verdict
 from chainsim.text.quantities import seconds
 from tests.simulation.service_runs import SECOND, impaired, run
@@ -110,7 +111,8 @@ def test_a_silent_validator_does_not_count_towards_the_quorum():
     faults = """{ kind = "byzantine", node = "v3", behaviour = "silent" },
         { kind = "pause", node = "v2", at = "10s", for = "5s" }"""
     cause = "v2 is paused; v3 is silent"
-    reason = Reason("validators-out", ("v2", "v3"), (0, 1), ("paused", "silent"))
+    repair = Trigger(15 * SECOND, "repair", fault=1)
+    reason = Reason("validators-out", ("v2", "v3"), (0, 1), ("paused", "silent"), ended_by=repair)
     assert impaired(run(faults, stop="2s")) == [
         Period("no-quorum", 10 * SECOND, 15 * SECOND, cause, reason)
     ]

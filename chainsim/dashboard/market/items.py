@@ -15,7 +15,7 @@ from chainsim.results.transactions.request_log import RequestRow
 COLLECTIVE: Final = ("allotment", "buy-back", "refund", "coupon", "redemption")
 """The kinds whose rows form one item if they have the same subject and ending."""
 ROUTINE: Final = ("DAY_OPEN", "FX_FIX", "NOOP")
-"""The transactions that are listed only if they are held up or refused."""
+"""The transactions that are listed only if they wait or are refused."""
 
 
 class Item(NamedTuple):

@@ -1,18 +1,19 @@
-"""The cash, the held-up payments and the connection of each party that has a client."""
+"""The cash, the waiting payments and the connection of each party that has a client."""
 
 from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from chainsim.checks.money.books import Books
 from chainsim.dashboard.live_run import LiveRun
 from chainsim.dashboard.market.items import Item
-from chainsim.dashboard.probe import absence
 from chainsim.results.money.summary.values import Sum
 from chainsim.results.money.table import SettlementTable
 from consensus.types import NodeId
+
+ABSENCES: Final = {"down": "down", "paused": "frozen", "cut-off": "cut off", "entry": "no entry"}
 
 
 class Party(NamedTuple):
@@ -21,7 +22,7 @@ class Party(NamedTuple):
     id: str
     cash: int
     to_pay: Sum
-    """The overdue and held-up value that the party has to pay, whether it was sent or not."""
+    """The overdue and waiting value that the party has to pay, whether it was sent or not."""
     absence: str
     """The reason why the party can't send anything, such as ``down``; empty if it is connected."""
     debt: int = 0
@@ -29,14 +30,11 @@ class Party(NamedTuple):
 
 
 def read_parties(
-    run: LiveRun,
-    books: Books,
-    table: SettlementTable,
-    held: Iterable[Item],
-    cut_off: frozenset[NodeId],
+    run: LiveRun, books: Books, table: SettlementTable, held: Iterable[Item]
 ) -> dict[NodeId, Party]:
-    """The parties by their clients, the worst off first. ``cut_off`` are validators."""
-    home, balances, world = books.genesis.currency, run.model.money.balances, run.simulation.world
+    """The parties by their clients, the worst off first."""
+    home, balances = books.genesis.currency, run.model.money.balances
+    obstacles = run.simulation.measurement.service.absences.now
     owed: dict[str, list[int | None]] = defaultdict(list)
     for row in (row for item in held if item.asset == home for row in item.rows):
         for account in row.amounts:
@@ -46,7 +44,7 @@ def read_parties(
             id_,
             sum(balances.get((account, home), 0) for account in books.accounts_of.get(id_, ())),
             Sum.of(owed[id_]),
-            absence(world, client, cut_off),
+            ABSENCES.get(obstacles[client].kind, "") if client in obstacles else "",
             books.debts[id_, home],
         )
         for client, id_ in run.simulation.context.clients.items()

@@ -85,20 +85,20 @@ class MarketReader:
         self._place: tuple[int, ...] = ()
         self._frames_left = 0
 
-    def for_frame(self, cut_off: frozenset[NodeId], *, is_idle: bool) -> Market:
+    def for_frame(self, *, is_idle: bool) -> Market:
         """The market for the next frame. Unless the run ``is_idle``, it may be a few frames old."""
         self._frames_left -= 1
         place = (*self._run.place, self._run.result is not None)
         is_due = self._place != place and (is_idle or self._frames_left < 0)
         if self._market is None or is_due:
-            self._market, self._place = self._read(cut_off), place
+            self._market, self._place = self._read(), place
             size = sum(len(row.amounts) for row in self._market.table.rows)
             self._frames_left = max(size, len(self._market.steps)) // ROWS_PER_FRAME
         return self._market
 
-    def tables(self, cut_off: frozenset[NodeId]) -> Tables:
+    def tables(self) -> Tables:
         """The run's tables at present, without judging its finished payments again."""
-        now_us, table = self._run.now_us, self.for_frame(cut_off, is_idle=True).table
+        now_us, table = self._run.now_us, self.for_frame(is_idle=True).table
         rows = [*self._table.finished, *table.rows]
         return Tables(
             requests=self._run.simulation.measurement.requests(now_us),
@@ -106,7 +106,7 @@ class MarketReader:
             value_date=value_date(rows, table.clock, now_us, table.decimals),
         )
 
-    def _read(self, cut_off: frozenset[NodeId]) -> Market:
+    def _read(self) -> Market:
         run, suite, now_us = self._run, self._run.simulation.suite, self._run.now_us
         assert suite.audit is not None
         suite.catch_up()
@@ -132,7 +132,7 @@ class MarketReader:
             recent_us=recent_us,
             held=sorted(held, key=lambda item: (not item.is_overdue, -item.worth)),
             upcoming=sorted(upcoming, key=lambda item: (item.planned_us is None, item.planned_us)),
-            parties=read_parties(run, suite.audit.books, table, held, cut_off),
+            parties=read_parties(run, suite.audit.books, table, held),
             day=self._days.today(min(now_us, run.scenario.duration - 1), ended + held),
             money=money,
             standing=standing_of(money, held, is_over=run.over),

@@ -22,7 +22,8 @@ from scenarios.plan.order import body_of
 LABELS: Final[dict[State, str]] = {
     "overdue": "overdue",
     "failed": "failed",
-    "held": "held up",
+    # Only a comparison with the run without faults shows which part of this they have "held up".
+    "held": "waiting",
     "late": "late",
     "on_time": "on time",
     "open": "open",
@@ -35,7 +36,7 @@ def value(market: Market, items: Iterable[Item]) -> str:
 
 
 def harm(market: Market) -> str:
-    """The value that is overdue, has failed, is held up or was late; empty if there is none."""
+    """The value that is overdue, has failed, waits or was late; empty if there is none."""
     states: list[State] = ["overdue", "failed", "held"]
     if market.is_late:
         states.append("late")
@@ -111,7 +112,7 @@ def result(market: Market, item: Item) -> tuple[str, str]:
 
 
 def obstacle(market: Market, item: Item) -> str:
-    """Tells whom or what a held-up item waits for."""
+    """Tells whom or what a waiting item waits for."""
     step = item.step
     if step is None or step.due_us > market.table.until_us:
         attempt = item.rows[0].plan.attempt

@@ -315,7 +315,7 @@ def _harm(scene: Scene, width: int) -> str:
 
 def _final_harm(scene: Scene, width: int) -> str:
     """The summary's words on the money that failed or was late, shortened if ``width`` requires
-    it. Without such money: on what remained held up, or on the balances that the faults changed."""
+    it. Without such money: on what still waits, or on the balances that the faults changed."""
     found, changes = scene.market.money, scene.reading.changes
     phrases: dict[Column, str] = {
         "failed": wording.failed(found),

@@ -25,7 +25,7 @@ WIDE: Final = 120
 
 
 def due(scene: Scene, width: int, height: int) -> list[Row]:
-    """Draws the overdue items, then the held-up ones, each by size, and then the next ones."""
+    """Draws the overdue items, then the waiting ones, each by size, and then the next ones."""
     market = scene.market
     entries = [_held(scene, item, width) for item in market.held[:height]]
     if overdue_height(scene, width, height) > height:

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from functools import cache
 from typing import Final, NamedTuple
 
+from chainsim.results.service.periods import spans_of
 from chainsim.results.spans import NEVER_US, Spans
 from chainsim.results.transactions.request_log import RequestRow
 from chainsim.results.transactions.requests import Requests
@@ -31,7 +32,11 @@ class Censorship:
 
     def __init__(self, requests: Requests, faults: Sequence[Fault]) -> None:
         self._censors: Final = list(_censors(requests, faults))
-        self._away: Final = requests.away
+        # A client whose entry node censors it is only degraded, and that time is what counts here.
+        self._away: Final = {
+            client: spans_of(own, "down", "paused", "cut-off", "entry")
+            for client, own in requests.absences.items()
+        }
         self._sent_through: Final = cache(requests.history.sent_through)
 
     def of(self, row: RequestRow, from_us: int, until_us: int) -> Counter[NodeId]:

@@ -26,6 +26,8 @@ from chainsim.results.service.periods import OUTAGE_STATES
 from chainsim.results.spans import Spans
 from chainsim.results.transactions.request_log import RequestRow
 from chainsim.results.transactions.requests import Requests
+from chainsim.trace.entry_access import Troubles
+from consensus.types import NodeId
 from nodes.ledger.receipts import Posting
 
 
@@ -170,18 +172,25 @@ class Delays:
         for row, spans in sorted(absences, key=lambda it: (not suffices(*it), -max(it[1])[1])):
             alone_us = (spans & ~covered).within(from_us, until_us)
             if row.plan and (not causes or suffices(row, spans) or alone_us > self._late_us):
-                causes.append(Cause("absent", row.plan.party, row.plan.type))
+                entry_nodes = self._failed_entry_nodes(row.client, spans) or UNSET
+                causes.append(
+                    Cause("absent", row.plan.party, row.plan.type, entry_nodes=entry_nodes)
+                )
                 covered |= spans
         return joint(causes), covered
 
+    def _failed_entry_nodes(self, client: NodeId, away: Spans) -> Troubles:
+        """The entry nodes of the client's absence that has the largest part in ``away``."""
+        absences = self._requests.absences.get(client, ())
+        first = bisect_right(absences, min(away)[0], key=attrgetter("until_us"))
+        during = absences[first : bisect_left(absences, max(away)[1], key=attrgetter("from_us"))]
+        longest = max(during, key=lambda it: away.within(it.from_us, it.until_us), default=None)
+        return longest.entry_nodes if longest else ()
+
     def _away(self, row: RequestRow) -> Spans:
-        """The time in which a step was missing and its client away. If only the dispatcher found
-        the client absent, as on a lossy link, that is all the time in which the network served."""
-        wait = row.due_us, row.executed_us or NEVER
-        away = self._requests.away.get(row.client, Spans()).between(*wait)
-        if away or row.step is None or self._requests.absent.get(row.step) != row.client:
-            return away
-        return Spans([wait]) & ~self._unserved.between(*wait)
+        """The time in which a step was missing and its client absent."""
+        away = self._requests.away.get(row.client, Spans())
+        return away.between(row.due_us, row.executed_us or NEVER)
 
     def _censored(self, row: RequestRow, from_us: int, until_us: int) -> Cause | None:
         """The censorship of a step, if that took at least half of a wait."""

@@ -9,6 +9,7 @@ import msgspec
 from msgspec.structs import replace
 
 from chainsim.results.service.periods import Period
+from chainsim.trace.entry_access import Troubles
 
 Kind = Literal["deadline", "absent", "race", "unfinished", "fault", "unknown", "outage", "clock"]
 """The reason for a difference.
@@ -42,10 +43,17 @@ class Cause(msgspec.Struct, frozen=True):
     """The leader whose censorship made the party absent."""
     others: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
     """The further absent parties whose steps were needed."""
+    entry_nodes: Troubles | msgspec.UnsetType = msgspec.UNSET
+    """The entry nodes whose failure made all these parties absent."""
 
     @property
     def parties(self) -> tuple[str, ...]:
         return self.party, *(self.others or ())
+
+    @property
+    def family(self) -> tuple[object, ...]:
+        """A value that is equal for causes which one clause can tell."""
+        return self.kind, bool(self.outage), self.censor, self.entry_nodes
 
     @property
     def root(self) -> Cause:
@@ -65,7 +73,11 @@ def joint(causes: Iterable[Cause | None]) -> Cause | None:
     first, *_ = absences
     others = sorted({party for it in absences for party in it.parties} - {first.party})
     censor = first.censor if all(it.censor == first.censor for it in absences) else msgspec.UNSET
-    return replace(first, censor=censor, others=tuple(others) or msgspec.UNSET)
+    entry_nodes = first.entry_nodes
+    if any(it.entry_nodes != entry_nodes for it in absences):
+        entry_nodes = msgspec.UNSET
+    others_or_unset = tuple(others) or msgspec.UNSET
+    return replace(first, censor=censor, others=others_or_unset, entry_nodes=entry_nodes)
 
 
 class ChangedReceipt(msgspec.Struct, frozen=True, kw_only=True):

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Final
 
 from chainsim.results.changes.values import Cause, ChangedReceipt, Changes, Cost, Kind
 from chainsim.text.amounts import amount
 from chainsim.text.names import NODES_NAMED, names
+from chainsim.text.prose import first_few, listed
 from chainsim.text.quantities import long_duration, plural
 from chainsim.text.scales import spoken
 
@@ -51,6 +53,8 @@ def outage_of(found: Cause) -> str:
 def brief_cause(found: Cause) -> str:
     """A cause as a clause, without the description of its outage."""
     clause = "{censor} censored {party}" if found.censor else _CAUSES[found.kind]
+    if found.entry_nodes and not found.censor:
+        clause = "{party} {was} absent while the {entry}"
     if found.outage and found.kind == "absent":
         clause += ", and then the network was out"
     elif found.outage:
@@ -62,7 +66,15 @@ def brief_cause(found: Cause) -> str:
         party=names(found.parties) if first[NODES_NAMED - 1 :] else parties,
         was="were" if first else "was",
         censor=found.censor,
+        entry=entry_failure(dict(found.entry_nodes or ())),
     )
+
+
+def entry_failure(states: Mapping[str, str]) -> str:
+    """Describe failed entry nodes, given the state of each: ``entry node (v2) was down``."""
+    noun, verb = ("nodes", "were") if len(states) > 1 else ("node", "was")
+    how = " or ".join(dict.fromkeys(states.values()))
+    return f"entry {noun} ({listed(first_few(states))}) {verb} {how}"
 
 
 def money(changes: Changes, minor: int, asset: str) -> str:

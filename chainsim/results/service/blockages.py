@@ -67,12 +67,14 @@ class Blockages:
         self.working: frozenset[NodeId] = frozenset()
         """The members that take part while all flapping links are up; empty without a quorum."""
 
-    def change(self, at_us: int, now: Availability, obstacles: frozenset[Loss]) -> None:
+    def change(
+        self, at_us: int, now: Availability, obstacles: frozenset[Loss], entry: Mapping[NodeId, str]
+    ) -> None:
         """Record which validators can vote from now on, and what cuts off all users."""
         append_uncovered(self._periods, self._pending(at_us))
         self._committee, self.out, self.working = now.committee, now.out, now.working
         self._links, self._blocks_all = now.links, bool(obstacles)
-        self._entry_states = now.entry_states
+        self._entry_states = entry
         running = frozenset(now.committee.ids).difference(now.out)
         self._conditions.append(_Conditions(at_us, now.links, running, obstacles))
         self._since_us, self._reasons = at_us, {}

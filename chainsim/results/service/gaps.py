@@ -150,7 +150,7 @@ class Gaps:
         before = self._blockages.working
         if self._blame_leader() or not before:
             self._note_blocked(at_us)
-        self._blockages.change(at_us, self._availability, self._absences.obstacles())
+        self._blockages.change(at_us, self._availability, *self._absences.shared_obstacle())
         working = self._blockages.working
         if working != before:
             self._regrouped_us = at_us

@@ -11,9 +11,11 @@ import msgspec
 from msgspec.structs import force_setattr, replace
 
 from chainsim.results.service.reasons import NO_REASON, Reason, recorded_reason
+from chainsim.results.service.triggers import Trigger
 from chainsim.results.spans import Spans
 from chainsim.text.names import shown_node
 from chainsim.text.quantities import long_duration, seconds
+from chainsim.trace.entry_access import ObstacleKind, Troubles
 from scenarios.calendar.opening_hours import OpeningHours
 from scenarios.rng import PPM
 
@@ -53,6 +55,11 @@ class Period(msgspec.Struct, frozen=True):
     def length_us(self) -> int:
         return self.until_us - self.from_us
 
+    @property
+    def rules_out_service(self) -> bool:
+        """Whether faults leave no quorum, no needed type of message, or no party with access."""
+        return self.state == "no-quorum" or self.reason.kind in ("clients-cut-off", "messages-lost")
+
     def __str__(self) -> str:
         return LABELS[self.state] + (f": {self.cause}" if self.cause else "")
 
@@ -86,6 +93,17 @@ class Outage(msgspec.Struct, frozen=True):
         return max(self.periods, key=rank)
 
     @property
+    def restored_by(self) -> Trigger | None:
+        """The event after which nothing ruled out service any more; None if that is unknown."""
+        for period in reversed(self.periods):
+            reason = period.reason
+            # A fault may keep the day from being opened in a way that is no absence, as censors do.
+            is_unopened = reason.kind == "day-not-opened" and reason.faults
+            if reason.ended_by or period.rules_out_service or is_unopened:
+                return reason.ended_by
+        return None
+
+    @property
     def explanation(self) -> str:
         """Describe the outage's worst state and its main causes. The time spent in that state is
         included if it is at most 90 % of the outage."""
@@ -108,6 +126,25 @@ class Outage(msgspec.Struct, frozen=True):
         return ("" if self.is_over else "at least ") + long_duration(self.length_us)
 
 
+class Absence(msgspec.Struct, frozen=True, omit_defaults=True):
+    """A period in which one client was without service for a reason of its own."""
+
+    from_us: int
+    until_us: int
+    """``NEVER_US`` if the absence has not ended."""
+    kind: ObstacleKind
+    entry_nodes: Troubles = ()
+    began_by: Trigger | None = None
+    ended_by: Trigger | None = None
+
+
+def spans_of(absences: Iterable[Absence], *kinds: ObstacleKind) -> Spans:
+    """The times of the absences of these kinds, or else of all."""
+    return Spans.merged(
+        (it.from_us, it.until_us) for it in absences if it.kind in kinds or not kinds
+    )
+
+
 class ClientDowntime(msgspec.Struct, frozen=True):
     """The time for which a client could not use the network for reasons of its own."""
 
@@ -115,12 +152,13 @@ class ClientDowntime(msgspec.Struct, frozen=True):
     down_us: int
     """The time for which the client was crashed or paused."""
     cut_off_us: int
-    """The time for which the client ran without links to f+1 validators of a working quorum,
-    or waited for late results outside an outage while its own links or machine were degraded."""
+    """The time of its other absences, except while faults ruled out service for all."""
     entry_us: int | msgspec.UnsetType = msgspec.UNSET
-    """The part of ``cut_off_us`` in which entry nodes failed the client, if there is any."""
+    """The part of ``cut_off_us`` outside all outages in which entry nodes failed the client."""
     entry_nodes: dict[str, str] | msgspec.UnsetType = msgspec.UNSET
     """Those entry nodes, each with the state in which it did most harm, such as ``down``."""
+    absences: tuple[Absence, ...] | None = None
+    """The client's absences, without those in which it was only degraded. None if unrecorded."""
 
     def __str__(self) -> str:
         times = {"down": self.down_us, "cut off": self.cut_off_us}

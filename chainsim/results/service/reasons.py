@@ -6,6 +6,7 @@ from typing import Final, Literal
 
 import msgspec
 
+from chainsim.results.service.triggers import Trigger
 from chainsim.text.names import names
 from chainsim.text.quantities import plural, seconds
 
@@ -66,6 +67,8 @@ class Reason(msgspec.Struct, frozen=True, omit_defaults=True):
     """The leader's time-out, if the fsyncs of a quorum took longer during a change of leader."""
     cut_by: tuple[int, ...] = ()
     """The indexes of the faults that rule out service by stopping messages, sent or not."""
+    ended_by: Trigger | None = None
+    """The repair, restart or move that removed what ruled out service, if one did."""
 
     def __str__(self) -> str:
         groups: dict[str, list[str]] = {}

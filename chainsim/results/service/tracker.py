@@ -8,7 +8,7 @@ under that day's date, even from a healthy machine. Three things show that: faul
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from datetime import date
 from typing import Final
 
@@ -19,10 +19,18 @@ from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.results.service.absences import Absences
 from chainsim.results.service.blockages import Blockages
 from chainsim.results.service.gaps import Gaps
-from chainsim.results.service.periods import Period, Service, append_uncovered, overlay, uncovered
+from chainsim.results.service.periods import (
+    Absence,
+    Period,
+    Service,
+    append_uncovered,
+    overlay,
+    uncovered,
+)
 from chainsim.results.service.reasons import Reason
 from chainsim.results.service.saturation import Saturation
-from chainsim.results.spans import NEVER_US, Spans
+from chainsim.results.service.triggers import Trigger
+from chainsim.results.spans import NEVER_US, Membership, Spans
 from chainsim.results.transactions.request_log import RequestLog, RequestRow
 from chainsim.trace import records
 from chainsim.trace.recorder import Recorder
@@ -53,8 +61,8 @@ class ServiceTracker:
         business in the plan, and ``days`` the opening hours of the days that it opens."""
         self.hours: Final = hours
         self._days: Final = days
-        self._opened: Final[list[tuple[date, int]]] = []
-        """Each day that the ledger has opened, with the time."""
+        self._opened: Final[list[tuple[date, int, str]]] = []
+        """Each day that the ledger has opened, with the time and the party that opened it."""
         self._cluster: Final = cluster
         self._context: Final = cluster.context
         self._log: Final = log
@@ -69,9 +77,11 @@ class ServiceTracker:
         """The waiting time after which a request counts as late."""
         self._blockages: Final = Blockages(self._context)
         self._saturation: Final = Saturation(late_us, parameters.block_interval_us)
-        self._absences: Final = Absences(self._availability, cluster, users, late_us)
+        self.absences: Final = Absences(self._availability, cluster, users, late_us)
+        self.sidelined: Final = Membership()
+        """The validators that are down, can't vote or are cut off."""
         self._gaps: Final = Gaps(
-            cluster, log, self._availability, self._blockages, self._absences, self._saturation
+            cluster, log, self._availability, self._blockages, self.absences, self._saturation
         )
         self.untraced: Final = self._availability.untraced
         """Validators that may be running, though no trace shows it, until they next boot."""
@@ -104,11 +114,10 @@ class ServiceTracker:
         for layer in (self.inferred, self._blockages.unknown(until_us), saturated, unopened):
             periods = overlay(periods, layer)
         periods = append_uncovered([], overlay(periods, outages))
-        clients = self._absences.totals(until_us, overlay(saturated, outages))
-        both = self._absences.down_and_cut_off(until_us) or UNSET
-        return Service(
-            self._with_faults(periods), clients, hours=self.hours or UNSET, down_and_cut_off=both
-        )
+        service = Service(tuple(periods), hours=self.hours or UNSET)
+        absences = self.absences.read(service)
+        service = replace(service, periods=self._with_faults(periods, absences))
+        return self.absences.added_to(service, absences)
 
     def _outage_since_us(self, now_us: int) -> int:
         outages = self.read(now_us).of_network.outages()
@@ -118,7 +127,7 @@ class ServiceTracker:
         """The opening hours that passed before the ledger opened their day."""
         for day, (opens_us, closes_us) in self._days.items():
             index = bisect_left(self._opened, (day,))
-            end_us = min(closes_us, until_us, *(us for _, us in self._opened[index : index + 1]))
+            end_us = min(closes_us, until_us, *(us for _, us, _ in self._opened[index : index + 1]))
             if end_us - opens_us > self.late_us:
                 reason = Reason("day-not-opened", subject=str(day))
                 yield Period("stalled", opens_us, end_us, reason=reason)
@@ -133,12 +142,14 @@ class ServiceTracker:
             for fault in reversed(self._history.faults):
                 end_us = fault.until_us or NEVER_US
                 covers = fault.from_us <= stall.from_us < end_us - long_us and end_us <= resumed_us
-                if covers and fault.kind in DEGRADING and not self._absences.are_some(fault.nodes):
+                if covers and fault.kind in DEGRADING and not self.absences.are_some(fault.nodes):
                     from_us = max(fault.from_us, served_us[index - 1])
                     yield replace(stall, from_us=from_us, until_us=min(end_us, until_us))
                     break
 
-    def _with_faults(self, periods: list[Period]) -> tuple[Period, ...]:
+    def _with_faults(
+        self, periods: list[Period], absences: Mapping[NodeId, Sequence[Absence]]
+    ) -> tuple[Period, ...]:
         """Adds to each reason the faults that were active in its period, on its nodes if any."""
         times: dict[tuple[int, frozenset[NodeId]], list[tuple[int, int]]] = {}
         for line in self._history.faults:
@@ -156,9 +167,23 @@ class ServiceTracker:
             }
             cut_by = self._blockages.causes(period)
             reason = replace(period.reason, faults=tuple(sorted(faults)), cut_by=cut_by)
-            return replace(period, reason=reason)
+            return replace(period, reason=replace(reason, ended_by=self._remedy(period, absences)))
 
         return tuple(each if each.state == "serving" else completed(each) for each in periods)
+
+    def _remedy(
+        self, period: Period, absences: Mapping[NodeId, Sequence[Absence]]
+    ) -> Trigger | None:
+        """The event that ended a blockage, or the last absence of the party that opens the days."""
+        remedy = (
+            self.absences.triggers.remedy(period.until_us) if period.rules_out_service else None
+        )
+        if period.reason.kind == "day-not-opened" and self._opened:
+            for client, own in absences.items():
+                if self._context.clients[client] == self._opened[-1][2]:
+                    ended = [it for it in own if period.from_us < it.until_us <= period.until_us]
+                    remedy = ended[-1].ended_by if ended else None
+        return remedy if remedy and remedy.kind != "fault" else None
 
     def _saturated(self, now_us: int, outages: list[Period]) -> Iterable[Period]:
         sent = self._cluster.requests.sent.items()
@@ -182,13 +207,13 @@ class ServiceTracker:
     def _on_final(self, record: records.Final) -> None:
         if record.node not in self._context.clients:
             return
-        self._absences.answered(record.node, record.at_us - record.latency_us, record.at_us)
+        self.absences.answered(record.node, record.at_us - record.latency_us, record.at_us)
         self._gaps.on_result(record.at_us)
         row = self._log.sent(record.node, record.number)
         if row is not None and record.at_us - row.due_us > self.late_us:
             waited_us = self._waited_us(row, record.at_us)
             if waited_us > self.late_us:
-                is_own = self._absences.was_singled_out(record.node, row.due_us)
+                is_own = self.absences.was_singled_out(record.node, row.due_us)
                 self._saturation.result(record.at_us, waited_us, record.latency_us, is_own=is_own)
 
     def _on_block(self, record: Executed) -> None:
@@ -206,13 +231,16 @@ class ServiceTracker:
                     and decode(request.operation)
                 )
                 if opening and isinstance(opening.body, DayOpen):
-                    self._opened.append((opening.body.date, record.at_us))
+                    self._opened.append((opening.body.date, record.at_us, request.sender))
 
     def _follow(self, record: records.Record) -> None:
-        if not self._availability.follow(record):
+        self.absences.triggers.follow(record)
+        is_late_boot = record.node in self.absences.now and isinstance(record, records.NodeChanged)
+        if not (self._availability.follow(record) or is_late_boot):
             return
-        self._absences.update(record.at_us)
+        self.absences.update(record.at_us)
         if self._revision != self._availability.revision or isinstance(record, records.Hindered):
             self._revision = self._availability.revision
+            self.sidelined.update(record.at_us, self._availability.sidelined())
             self._gaps.on_change(record.at_us)
         self._gaps.update(record.at_us)

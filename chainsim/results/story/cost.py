@@ -130,8 +130,7 @@ def _grouped(setbacks: Iterable[Setback]) -> list[list[Setback]]:
         if setback.code.startswith("E_"):
             why = setback.code, setback.limit
         if setback.origin == "faults":
-            cause = setback.cause
-            why = cause and (cause.kind, bool(cause.outage), cause.censor)
+            why = setback.cause and setback.cause.family
         elif setback.ground in ("queued", "not-received") or setback.code in _OF_PAYERS:
             why = why, setback.asset  # the reason names the payers, who differ by asset
         groups.setdefault((setback.result, why), []).append(setback)

@@ -21,9 +21,9 @@ from chainsim.results.story.faults import fault_clauses, unreliable_links
 from chainsim.results.story.names import Names, party_names, party_of
 from chainsim.results.story.network import aftermath, defences
 from chainsim.results.story.parties import PartyTable, party_tables
-from chainsim.results.story.recovery import Recovery, recovery_of
+from chainsim.results.story.recovery import Recovery, interruptions, recovery_of
 from chainsim.results.story.setbacks import named_setbacks
-from chainsim.results.story.sites import entry_failures, moves
+from chainsim.results.story.sites import cut_off_by, entry_failures, moves
 from chainsim.results.summary import RunSummary
 from chainsim.text.prose import first_few
 from scenarios.schema import Scenario
@@ -74,6 +74,8 @@ class Story(msgspec.Struct, frozen=True, kw_only=True):
     entry_failures: tuple[str, ...] = ()
     """The parties that their entry nodes kept from a working network."""
     fork: ForkAccount | None = None
+    cut_off_by: str = ""
+    """The cause of the longest outage, if no party could reach the ledger in it."""
 
 
 def story_of(
@@ -86,6 +88,7 @@ def story_of(
     the ``scenario`` or the names of its ``parties``, only validators have names."""
     names = Names(summary, party_names(summary, scenario) if scenario else parties)
     outcome, money = outcome_of(summary), summary.money
+    longest = max(interruptions(summary), key=lambda outage: outage.length_us, default=None)
     setbacks = tuple(named_setbacks(summary, names))
     late_bids = (bid for sale in summary.settlement.auctions for bid in sale.late_bids or ())
     if money.setbacks is msgspec.UNSET and money.count("late_anyway"):
@@ -132,6 +135,7 @@ def story_of(
         credit=tuple(credit_wording.story(money, names.party)),
         moves=tuple(moves(summary, names)),
         entry_failures=tuple(entry_failures(summary, names)),
+        cut_off_by=cut_off_by(longest, names) if longest else "",
         caveats=tuple(caveats(summary, outcome)),
         fork=_fork(summary, names),
     )

@@ -86,7 +86,12 @@ class Names:
         """A cause with names in place of its ids."""
         censor = cause.censor and self.party(cause.censor)
         party, *others = map(self.party, cause.parties)
-        return replace(cause, party=party, others=tuple(others), censor=censor)
+        nodes = cause.entry_nodes and tuple((self.party(it), how) for it, how in cause.entry_nodes)
+        return replace(cause, party=party, others=tuple(others), censor=censor, entry_nodes=nodes)
+
+    def entry_failure(self, states: Iterable[tuple[str, str]]) -> str:
+        """Describe entry nodes, given as (id, state): ``entry node (Bank A) was down``."""
+        return wording.entry_failure({self.party(node): state for node, state in states})
 
     def cause(self, cause: Cause) -> str:
         """Describes why a result differs from the run without faults."""

@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 import msgspec
 
 from chainsim.results.outcome import LONG_OUTAGE_US, Outcome
-from chainsim.results.service.periods import DECISIVE, OUTAGE_STATES, Outage, State
+from chainsim.results.service.periods import OUTAGE_STATES, Outage, State
 from chainsim.results.summary import RunSummary
 from chainsim.results.summary_parts.highlight_values import Completion
 from chainsim.results.verdict import while_closed
@@ -21,6 +21,11 @@ from chainsim.text.quantities import long_duration
 RESUMPTION_US: Final = 2 * 3_600_000_000
 _SECOND_US: Final = 1_000_000
 _HALF_MINUTE_US: Final = 30 * _SECOND_US
+_RESTORED: Final = {
+    "repair": "once the fault had ended",
+    "restart": "after the restart",
+    "move": "after the move to the standby site",
+}
 
 
 class Objective(NamedTuple):
@@ -39,8 +44,10 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
     state: State = "serving"
     """The state that best explains the longest outage."""
     after_fault_us: int | None = None
-    """For the longest outage, the time from the end of its fault until service resumed. None if
-    service has not resumed, or did so without waiting for a fault to end."""
+    """For the longest outage, the time from the event that made service possible again until it
+    resumed. None if it has not resumed, or needed no such event."""
+    restored_by: str = "repair"
+    """The kind of that event."""
     leader_changes: int = 0
     leader_calls: int = 0
     """The changes of the leader that were called for, including those that never completed."""
@@ -75,7 +82,7 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
             return ""
         is_prompt = self.after_fault_us < _SECOND_US
         length = "under a second" if is_prompt else long_duration(self.after_fault_us)
-        return f"once the fault had ended, recovery took {length}"
+        return f"{_RESTORED[self.restored_by]}, recovery took {length}"
 
     @property
     def objectives(self) -> tuple[Objective, ...]:
@@ -109,6 +116,7 @@ def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
     service, money, outages = summary.service, summary.money, interruptions(summary)
     longest = max(outages, key=lambda outage: outage.length_us, default=None)
     longest_us = longest.length_us if longest else 0
+    restored = longest.restored_by if longest and longest.is_over else None
     last_periods = (outage.periods[-1] for outage in outages)
     unopened_days = sum(
         period.reason.kind == "day-not-opened"
@@ -129,7 +137,8 @@ def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
         outages=len(outages),
         longest_us=longest_us,
         state=longest.origin.state if longest else "serving",
-        after_fault_us=_after_fault_us(summary, longest) if longest else None,
+        after_fault_us=longest.until_us - restored.at_us if longest and restored else None,
+        restored_by=restored.kind if restored else "repair",
         leader_changes=summary.view_changes,
         leader_calls=summary.view_changes_attempted,
         is_only_failover=is_over
@@ -153,20 +162,6 @@ def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
         is_only_late=is_sound and is_counted and not (money.count("failed") or money.count("open")),
         is_extended="extended" in outcome.concerns,
     )
-
-
-def _after_fault_us(summary: RunSummary, outage: Outage) -> int | None:
-    """The time from the end of the last fault that ruled out service to the end of the outage."""
-    blocked = [
-        period
-        for period in outage.periods
-        if period.state == "no-quorum" or period.reason.kind in DECISIVE
-    ]
-    if not blocked or not outage.is_over:
-        return None
-    ends_us = (fault.until_us or 0 for fault in summary.effective_faults)
-    within_us = [us for us in ends_us if outage.from_us < us <= blocked[-1].until_us]
-    return outage.until_us - max(within_us) if within_us else None
 
 
 def _recorded(summary: RunSummary) -> Completion:

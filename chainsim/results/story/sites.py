@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from chainsim.results.service.periods import ClientDowntime
+from chainsim.results.service.periods import Outage, spans_of
 from chainsim.results.story.faults import moment
 from chainsim.results.story.names import Names, city_name, own_system, party_of
 from chainsim.results.story.recovery import interruptions
@@ -39,35 +39,42 @@ def moves(summary: RunSummary, names: Names) -> Iterator[str]:
 
 def entry_failures(summary: RunSummary, names: Names) -> Iterator[str]:
     """Yield a clause for the parties that lost the same time to the same entry nodes."""
-    clients = summary.service.clients
+    clients, end_us = summary.service.clients, summary.service.length_us
     failed = [client for client in clients if (client.entry_us or 0) >= _NOTABLE_US]
     if not failed:
         return
     # The parties' own outages come first, or an entry node's seconds would seem to be all.
-    down: dict[str, list[str]] = {}
+    own: dict[str, list[str]] = {}
     for client in clients:
-        if client.down_us:
-            down.setdefault(long_duration(client.down_us), []).append(client.id)
-    for length, ids in list(down.items())[:MAX_NAMED]:
-        yield f"{names.of(ids)} {'were' if ids[1:] else 'was'} down for {length}"
+        cut_off_us = spans_of(client.absences or (), "cut-off").within(0, end_us)
+        for state, time_us in (("down", client.down_us), ("cut off", cut_off_us)):
+            if time_us:
+                own.setdefault(f"{state} for {long_duration(time_us)}", []).append(client.id)
+    for how, ids in list(own.items())[:MAX_NAMED]:
+        yield f"{names.of(ids)} {'were' if ids[1:] else 'was'} {how}"
     has_stopped = bool(interruptions(summary))
     alike: dict[tuple[str, str], list[str]] = {}
     for client in failed:
         length = long_duration(client.entry_us or 0)
-        if has_stopped or client.down_us:
+        if has_stopped or any(client.id in ids for ids in own.values()):
             length = f"a further {length}"
-        alike.setdefault((length, entry_cause(client, names)), []).append(client.id)
+        cause = names.entry_failure((client.entry_nodes or {}).items())
+        # A party that always had some entry node was still served, but late.
+        is_late = client.absences is not None and not spans_of(client.absences, "entry")
+        loss = f"waited {length} for answers" if is_late else f"lost {length} of service"
+        alike.setdefault((loss, cause), []).append(client.id)
     groups = list(alike.items())  # the longest absences come first
-    for (length, cause), ids in groups[:MAX_NAMED]:
+    for (loss, cause), ids in groups[:MAX_NAMED]:
         whose = "their" if ids[1:] else "its"
-        yield f"{names.of(ids)} lost {length} of service, because {whose} {cause}"
+        yield f"{names.of(ids)} {loss}, because {whose} {cause}"
     if groups[MAX_NAMED:]:
         yield "entry nodes also failed other parties"
 
 
-def entry_cause(client: ClientDowntime, names: Names) -> str:
-    """Name a client's failed entry nodes: ``entry node (Bank A) was down``."""
-    states = client.entry_nodes or {}
-    how = " or ".join(dict.fromkeys(states.values()))
-    noun, verb = ("nodes", "were") if len(states) > 1 else ("node", "was")
-    return f"entry {noun} ({names.of(states)}) {verb} {how}"
+def cut_off_by(outage: Outage, names: Names) -> str:
+    """The cause of an outage in which no party could reach the ledger; empty for any other."""
+    reason = outage.origin.reason
+    if reason.kind != "clients-cut-off":
+        return ""
+    entry = names.entry_failure(zip(reason.nodes, reason.states, strict=True))
+    return "no party could reach the ledger" + (f" while the {entry}" if reason.nodes else "")

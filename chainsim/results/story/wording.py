@@ -34,7 +34,7 @@ AMBER: Final[dict[Concern, str]] = {
     "outage": "the length of the outage",
     "short-outages": "the total length of the outages",
     "held": "steps that still wait",
-    "doubt": "a check's warning",
+    "doubt": "a warning",
     "liveness-not-judged": "a check without a verdict",
     "idle-faults": "faults without an effect",
 }
@@ -90,7 +90,7 @@ def _service(story: Story) -> Iterator[str]:
     if "safety" in story.outcome.violated:  # validators halt after that, so outages only follow
         return
     if recovery.outages:
-        yield from _stops(recovery)
+        yield from _stops(recovery, story.cut_off_by)
     elif not recovery.is_observed:
         yield "availability is unknown"
     elif not story.outcome.violated:
@@ -110,9 +110,9 @@ def _times(count: int) -> str:
     return {1: "once", 2: "twice"}.get(count, f"{count:,} times")
 
 
-def _stops(recovery: Recovery) -> Iterator[str]:
+def _stops(recovery: Recovery, cut_off_by: str) -> Iterator[str]:
     length = long_duration(recovery.longest_us)
-    why = _STOPS.get(recovery.state, "")
+    why = f", because {cut_off_by}" if cut_off_by else _STOPS.get(recovery.state, "")
     if recovery.unopened_days:
         yield f"{plural(recovery.unopened_days, 'business day')} passed without being opened"
         return
@@ -143,7 +143,7 @@ def _objectives(recovery: Recovery) -> Iterator[str]:
     if recovery.completed is False:
         yield "settlement on the day of the outage was not completed on time"
     elif recovery.completed and recovery.has_other_breaches:
-        yield "the stop of the service kept nothing from settling on its day, but other causes did"
+        yield "the faults kept nothing from settling on the day of the outage, but other causes did"
     elif recovery.completed:
         yield "settlement on the day of the outage was completed"
 

@@ -16,7 +16,7 @@ from typing import Final, Literal, NamedTuple
 import msgspec
 
 from chainsim.results.history import History
-from chainsim.results.service.periods import OUTAGE_STATES, Service
+from chainsim.results.service.periods import OUTAGE_STATES, Absence, Service
 from chainsim.results.spans import NEVER_US, Spans
 from chainsim.results.transactions.machine_waits import MachineWaits
 from chainsim.results.transactions.request_log import (
@@ -61,8 +61,9 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     history: History
     downtime: Mapping[NodeId, Spans] = {}
     """The downtime of each client that had any."""
+    absences: Mapping[NodeId, Sequence[Absence]] = {}
     away: Mapping[NodeId, Spans] = {}
-    """The times at which clients and validators were down or cut off."""
+    """The times of the clients' ``absences``, and those at which validators were out or cut off."""
     service: Service = Service()
     planned: Sequence[RequestRow] = ()
     """The planned requests in the order of the plan, including those that were never due."""

@@ -20,6 +20,7 @@ from chainsim.simulation.faults.processes import ProcessFaults
 from chainsim.simulation.faults.windows import Window
 from chainsim.simulation.host import Host
 from chainsim.simulation.scheduler import FAULT
+from chainsim.trace.availability import Availability
 from chainsim.trace.records import Moved
 from consensus.types import quorum_size
 from scenarios.faults.primitives import Down, Freeze, Partition
@@ -44,6 +45,8 @@ class Standbys:
         self._announce: Final = announce
         self.hosts: Final[list[Host]] = []
         """The hosts that have a standby site."""
+        self.availability: Availability
+        """Follows the run for these hosts alone. It is set before the run if there are any."""
         self._due_us: Final[dict[Host, int]] = {}
         """For each host that is down or cut off, the time from which it may move."""
 
@@ -109,7 +112,13 @@ class Standbys:
             return True
         # If links fail elsewhere, the node may reach too few as well, but a move would not help.
         is_hit = any(self._cuts_off(window, host, host.city) for window in self._active)
-        return is_hit and not self._reaches_enough(host)
+        if is_hit and host.id in self.availability.clients:
+            obstacle = self.availability.obstacles().get(host.id)
+            if obstacle and obstacle.kind != "degraded":
+                return True
+            if self.availability.working:
+                return False
+        return is_hit and not self._reaches_quorum(host)
 
     def _outages_of_spare(self, host: Host) -> Iterator[Window]:
         """Yield the active faults that keep the host's other site from taking over."""
@@ -130,12 +139,9 @@ class Standbys:
                 return True
         return False
 
-    def _reaches_enough(self, host: Host) -> bool:
-        """Whether links join a validator to a quorum, or a client to enough nodes to get results.
-        Whether those nodes run is no matter of this site."""
+    def _reaches_quorum(self, host: Host) -> bool:
+        """Whether links join a host to a quorum. Whether that runs is no matter of this site."""
         world = self._world
-        if host.entry_nodes:
-            return any(_are_linked(host, world.network.hosts[id_]) for id_ in host.entry_nodes)
         committee = world.committee()
         members = world.validators[: world.seats]
         if committee is not None:

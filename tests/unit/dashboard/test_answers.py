@@ -78,7 +78,7 @@ def test_status_lines_match_the_simulation_state(name: str) -> None:
             seen.add("halted")
         # Money.
         if app.scene().market.held:
-            assert label(text, "MONEY").endswith(" held up; balances are safe")
+            assert label(text, "MONEY").endswith(" waiting; balances are safe")
         else:
             assert label(text, "MONEY").startswith("✓ safe")
     assert "primary" in seen

@@ -30,8 +30,8 @@ def at(text: str, hour: float) -> App:
 @pytest.mark.parametrize(
     ("hour", "state", "column"),
     [
-        (16.75, "held up", "open"),
-        (17.25, "held up", "open"),
+        (16.75, "waiting", "open"),
+        (17.25, "waiting", "open"),
         (17.75, "overdue", "failed"),
         (18.5, "late", "late"),
     ],
@@ -78,9 +78,9 @@ def test_finished_run_shows_the_states_of_its_summary(end, state) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("count", [1, 5, 14, 20])
-def test_small_screen_lists_overdue_payments_before_larger_held_up_ones(count: int) -> None:
+def test_small_screen_lists_overdue_payments_before_larger_waiting_ones(count: int) -> None:
     steps = PAYMENT.format("16:31", 1) * (count - 1) + PAYMENT.format("17:10", 150) * 5
     shown = screen(at(TOO_SHORT + steps, 17.75), 80, 24)
     assert shown.count("OVERDUE") == min(count, 14)
-    assert ("6 more overdue (6.00 EUR), 5 more held up (750.00 EUR)" in shown) == (count == 20)
+    assert ("6 more overdue (6.00 EUR), 5 more waiting (750.00 EUR)" in shown) == (count == 20)
     assert "▸" in shown

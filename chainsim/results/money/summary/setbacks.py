@@ -56,7 +56,7 @@ def setbacks_of(table: SettlementTable) -> tuple[Setback, ...]:
         for account in row.amounts:
             for part in portions(row, account, table):
                 reason = _ground_of_portion(part, table), limit_of(row)
-                cause = part.cause and (part.cause.kind, bool(part.cause.outage), part.cause.censor)
+                cause = part.cause and part.cause.family
                 groups[part.result, part.origin, reason, cause, row.asset].append(part)
     if not groups:
         return ()
