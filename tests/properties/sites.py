@@ -48,7 +48,7 @@ def site_market(seed: int) -> Table:
         "network": _network(draw),
         "validators": validators,
         "observers": gateways,
-        "genesis": _genesis(draw, nodes),
+        "genesis": _genesis(draw, [*validators, *gateways]),
         "workload": list(_business(draw)),
         "expect": {"beside": "undisturbed", "refusals": "ignore"},
     }
@@ -65,10 +65,12 @@ def _network(draw: Stream) -> Table:
 
 
 def _site(draw: Stream, id_: str) -> Table:
-    """A node or party in some city; one in three has a standby site in another."""
-    city, spare = draw.sample(CITIES, 2)
+    """A node or party in some city; every other one has a standby site in another. Sites crowd into
+    a few cities, so that one outage often hits the quorum, an entry node and a party together."""
+    city = draw.pick((*CITIES[:1] * 2, *CITIES[1:4]))
+    spare = draw.pick([other for other in CITIES if other != city])
     site: Table = {"id": id_, "city": city}
-    if not draw.below(3):
+    if draw.below(2):
         site["standby"] = {"city": spare, "after": f"{draw.pick((3, 10, 25))}m"}
     return site
 
@@ -86,14 +88,22 @@ def _validators(draw: Stream) -> list[Table]:
     return validators
 
 
-def _genesis(draw: Stream, nodes: list[str]) -> Table:
+def _route(draw: Stream, nodes: list[Table], city: str | None) -> list[str]:
+    """One or two entry nodes. As in practice, the first is often in the party's own city."""
+    ids = [node["id"] for node in draw.sample(nodes, len(nodes))]
+    near = [node["id"] for node in nodes if node["city"] == city]
+    first = draw.pick(draw.pick((near or ids, ids)))
+    return list(dict.fromkeys([first, *ids]))[: draw.pick((1, 1, 2))]
+
+
+def _genesis(draw: Stream, nodes: list[Table]) -> Table:
     roles = {"central": "central-bank", "treasury": "ministry"} | dict.fromkeys(BANKS, "bank")
     parties = []
     for id_, role in roles.items():
         # A party that runs a validator has that validator's sites.
-        party = {"id": id_} if id_ in nodes else _site(draw, id_)
+        party = {"id": id_} if any(node["id"] == id_ for node in nodes) else _site(draw, id_)
         if not draw.below(3):
-            party["via"] = draw.sample(nodes, draw.pick((1, 1, 2)))
+            party["via"] = _route(draw, nodes, party.get("city"))
         parties.append(party | {"role": role})
     accounts = [{"id": "treasury/cash", "owner": "treasury"}]
     for bank in BANKS:
@@ -120,7 +130,7 @@ def _genesis(draw: Stream, nodes: list[str]) -> Table:
 
 def _business(draw: Stream) -> Iterator[Table]:
     yield {"kind": "days"}
-    queue = draw.pick(({}, {"queue": True}, {"queue": True, "deadline": "25m"}))
+    queue = draw.pick(({}, {"queue": True}, *[{"queue": True, "deadline": "15m"}] * 2))
     amounts = {"smallest": "10.00 EUR", "largest": "9000.00 EUR"}
     yield {"kind": "transfers", "rate": "6/h", "arrivals": "random"} | amounts | queue
     if not draw.below(3):
@@ -149,7 +159,7 @@ def _faults(draw: Stream, market: Table, *, has_slow_timers: bool) -> list[Table
         else:
             start = draw.between(OPENS - 20, CLOSES - 10)
         end = start + draw.between(2, draw.pick((20, 100)))
-        if has_slow_timers and not draw.below(3):
+        if has_slow_timers and draw.below(2):
             fault = _impairment(draw, market)
         else:
             fault = _outage(draw, market)

@@ -1,0 +1,395 @@
+"""Compares what a run says about parties and outages with what its trace shows.
+
+A relation takes a ``Trial``, and yields one entry for each case to which it applies: an empty
+string if it holds there, or else what is wrong. It compares typed values, and never sentences.
+"""
+
+from __future__ import annotations
+
+import copy
+import shlex
+import tempfile
+import warnings
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator
+from functools import cached_property
+from itertools import pairwise
+from pathlib import Path
+
+import chainsim
+from chainsim.api.loading import load
+from chainsim.dashboard.app import App
+from chainsim.dashboard.market.wording import LABELS
+from chainsim.report.observed import observe
+from chainsim.report.outages import days_with_outages
+from chainsim.results.figures import measure
+from chainsim.results.money.summary.obligations import BREACHES
+from chainsim.results.money.summary.setbacks import portions
+from chainsim.results.outcome import outcome_of
+from chainsim.results.service.periods import OUTAGE_STATES, spans_of
+from chainsim.results.spans import NEVER_US, Spans
+from chainsim.results.story.recovery import interruptions, recovery_of
+from chainsim.results.tables import Tables
+from chainsim.runs.build import build
+from chainsim.runs.recorded import summarise
+from chainsim.trace import records
+from chainsim.trace.recorder import Recorder
+from consensus.common.catch_up import SILENCE
+from nodes.client_retries import SILENCE_SHARE, max_retry_us
+from scenarios.loader import resolved_toml
+from scenarios.rng import Stream
+from scenarios.units import parse_duration
+from tests.properties.settlement_markets import Table
+from tests.properties.sites import site_market
+from tests.unit.dashboard.support import finish, live, until
+
+SECOND = 1_000_000
+MINUTE = 60 * SECOND
+REQUEST_FIGURES = ("longest_wait", "finality_p50", "finality_p99", "finality_max", "time_down")
+"""The figures that the report can work out again from the requests of its replay."""
+
+
+class Facts:
+    """What happened in a run, read from its trace without any code of ``chainsim.results``."""
+
+    def __init__(self, recorder: Recorder) -> None:
+        self.sent_us: dict[tuple[str, int], int] = {}
+        self.answered_us: dict[tuple[str, int], int] = {}
+        self.moves: list[records.Moved] = []
+        self._stops: dict[str, list[list[int]]] = defaultdict(list)
+        self._faults: dict[int, list[int]] = {}
+        for kind in (records.Submitted, records.Final, records.NodeChanged, records.FaultChanged):
+            recorder.subscribe(kind, self._follow)
+        recorder.subscribe(records.Moved, self.moves.append)
+
+    def _follow(self, record: records.Record) -> None:
+        match record:
+            case records.Submitted():
+                self.sent_us.setdefault((record.node, record.number), record.at_us)
+            case records.Final():
+                self.answered_us.setdefault((record.node, record.number), record.at_us)
+            case records.FaultChanged(active=True):
+                self._faults[record.index] = [record.at_us, NEVER_US]
+            case records.FaultChanged():
+                self._faults[record.index][1] = record.at_us
+            case records.NodeChanged():
+                stops = self._stops[record.node]
+                if stops and stops[-1][1] == NEVER_US:
+                    stops[-1][1] = record.at_us
+                if record.state in ("down", "paused"):
+                    stops.append([record.at_us, NEVER_US])
+
+    def waits(self, end_us: int) -> Iterator[tuple[str, int, int]]:
+        """Yield (client, sent, answered) for each request; ``end_us`` if it has no answer."""
+        for request, sent_us in self.sent_us.items():
+            yield request[0], sent_us, self.answered_us.get(request, end_us)
+
+    def stopped(self, node: str) -> Spans:
+        return Spans.merged(map(tuple, self._stops[node]))
+
+    @property
+    def faulty(self) -> Spans:
+        """The times at which any fault was active."""
+        return Spans.merged(map(tuple, self._faults.values()))
+
+
+class Trial:
+    """One run of a market, with the facts of its trace and what chainsim says about it."""
+
+    def __init__(self, market: Table) -> None:
+        self.market = market
+        self.scenario = load(market)
+        recorder = Recorder()
+        self.facts = Facts(recorder)
+        simulation = build(self.scenario, recorder, memoise=True)
+        self.context = simulation.context
+        self.result = simulation.run()
+        simulation.discard()
+        self.summary = summarise(self.scenario, self.result, 0)
+        self.tables = self.result.measures.tables
+        self.end_us = self.summary.virtual_time_us
+        self.recovery = recovery_of(self.summary, outcome_of(self.summary))
+
+    @cached_property
+    def outages(self) -> Spans:
+        """The times at which the run says that the network served no party."""
+        return self.summary.service.of_network.spans(*OUTAGE_STATES)
+
+    def absent(self, client: str) -> Spans:
+        """The times at which the run says that a party was without service by itself."""
+        return self.tables.requests.away.get(client, Spans())
+
+
+def _unless(holds: object, problem: str) -> str:
+    return "" if holds else problem
+
+
+# Figures of the same name are equal in all outputs.
+
+
+def _differences(output: str, figures: Iterable, expected: dict) -> Iterator[str]:
+    for figure in filter(None, figures):
+        if figure.name in expected:
+            own, right = (figure.value, figure.at_least), expected[figure.name]
+            problem = f"{output} has {figure.name} = {own}, but the summary {right.value}"
+            yield _unless(own == (right.value, right.at_least), problem)
+
+
+def report_agrees(trial: Trial) -> Iterator[str]:
+    """The report replays the stored run, and reads requests and daily uptime by itself."""
+    with tempfile.TemporaryDirectory() as folder:
+        stored = chainsim.run(trial.scenario, out=folder)
+        observed = observe(trial.scenario, stored.folder)
+    expected = trial.summary.measured
+    yield from _differences("the stored summary", observed.summary.measured.values(), expected)
+    replayed = Tables(requests=observed.requests)
+    figures = (measure(name, replayed) for name in REQUEST_FIGURES)
+    yield from _differences("the report", figures, expected)
+    for day in days_with_outages(observed.summary):  # the run has only one
+        right = expected["uptime_ppm"].value
+        yield _unless(abs(day.uptime_ppm - right) <= 1, f"the report's uptime is {day}: {right}")
+
+
+def dashboard_agrees(trial: Trial) -> Iterator[str]:
+    """Just before each fault ends, the dashboard calls no more "held up" than the summary's peak,
+    and marks the parties that the summary has as absent. At the end, it has the same figures."""
+    app = App(live(trial.scenario), 1_000)
+    peak = trial.summary.measured["value_held_up"].value
+    for at_us in sorted(fault.at + fault.for_ - 1 for fault in trial.scenario.faults if fault.for_):
+        until(app.run, at_us)
+        if app.run.over:
+            break
+        market = app.scene().market
+        if market.table.until_us != at_us:
+            continue  # a market with many rows is not read for each frame
+        for state, sums in market.standing.items():
+            value = sums["EUR"].value if LABELS[state] == "held up" and "EUR" in sums else 0
+            yield _unless(value <= peak, f"the dashboard has {value} held up, the summary {peak}")
+        for client, party in market.parties.items():
+            if party.absence:
+                is_unserved = at_us in trial.absent(client) | trial.outages
+                yield _unless(is_unserved, f"only the dashboard has {client} absent at {at_us}")
+    finish(app.run)
+    shown = [figure for row in app.scene().figures.values() for figure in row]
+    yield from _differences("the dashboard", shown, trial.summary.measured)
+
+
+def varied_row_agrees(trial: Trial) -> Iterator[str]:
+    (row,) = chainsim.vary(trial.scenario, {"consensus.signatures": ["fast"]}).rows
+    expected = trial.summary.measured
+    yield from _differences("the row of --vary", map(row.figure, expected), expected)
+
+
+def stress_row_agrees(trial: Trial) -> Iterator[str]:
+    """The first confirmed row of a stress test has the figures of the command that repeats it."""
+    city = Stream(trial.scenario.seed, "target").pick(trial.scenario.validators).city
+    with tempfile.TemporaryDirectory() as folder:
+        path = Path(folder, "market.toml")
+        path.write_text(resolved_toml(trial.scenario), encoding="utf-8")
+        test = chainsim.stress(path, for_="45m", every="3h", targets=[f"city:{city}"], out=folder)
+        rows = zip(test.rows, test.table["command"], strict=True)
+        row, command = next((row, command) for row, command in rows if not row.is_screened)
+        words = shlex.split(command)
+        settings = [value for flag, value in pairwise(words) if flag == "--set"]
+        expected = chainsim.run(path, settings).summary.measured
+    yield from _differences("the stress row", map(row.figure, expected), expected)
+
+
+# Who is served
+
+
+def unserved_get_no_answer(trial: Trial) -> Iterator[str]:
+    """What a party sends while it counts as unserved is not answered before that period ends. A
+    degraded party is left out: it counts as absent while any of its requests is late."""
+    for client, sent_us, answered_us in trial.facts.waits(NEVER_US):
+        absences = trial.tables.requests.absences.get(client, ())
+        unserved = spans_of(absences, "down", "paused", "cut-off", "entry")
+        for from_us, until_us in unserved | trial.outages:
+            if from_us <= sent_us < until_us:
+                problem = (
+                    f"{client} is unserved from {from_us} to {until_us}, but what it sent at "
+                    f"{sent_us} was answered at {answered_us}"
+                )
+                yield _unless(answered_us >= until_us, problem)
+
+
+def answer_bound_us(trial: Trial, client: str, waited_us: int) -> int:
+    """The longest that a served party waits without a break, after ``waited_us`` in all.
+
+    Its client sends again after at most a retry interval, which grows with the wait, and may need
+    one such interval for each of its entry nodes. The validators may then take a time-out to notice
+    a dead leader and one to replace it. An entry node that has lost its links to them needs a long
+    silence before it asks other nodes for the block, and one more interval for their answer.
+    """
+    parameters = trial.context.parameters
+    retry_us = max(max_retry_us(parameters), waited_us // SILENCE_SHARE)
+    tries = max(1, len(trial.context.entry_nodes.get(client, ())))
+    election_us = parameters.request_timeout_us + parameters.view_change_timeout_us
+    return tries * retry_us + election_us + (SILENCE + 1) * parameters.status_interval_us
+
+
+def served_get_an_answer(trial: Trial) -> Iterator[str]:
+    """No request waits longer than ``answer_bound_us`` while its party counts as served."""
+    for client, sent_us, answered_us in trial.facts.waits(trial.end_us):
+        served = ~(trial.absent(client) | trial.outages)
+        bound_us = answer_bound_us(trial, client, answered_us - sent_us)
+        for from_us, until_us in served.between(sent_us, answered_us):
+            problem = f"{client} counts as served from {from_us} to {until_us}, but only waits"
+            yield _unless(until_us - from_us <= bound_us, problem)
+
+
+def no_time_counts_twice(trial: Trial) -> Iterator[str]:
+    """A party can lose time only during a fault or while it waits. Its time as cut off must fit
+    into that beside its own downtime and the outages that explain it already. The time that entry
+    nodes cost it is told as a further loss, so that must fit beside all outages."""
+    service, facts = trial.summary.service, trial.facts
+    told = Spans.merged(
+        (period.from_us, period.until_us)
+        for period in service.periods
+        if period.state == "no-quorum" or period.reason.kind == "clients-cut-off"
+    )
+    for client in service.clients:
+        waits = [wait[1:] for wait in facts.waits(trial.end_us) if wait[0] == client.id]
+        possible = (facts.faulty | Spans.merged(waits)) & ~facts.stopped(client.id)
+        limits = {
+            "cut off": (client.cut_off_us, possible & ~told),
+            "without an entry node": (
+                client.entry_us or 0,
+                possible & ~service.spans(*OUTAGE_STATES),
+            ),
+        }
+        for what, (said_us, spans) in limits.items():
+            if said_us:
+                room_us = spans.within(0, service.length_us)
+                problem = f"{client.id} is {what} for {said_us}, of which {room_us} are left"
+                yield _unless(said_us <= room_us, problem)
+
+
+def harm_has_a_cause(trial: Trial) -> Iterator[str]:
+    """Each failure, lateness, delay and changed receipt that the faults add has a known cause."""
+    table = trial.tables.settlements
+    for row in table.rows:
+        if row.outcome not in BREACHES and not row.is_delayed:
+            continue
+        for account in row.amounts:
+            for part in portions(row, account, table):
+                if part.origin == "faults":
+                    is_known = part.cause and part.cause.kind != "unknown"
+                    problem = f"the {row.kind} planned at {row.plan.at_us} is {part.result}: why?"
+                    yield _unless(is_known, problem)
+    for receipt in trial.summary.changes.receipts:
+        problem = f"the {receipt.type} planned at {receipt.planned_us} changed: why?"
+        yield _unless(receipt.cause.kind != "unknown", problem)
+
+
+def completion_is_true(trial: Trial) -> Iterator[str]:
+    """The day's settlement is not called completed if something that is on time without the faults
+    fails or is late."""
+
+    def planned(tables: Tables, outcomes: Iterable[str]) -> set[tuple[str, int | None]]:
+        rows = tables.settlements.rows
+        return {(row.kind, row.plan.at_us) for row in rows if row.outcome in outcomes}
+
+    harmed = planned(trial.tables, BREACHES) & planned(trial.tables.baseline, ["on-time"])
+    if harmed and trial.recovery.objectives:
+        yield _unless(not trial.recovery.completed, f"completed, although faults harmed {harmed}")
+
+
+# Standby sites and recovery
+
+
+def _amounts(trial: Trial) -> tuple[object, ...]:
+    money = trial.summary.money
+    return money.totals, money.payers, money.impacts, money.hold_ups, trial.summary.changes.balances
+
+
+def idle_standby_changes_nothing(trial: Trial) -> Iterator[str]:
+    """Without the standby sites that never took over, all amounts are the same."""
+    moved = {move.node.removesuffix(".desk") for move in trial.facts.moves}
+    market = copy.deepcopy(trial.market)
+    sites = (*market["validators"], *market["observers"], *market["genesis"]["parties"])
+    idle = [site for site in sites if "standby" in site and site["id"] not in moved]
+    # A fault may name a city that has nothing but such a site.
+    named = str(market["faults"])
+    idle = [site for site in idle if f"city:{site['standby']['city']}" not in named]
+    for site in idle:
+        del site["standby"]
+    if idle:
+        yield _unless(_amounts(Trial(market)) == _amounts(trial), "an idle standby changes amounts")
+
+
+def stranded_party_moves(trial: Trial) -> Iterator[str]:
+    """A party with a standby site is not left waiting in a city that the only fault has taken out.
+    A partition takes out the side with fewer validators."""
+    fault, *others = trial.market["faults"]
+    start_us, length_us = parse_duration(fault["at"]), parse_duration(fault["for"])
+    targets = fault["groups"][0] if "groups" in fault else fault.get("nodes", [])
+    validators = trial.market["validators"]
+    if 2 * sum(f"city:{node['city']}" in targets for node in validators) >= len(validators):
+        return
+    for party in trial.market["genesis"]["parties"]:
+        if "standby" not in party or f"city:{party['city']}" not in targets:
+            continue
+        due_us = start_us + parse_duration(party["standby"]["after"])
+        is_alone = all(parse_duration(other["at"]) > due_us for other in others)
+        if is_alone and due_us < start_us + length_us and party["id"] in trial.context.clients:
+            times_us = [move.at_us for move in trial.facts.moves if move.node == party["id"]]
+            is_served = due_us - 1 not in trial.absent(party["id"])
+            yield _unless(is_served or due_us in times_us, f"{party['id']} stays at {due_us}")
+
+
+def harmless_fault_leaves_recovery(trial: Trial) -> Iterator[str]:
+    """With constant latencies, a slow disk that is repaired while the quorum is still lost changes
+    the time of recovery by less than a second. Nor does it decide whether there is such a time."""
+    outages = interruptions(trial.summary)
+    if not outages or trial.market["network"]["latency"]["kind"] != "constant":
+        return
+    longest = max(outages, key=lambda outage: outage.length_us)
+    lost = longest.origin
+    if lost.state != "no-quorum" or lost.length_us < 2 * MINUTE or not longest.is_over:
+        return
+    middle_s = (lost.from_us + lost.until_us) // 2 // SECOND
+    node = trial.market["validators"][-1]["id"]
+    slow = {"kind": "slow-fsync", "node": node, "factor": 2.0, "at": f"{middle_s}s", "for": "10s"}
+    other = Trial(trial.market | {"faults": [*trial.market["faults"], slow]})
+    before_us, after_us = trial.recovery.after_fault_us, other.recovery.after_fault_us
+    is_equal = None not in (before_us, after_us) and abs(before_us - after_us) < SECOND
+    yield _unless(is_equal or before_us == after_us, f"recovery {before_us} becomes {after_us}")
+
+
+def checks_pass(trial: Trial) -> Iterator[str]:
+    """All faults end, and no node is Byzantine."""
+    for check in trial.summary.checks:
+        yield _unless(check.ok, f"{check.name}: {check.detail}")
+
+
+OF_ONE_RUN = (
+    checks_pass,
+    unserved_get_no_answer,
+    served_get_an_answer,
+    no_time_counts_twice,
+    harm_has_a_cause,
+    completion_is_true,
+    stranded_party_moves,
+    idle_standby_changes_nothing,
+    harmless_fault_leaves_recovery,
+)
+OF_OUTPUTS = (report_agrees, dashboard_agrees, varied_row_agrees, stress_row_agrees)
+"""Each of these runs the market again, so they take turns."""
+RELATIONS = (*OF_ONE_RUN, *OF_OUTPUTS)
+
+
+def survey(seeds: Iterable[int]) -> tuple[Counter[str], list[str]]:
+    """For each relation, the number of scenarios in which it applied; and all its breaches."""
+    applied = Counter(dict.fromkeys((relation.__name__ for relation in RELATIONS), 0))
+    breaches = []
+    with warnings.catch_warnings():
+        warnings.simplefilter("ignore")  # such as those on cities that have only a standby site
+        for seed in seeds:
+            trial = Trial(site_market(seed))
+            for relation in (*OF_ONE_RUN, OF_OUTPUTS[seed % len(OF_OUTPUTS)]):
+                cases = list(relation(trial))
+                applied[relation.__name__] += bool(cases)
+                if problem := next(filter(None, cases), ""):
+                    breaches.append(f"seed {seed}, {relation.__name__}: {problem}")
+    return applied, breaches

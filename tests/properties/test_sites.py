@@ -1,0 +1,16 @@
+"""What generated markets say about parties and outages agrees with their traces."""
+
+import pytest
+
+from tests.cases import sized
+from tests.properties.site_relations import survey
+
+SEEDS = (1, 2, 3, 32)
+"""Together, these few markets meet every relation."""
+
+
+@pytest.mark.slow
+def test_every_relation_applies_to_some_market_and_holds_in_all():
+    applied, breaches = survey(sized(SEEDS, range(60)))
+    assert breaches == []
+    assert [name for name, count in applied.items() if not count] == []
