@@ -39,6 +39,7 @@ _EVENTS: Final = (
     "epoch-entered",
     LEADER_ELECTED,
 )
+_CUT_OFF: Final = Obstacle("cut-off")
 
 
 class Availability:
@@ -155,16 +156,21 @@ class Availability:
     def obstacles(self) -> dict[NodeId, Obstacle]:
         """The clients that can't count on the service for a reason of their own. All others are
         served whenever the ledger works."""
-        access, cut_off = self._access, self.blocked
+        links, access = self.links, self._access
+        stranded = self._clients_on(links.cut, len(self.working) - 1)
         if not self.working:
-            apart = self._apart(self.links.cut)
+            apart = self._apart(links.cut)
+            stranded = frozenset(apart.intersection(self.clients))
             health = {node: self._health_without_quorum(node, apart) for node in self._used}
-            access = access_of(self._entry_nodes, health, frozenset(self.links.cut), frozenset())
-            cut_off = frozenset(apart.intersection(self.clients))
-        obstacles = dict.fromkeys(self.singled_out, Obstacle("degraded"))
-        obstacles.update(dict.fromkeys(cut_off, Obstacle("cut-off")))
+            lost = frozenset((*links.cut, *links.filtered))
+            access = access_of(self._entry_nodes, health, lost, frozenset(links.degraded))
+        obstacles = dict.fromkeys(self.singled_out.union(self.lagging), Obstacle("degraded"))
+        obstacles.update(dict.fromkeys(self.blocked if self.working else stranded, _CUT_OFF))
         for client, obstacle in access.obstacles.items():
-            if obstacle.kind != "degraded" or client in self.singled_out or client in self.lagging:
+            # Better entry nodes would not help a client whose own site reaches no validator.
+            if obstacle.kind != "degraded":
+                obstacles[client] = _CUT_OFF if client in stranded else obstacle
+            elif client in obstacles and obstacles[client] != _CUT_OFF:
                 obstacles[client] = obstacle
         # A client that a fault keeps down from the start has left no record of its own.
         rebooting = (nodes for index, nodes in self._hit.items() if self._fault(index).REBOOTS)
@@ -397,7 +403,9 @@ class Availability:
         return state or next(filter(None, (it.inability() for it in self._faults_of(node))), "")
 
     def _health_without_quorum(self, node: NodeId, apart: Collection[NodeId]) -> Health:
-        state = self._inability(node) or ("cut off" if node in apart else "")
+        is_mute = {(node, it) for it in self.committee.ids if it != node} <= set(self.links.cut)
+        is_cut_off = node in apart or (is_mute and self.committee.n > 1)
+        state = self._inability(node) or ("cut off" if is_cut_off else "")
         return Health(state, forwards=not state, follows=not state)
 
     def _health(self, node: NodeId, lost: frozenset[Link], source: NodeId | None) -> Health:

@@ -63,7 +63,7 @@ def access_of(
     degraded: frozenset[Link],
 ) -> Access:
     """Judge each client's ``entry_nodes``. The links in ``lost`` carry no requests or replies, and
-    those in ``degraded`` lose or delay some."""
+    those in ``degraded`` lose or delay some because of a fault that selects their client."""
     access = Access()
     bad = lost | degraded
     for client, nodes in entry_nodes.items():
@@ -82,7 +82,11 @@ def access_of(
             continue
         unsent = {(Request.TYPE, (client, it)) for it in nodes if it not in sending}
         access.losses[client] = frozenset(unsent | {(Reply.TYPE, (it, client)) for it in sending})
-        # A client that gets nothing although one of its nodes works has a fault of its own.
-        is_own = any(health[it].forwards and health[it].follows for it in nodes)
-        access.obstacles[client] = Obstacle("cut-off") if is_own else Obstacle("entry", troubles)
+        # A node that works is not to blame for a link that a fault of the client has cut.
+        working = [it for it in nodes if health[it].forwards and health[it].follows]
+        if any(degraded & {(client, it), (it, client)} for it in working):
+            access.obstacles[client] = Obstacle("cut-off")
+        else:
+            states = ((it, "unreachable" if it in working else health[it].state) for it in nodes)
+            access.obstacles[client] = Obstacle("entry", tuple(states))
     return access

@@ -26,7 +26,7 @@ from chainsim.results.figures import measure
 from chainsim.results.money.summary.obligations import BREACHES
 from chainsim.results.money.summary.setbacks import portions
 from chainsim.results.outcome import outcome_of
-from chainsim.results.service.periods import OUTAGE_STATES, spans_of
+from chainsim.results.service.periods import OUTAGE_STATES
 from chainsim.results.spans import NEVER_US, Spans
 from chainsim.results.story.recovery import interruptions, recovery_of
 from chainsim.results.tables import Tables
@@ -201,10 +201,12 @@ def stress_row_agrees(trial: Trial) -> Iterator[str]:
 def unserved_get_no_answer(trial: Trial) -> Iterator[str]:
     """What a party sends while it counts as unserved is not answered before that period ends. A
     degraded party is left out: it counts as absent while any of its requests is late."""
+    service = trial.summary.service.of_network
     for client, sent_us, answered_us in trial.facts.waits(NEVER_US):
         absences = trial.tables.requests.absences.get(client, ())
-        unserved = spans_of(absences, "down", "paused", "cut-off", "entry")
-        for from_us, until_us in unserved | trial.outages:
+        periods = [it for it in absences if it.kind != "degraded"]
+        periods += (it for it in service.periods if it.state in OUTAGE_STATES)
+        for from_us, until_us in ((period.from_us, period.until_us) for period in periods):
             if from_us <= sent_us < until_us:
                 problem = (
                     f"{client} is unserved from {from_us} to {until_us}, but what it sent at "

@@ -76,10 +76,9 @@ def test_a_party_that_is_cut_off_with_its_entry_node_moves_to_its_standby(via):
     split = f'{{ kind = "partition", groups = {groups}, at = "5s", until = "25s" }}'
     summary = run(party, faults=[split])
     assert [(it.at_us, it.node) for it in summary.highlights.moves] == [(11 * SECOND, "a")]
-    (absence,) = summary.service.clients[0].absences
-    assert (absence.until_us, absence.ended_by.kind) == (
-        (11 * SECOND, "move") if via[1:] else (25 * SECOND, "repair")
-    )
+    absences = summary.service.clients[0].absences
+    expected = [("cut-off", 11 * SECOND, "move"), ("entry", 25 * SECOND, "repair")]
+    assert [(it.kind, it.until_us, it.ended_by.kind) for it in absences] == expected[: 3 - len(via)]
 
 
 def test_a_party_stays_where_it_is_if_only_its_distant_entry_node_fails():
@@ -105,6 +104,12 @@ def test_a_gateway_that_gets_its_blocks_from_another_observer_is_no_outage():
     assert not summary.service.outages()
     assert "for answers, because" in story(summary)
     assert summary.transactions.final == summary.transactions.submitted
+
+
+def test_an_entry_node_whose_replies_are_lost_is_to_blame_for_the_absence():
+    mute = '{ kind = "mangle", from = "v3", type = "reply", drop = true, at = "5s" }'
+    summary = run('genesis.parties[0].via=["v3"]', faults=[mute])
+    assert "by the end of the run, because its entry node (v3) was unreachable" in story(summary)
 
 
 def test_a_delay_names_the_entry_node_whose_requests_are_lost():

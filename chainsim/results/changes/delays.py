@@ -188,9 +188,10 @@ class Delays:
         return longest.entry_nodes if longest else ()
 
     def _away(self, row: RequestRow) -> Spans:
-        """The time in which a step was missing and its client absent."""
+        """The time in which a step had no result and its client was absent. Later steps wait for
+        the result, even if the ledger has executed the step."""
         away = self._requests.away.get(row.client, Spans())
-        return away.between(row.due_us, row.executed_us or NEVER)
+        return away.between(row.due_us, row.final_us or NEVER)
 
     def _censored(self, row: RequestRow, from_us: int, until_us: int) -> Cause | None:
         """The censorship of a step, if that took at least half of a wait."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from chainsim.results.service.periods import Outage, spans_of
+from chainsim.results.service.periods import OUTAGE_STATES, Outage, spans_of
 from chainsim.results.story.faults import moment
 from chainsim.results.story.names import Names, city_name, own_system, party_of
 from chainsim.results.story.recovery import interruptions
@@ -43,16 +43,18 @@ def entry_failures(summary: RunSummary, names: Names) -> Iterator[str]:
     failed = [client for client in clients if (client.entry_us or 0) >= _NOTABLE_US]
     if not failed:
         return
+    has_stopped = bool(interruptions(summary))
+    served = ~summary.service.spans(*OUTAGE_STATES)
     # The parties' own outages come first, or an entry node's seconds would seem to be all.
     own: dict[str, list[str]] = {}
     for client in clients:
-        cut_off_us = spans_of(client.absences or (), "cut-off").within(0, end_us)
-        for state, time_us in (("down", client.down_us), ("cut off", cut_off_us)):
-            if time_us:
-                own.setdefault(f"{state} for {long_duration(time_us)}", []).append(client.id)
+        if client.down_us:
+            own.setdefault(f"down for {long_duration(client.down_us)}", []).append(client.id)
+        if cut_off_us := (spans_of(client.absences or (), "cut-off") & served).within(0, end_us):
+            length = ("a further " if has_stopped else "") + long_duration(cut_off_us)
+            own.setdefault(f"cut off for {length}", []).append(client.id)
     for how, ids in list(own.items())[:MAX_NAMED]:
         yield f"{names.of(ids)} {'were' if ids[1:] else 'was'} {how}"
-    has_stopped = bool(interruptions(summary))
     alike: dict[tuple[str, str], list[str]] = {}
     for client in failed:
         length = long_duration(client.entry_us or 0)
@@ -62,6 +64,8 @@ def entry_failures(summary: RunSummary, names: Names) -> Iterator[str]:
         # A party that always had some entry node was still served, but late.
         is_late = client.absences is not None and not spans_of(client.absences, "entry")
         loss = f"waited {length} for answers" if is_late else f"lost {length} of service"
+        if end_us in spans_of(client.absences or (), "entry"):
+            loss += " by the end of the run"
         alike.setdefault((loss, cause), []).append(client.id)
     groups = list(alike.items())  # the longest absences come first
     for (loss, cause), ids in groups[:MAX_NAMED]:
