@@ -20,6 +20,7 @@ from consensus.effects import Broadcast, Send
 from consensus.encoding import encode
 from consensus.messages import Message, NewView, Proposal, Request, Statement, Vote
 from tests.properties.attacks import Trial, attack_market
+from tests.properties.fork_relations import Ledgers, judge_fork
 
 SECOND = 1_000_000
 CONFLICTING = {"accomplice": Vote, "collude": Statement, "equivocate": Proposal | NewView}
@@ -209,8 +210,15 @@ def examine(seed: int) -> Findings:
     market = attack_market(seed)
     attacks = [fault for fault in market["faults"] if fault["kind"] == "byzantine"]
     messages = Messages({node for fault in attacks for node in fault["nodes"]})
-    trial = Trial(market, messages.listen)
+    ledgers = Ledgers()
+
+    def listen(recorder: Recorder) -> None:
+        messages.listen(recorder)
+        ledgers.listen(recorder)
+
+    trial = Trial(market, listen)
     cases = {relation.__name__: list(relation(trial, messages)) for relation in RELATIONS}
+    cases |= judge_fork(trial.result, ledgers, trial.context.honest)
     faults = trial.summary.faults
     return Findings(
         applied=Counter({name: len(results) for name, results in cases.items()}),

@@ -77,18 +77,19 @@ class Ledgers:
         self.ever.append((record.node, ledger))
 
 
-def judge_fork(
-    result: RunResult, ledgers: Ledgers, honest: frozenset[str], applied: Counter[str]
-) -> list[str]:
-    """The broken relations of a run. ``applied`` counts those that had something to judge."""
+def judge_fork(result: RunResult, ledgers: Ledgers, honest: frozenset[str]) -> dict[str, list[str]]:
+    """For each relation, an entry for each case to which it applies: an empty string if it holds
+    there, or else the fork."""
     fork = result.fork
+    cases: dict[str, list[str]] = {relation: [] for relation in FORK_RELATIONS}
     if fork is not None and fork.at_us > result.virtual_time_us:
-        return []  # it forked while the run settled, which the trace doesn't show
+        return cases  # it forked while the run settled, which the trace doesn't show
     verdicts = list(_branches(fork, ledgers, honest))
     if fork is not None:
         verdicts += _culprits(fork, result, ledgers, honest)
-    applied.update({relation for relation, _ in verdicts})
-    return sorted({f"{relation}: {fork}" for relation, holds in verdicts if not holds})
+    for relation, holds in verdicts:
+        cases[relation].append("" if holds else str(fork))
+    return cases
 
 
 def _branches(

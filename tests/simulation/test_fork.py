@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from collections import Counter
-
 import pytest
 from msgspec.structs import replace
 
@@ -12,7 +10,7 @@ from chainsim.results.run_result import RunResult
 from chainsim.results.validators.final_state import balances_of
 from chainsim.runs.build import build
 from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import Executed
+from chainsim.trace.records import Executed, Installed
 from scenarios.loader import load
 from scenarios.schema import Scenario
 from tests.properties.fork_relations import Ledgers, judge_fork
@@ -37,7 +35,8 @@ def judged(scenario: Scenario) -> tuple[RunResult, Fork]:
 
     recorder.subscribe(Executed, read_ledger)
     result = simulation.run()
-    assert judge_fork(result, ledgers, simulation.context.honest, Counter()) == []
+    cases = judge_fork(result, ledgers, simulation.context.honest)
+    assert [relation for relation, problems in cases.items() if any(problems)] == []
     fork = result.fork
     assert fork is not None
     if fork.differences and all(branch.validators for branch in fork.branches):
@@ -108,10 +107,27 @@ def test_a_validator_that_crashed_after_the_split_keeps_its_branch() -> None:
 
 @pytest.mark.slow
 def test_a_validator_that_installs_a_snapshot_of_another_branch_abandons_its_own() -> None:
-    _, fork = judged(forked(forgetting(["v0", "v1"], [["v2"], ["v3"]]), stop_s=5))
+    simulation = build(forked(forgetting(["v0", "v1"], [["v2"], ["v3"]]), stop_s=5))
+    forks, at_snapshot = simulation.measurement.forks, {}
+    simulation.recorder.subscribe(Installed, lambda it: at_snapshot.update({it.node: forks.fork()}))
+    simulation.run()
+    fork = at_snapshot["v3"]
     branches = [(branch.validators, branch.abandoned_by) for branch in fork.branches]
     assert branches == [(("v2", "v3"), ()), ((), ("v3",))]
     assert fork.culprits == ("v0", "v1")
+
+
+@pytest.mark.slow
+def test_an_abandoned_branch_does_not_limit_the_comparison_of_those_that_are_held() -> None:
+    scenario = forked(forgetting(["v0", *HELPERS], [["v4"], ["v5"], ["v6"]]), n=7, stop_s=7)
+    simulation = build(scenario, memoise=True)
+    simulation.run()
+    tree = simulation.measurement.forks.tree
+    tree.former_tips.append(("v6", tree.tips["v6"]))
+    tree.tips["v6"] = tree.tips["v5"]
+    fork = simulation.measurement.forks.fork()
+    assert (fork.differences.branches, fork.branches[2].abandoned_by) == (("A", "B"), ("v6",))
+    assert fork.differences.height == fork.branches[0].height > fork.branches[2].height
 
 
 @pytest.mark.slow

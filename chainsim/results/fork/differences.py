@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from fractions import Fraction
 from itertools import islice
 
@@ -11,7 +11,7 @@ from chainsim.checks.context import BalanceKey
 from chainsim.checks.money.books import Books
 from chainsim.checks.results import ENVELOPE_CODES
 from chainsim.results.fork.tree import BlockTree, Hashes
-from chainsim.results.fork.values import Differences, DisputedBalance, DisputedTransaction
+from chainsim.results.fork.values import Branch, Differences, DisputedBalance, DisputedTransaction
 from chainsim.results.money.valuation import Valuation
 from chainsim.results.run_result import receipts_of
 from chainsim.text.amounts import Units, tokens_of, unit_of
@@ -24,34 +24,38 @@ from scenarios.schema import Scenario
 
 
 def differences_of(
-    tree: BlockTree, split: int, chains: Sequence[Hashes], books: Books, scenario: Scenario
+    tree: BlockTree, split: int, chains: Mapping[Branch, Hashes], books: Books, scenario: Scenario
 ) -> Differences | None:
     """Compares the branches at the greatest height that all of them reached, since a branch that is
     only longer disputes nothing. Returns None if their blocks don't show the differences."""
-    branches = []
-    for chain in chains:
+    branches = {}
+    for branch, chain in chains.items():
         top = max(chain)
         blocks = list(islice(tree.lineage(top, chain[top]), top - split + 1))[::-1]
         if not blocks or blocks[0].header.height != split:
             return None
-        branches.append(blocks)
-    rivals = [blocks[0].header for blocks in branches]
+        branches[branch] = blocks
+    rivals = [blocks[0].header for blocks in branches.values()]
     if len({(header.batch_digest, header.receipts_root) for header in rivals}) == 1:
         return None  # the states differ in a way that no posting shows
     if any(sum(1 for _ in tree.lineage(split - 1, it.parent)) < split - 1 for it in rivals):
         return None
-    length = min(map(len, branches))
-    compared = [blocks[:length] for blocks in branches]
+    # A short branch that was abandoned must not hide what the remaining ones dispute.
+    held = {branch: blocks for branch, blocks in branches.items() if branch.validators}
+    branches = held if len(held) > 1 else branches
+    length = min(map(len, branches.values()))
+    compared = [blocks[:length] for blocks in branches.values()]
     shared = _changes(tree.lineage(split - 1, rivals[0].parent))
     shared.update(opening_balances(books.genesis))
     series = {id_: unit_of(security.terms) for id_, security in books.securities.items()}
     units, valuation = Units(series, tokens_of(books.genesis)), Valuation(scenario, books.genesis)
     balances = _balances(shared, compared, books)
     return Differences(
+        branches=tuple(branch.name for branch in branches),
         height=split + length - 1,
         balances=tuple(sorted(balances, key=lambda it: -_at_stake(it, units, valuation))),
         transactions=tuple(_transactions(compared)),
-        later_transactions=tuple(len(_results(blocks[length:])) for blocks in branches),
+        later_transactions=tuple(len(_results(blocks[length:])) for blocks in branches.values()),
         units=units,
     )
 

@@ -45,6 +45,7 @@ class ForkFinder:
         branches = tuple(self._branches(split, chains))
         placed = {node for branch in branches for node in branch.validators}
         rivals = {chain[split] for chain in chains if split in chain}
+        named = dict(zip(branches, chains, strict=True))
         self._suite.catch_up()  # so that the books know all accounts and series
         assert self._suite.audit is not None
         proofs = self.logs.investigate().findings.proofs if self.logs.are_kept else ()
@@ -56,9 +57,7 @@ class ForkFinder:
             on_no_branch=tuple(it for it in self._nodes if it in tree.honest - placed),
             not_compared=tuple(it for it in self._nodes if it not in tree.honest),
             measured=tuple(branches[index].name for index in self._measured(split, chains)),
-            differences=differences_of(
-                tree, split, chains, self._suite.audit.books, self._scenario
-            ),
+            differences=differences_of(tree, split, named, self._suite.audit.books, self._scenario),
             inquiry="done"
             if self.logs.are_kept
             else "no-logs"

@@ -42,8 +42,11 @@ class DisputedTransaction(msgspec.Struct, frozen=True):
 
 
 class Differences(msgspec.Struct, frozen=True, kw_only=True):
-    """What differs between the branches after block ``height``, the last that all of them have."""
+    """What differs between ``branches`` after block ``height``, the last that all of them have.
+    Amounts, codes and counts are in the order of ``branches``."""
 
+    branches: tuple[str, ...]
+    """The names of all branches or, while several are held, of those."""
     height: int
     balances: tuple[DisputedBalance, ...]
     """The largest difference first; ``units`` formats the amounts."""
@@ -54,8 +57,7 @@ class Differences(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Fork(msgspec.Struct, frozen=True, kw_only=True):
-    """Honest validators executed different blocks at ``height``, the second of them at ``at_us``.
-    A tuple with an entry for each branch is in the order of ``branches``."""
+    """Honest validators executed different blocks at ``height``, the second at ``at_us``."""
 
     height: int
     at_us: int

@@ -45,12 +45,12 @@ def account_of(
 ) -> ForkAccount:
     """Tells a fork. ``cheats`` are the validators against which the run has any other proof."""
     differences = fork.differences
-    state = f"honest validators hold {spelled(fork.ledgers)} different ledgers"
+    state = f"honest nodes hold {spelled(fork.ledgers)} different ledgers"
     if fork.ledgers < 2:
-        state = "the honest validators have since left all but one of its branches"
+        state = "the honest nodes have since left all but one of its branches"
     trunk = f"block {fork.height - 1:,}" if fork.height > 1 else "genesis"
     doubt = _doubt(fork, name) if has_assets else ()
-    remarks = list(_transactions(fork.branches, differences)) if differences else []
+    remarks = list(_transactions(differences)) if differences else []
     if has_assets:
         mixed = ", which no validator holds" if len(fork.measured) > 1 else ""
         remarks.append(f"the figures of money were measured {scope(fork)}{mixed}")
@@ -61,7 +61,7 @@ def account_of(
         trunk=trunk if differences else "...",
         branches=tuple(_branch(branch, name) for branch in fork.branches),
         findings=tuple(filter(None, findings)),
-        balances=tuple(_table(fork.branches, differences)) if differences else (),
+        balances=tuple(_table(differences)) if differences else (),
         remarks=sentences(remarks),
     )
 
@@ -130,8 +130,8 @@ def _doubt(fork: Fork, name: Name) -> Iterator[str]:
         yield "the recorded blocks don't show which balances differ"
         return
     balances, after = fork.differences.balances, f"after block {fork.differences.height:,}"
-    if len({branch.height for branch in fork.branches}) > 1:
-        after += ", the last that every branch has"
+    if any(branch.height > fork.differences.height for branch in fork.branches):
+        after += ", where the shortest compared branch ends"
     if not balances:
         yield f"no balance differs {after}"
         return
@@ -141,16 +141,16 @@ def _doubt(fork: Fork, name: Name) -> Iterator[str]:
     yield f"the branches disagree on {plural(len(balances), 'balance')} {after}{largest}"
 
 
-def _table(branches: Sequence[Branch], differences: Differences) -> Iterator[tuple[str, ...]]:
+def _table(differences: Differences) -> Iterator[tuple[str, ...]]:
     if differences.balances:
-        yield ("account", *(f"on branch {branch.name}" for branch in branches))
+        yield ("account", *(f"on branch {name}" for name in differences.branches))
     for balance in differences.balances[:MAX_BALANCES]:
         partition = "" if balance.partition == "free" else f" ({balance.partition})"
         amounts = (differences.units.text(minor, balance.asset) for minor in balance.amounts)
         yield (balance.account + partition, *amounts)
 
 
-def _transactions(branches: Sequence[Branch], differences: Differences) -> Iterator[str]:
+def _transactions(differences: Differences) -> Iterator[str]:
     up_to, disputed = f"up to block {differences.height:,}", differences.transactions
     if not disputed:
         order = ", though not in the same places" if differences.balances else ""
@@ -159,6 +159,6 @@ def _transactions(branches: Sequence[Branch], differences: Differences) -> Itera
         yield f"{up_to}, {plural(lacking, 'transaction')} did not reach every branch"
     if changed := len(disputed) - lacking:
         yield f"the result of {plural(changed, 'transaction')} depends on the branch"
-    for branch, count in zip(branches, differences.later_transactions, strict=True):
+    for name, count in zip(differences.branches, differences.later_transactions, strict=True):
         if count:
-            yield f"branch {branch.name} has {plural(count, 'later transaction')}, not compared"
+            yield f"branch {name} has {plural(count, 'later transaction')}, not compared"

@@ -55,12 +55,12 @@ class Logs:
         honest = [id_ for id_ in context.committee.ids if id_ in context.honest]
         self._decisions: Final[dict[NodeId, _Decisions]] = {id_: {} for id_ in honest}
         self._records: Final[dict[NodeId, list[tuple[int, Any]]]] = {id_: [] for id_ in honest}
-        # The hooks read a replica's state, and a flaw in a user's hook must not end a plain run.
-        is_readable = world.KIND == "simulated" and protocol in PROTOCOLS
+        # A flaw in the hooks of a user's protocol must not end a plain run.
+        has_hooks = protocol in PROTOCOLS and context.protocol.forensics is not None
         reboots = any(fault.REBOOTS for fault in context.faults)
         may_forget = reboots and not context.conduct.remembers_votes
         may_contradict = may_forget or len(honest) < context.committee.n
-        self.are_kept = is_readable and may_contradict and context.protocol.forensics is not None
+        self.are_kept = has_hooks and bool(context.faults) and may_contradict
         """Logs cost time and memory, so a run keeps them only if it may need them."""
 
     def keep(self) -> Self:

@@ -144,5 +144,5 @@ def test_short_summary_and_report_of_a_fork_do_not_mention_finance(chainsim) -> 
     assert not FINANCE.findall(console.export_text())
     chainsim("report", "@last", "-o", "out.html")
     shown = re.sub(r"(?s)<(script|style|pre).*?</\1>|<.*?>", "", Path("out.html").read_text())
-    assert "honest validators hold two different ledgers" in shown
+    assert "honest nodes hold two different ledgers" in shown
     assert not FINANCE.findall(shown)
