@@ -54,6 +54,8 @@ def site_market(seed: int) -> Table:
     }
     if not draw.below(3):
         market["clients"] = {"via": draw.pick(("nearest", nodes[-1:], nodes[-1:], nodes[-2:]))}
+    if not draw.below(5):
+        market["network"]["transport"] = "tcp"
     market["faults"] = _faults(draw, market, has_slow_timers=has_slow_timers)
     return market
 
@@ -209,7 +211,9 @@ def _impairment(draw: Stream, market: Table) -> Table:
             {"kind": "link", "from": others, "to": node, "loss": 1.0},
             {"kind": "link", "from": node, "to": others, "loss": 1.0},
             {"kind": "link", "from": client, "to": node, "loss": 1.0},
-            {"kind": "link", "from": client, "loss": 0.7},
+            {"kind": "link", "from": draw.pick((node, client)), "loss": 0.7},
+            {"kind": "flapping", "from": draw.pick((node, client)), "down": "3m", "up": "1m"},
+            {"kind": "clog", "to": draw.pick((node, client))},
             {"kind": "mangle", "from": node, "type": "request", "drop": True},
             {"kind": "mangle", "from": node, "type": "reply", "drop": True},
             {"kind": "pause", "node": draw.pick((node, client))},
