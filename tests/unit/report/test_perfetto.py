@@ -108,7 +108,8 @@ def test_the_trace_contains_the_faults_views_and_heights_of_the_run(
 ) -> None:
     begins, ends = of(events, "b"), of(events, "e")
     assert [e["id"] for e in begins] == [e["id"] for e in ends]
-    assert [e["ts"] for e in begins] == [fault.from_us for fault in observed.summary.faults]
+    faults = observed.summary.effective_faults  # an attack begins with its first act
+    assert [e["ts"] for e in begins] == [fault.from_us for fault in faults]
     assert "view 1" in {event["name"] for event in of(events, "X", VIEW)}
     top = {e["pid"]: e["args"]["height"] for e in of(events, "C")}
     assert sorted(top.values()) == sorted(node.height for node in observed.summary.nodes)
