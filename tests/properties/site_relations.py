@@ -301,8 +301,12 @@ def completion_is_true(trial: Trial) -> Iterator[str]:
 
 
 def _amounts(trial: Trial) -> tuple[object, ...]:
+    """The amounts of a run, without any times: random latencies depend on the set of cities."""
     money = trial.summary.money
-    return money.totals, money.payers, money.impacts, money.hold_ups, trial.summary.changes.balances
+    lines = [(it.party, it.on_time, it.late, it.failed, it.open) for it in money.payers]
+    held_up = [hold_up.value_held_up for hold_up in money.hold_ups]
+    balances = [(it.account, it.asset, it.disturbed) for it in trial.summary.changes.balances]
+    return lines, money.impacts, held_up, balances
 
 
 def idle_standby_changes_nothing(trial: Trial) -> Iterator[str]:

@@ -5,7 +5,7 @@ import pytest
 from tests.cases import sized
 from tests.properties.site_relations import survey
 
-SEEDS = (1, 2, 3, 32)
+SEEDS = (160, 201, 166, 235)
 """Together, these few markets meet every relation."""
 
 

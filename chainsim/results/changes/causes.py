@@ -288,6 +288,6 @@ class Causes:
 
 def _cause(kind: Kind, pair: Pair, root: Cause | None = None) -> Cause:
     """The cause of a difference that begins at ``pair``, given the ``root`` of its delay."""
-    if root and root.kind != "outage":
+    if root and root.kind not in ("outage", "slow"):
         return root
     return Cause(kind, pair.step.party, pair.step.type, root.outage if root else UNSET)

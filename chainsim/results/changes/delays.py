@@ -118,10 +118,13 @@ class Delays:
         until_us = min(until_us, step.disturbed.at_us or NEVER)
         needed = [row, *(it.row for it in self._late_steps[step.deal] if it.row and it is not step)]
         cause = self._impairment(needed, step.undisturbed.at_us or row.due_us, until_us)
-        if cause or (origin := self._origin(row)) is row:
-            return cause
-        # The backlog of an outage or absence that was over when this step became due.
-        return self._impairment([origin], origin.due_us, min(until_us, origin.final_us or NEVER))
+        origin = self._origin(row)
+        ended_us = min(until_us, origin.final_us or NEVER)
+        if not cause and origin is not row:
+            # The backlog of an outage or absence that was over when this step became due.
+            cause = self._impairment([origin], origin.due_us, ended_us)
+        is_slow = origin.sent_us is not None and ended_us - origin.sent_us > self._late_us
+        return cause or (Cause("slow") if is_slow else None)
 
     def _impairment(self, rows: list[RequestRow], from_us: int, until_us: int) -> Cause | None:
         """The outage, or else the absent senders of ``rows``, that explain most of a wait."""

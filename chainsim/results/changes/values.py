@@ -11,7 +11,9 @@ from msgspec.structs import replace
 from chainsim.results.service.periods import Period
 from chainsim.trace.entry_access import Troubles
 
-Kind = Literal["deadline", "absent", "race", "unfinished", "fault", "unknown", "outage", "clock"]
+Kind = Literal[
+    "deadline", "absent", "race", "unfinished", "fault", "unknown", "outage", "clock", "slow"
+]
 """The reason for a difference.
 
 - deadline: a step, a trade or a queued payment missed its deadline.
@@ -21,6 +23,7 @@ Kind = Literal["deadline", "absent", "race", "unfinished", "fault", "unknown", "
 - fault: a fault sent transactions of its own, as the revocation of a licence does.
 - outage: the network gave no service, and none of the kinds above applies, as for a mere delay.
 - clock: a leader's clock put the ledger's time on the wrong side of a deadline.
+- slow: the network served, but was late to execute or answer a request that it had been sent.
 - unknown: none of these explains it.
 """
 MAX_CAUSES: Final = 4
@@ -69,7 +72,7 @@ def joint(causes: Iterable[Cause | None]) -> Cause | None:
     known = [cause for cause in causes if cause and cause.kind != "unknown"]
     absences = sorted((it for it in known if it.kind == "absent"), key=lambda it: it.party)
     if not absences:
-        return next(iter(known), None)
+        return min(known, key=lambda cause: cause.kind == "slow", default=None)
     first, *_ = absences
     others = sorted({party for it in absences for party in it.parties} - {first.party})
     censor = first.censor if all(it.censor == first.censor for it in absences) else msgspec.UNSET

@@ -21,6 +21,7 @@ KINDS: Final[dict[Kind, str]] = {
     "unknown": "an unknown cause",
     "outage": "an outage",
     "clock": "a leader's clock",
+    "slow": "a slow network",
 }
 _CAUSES: Final[dict[Kind, str]] = {
     "deadline": "{type} of {party} missed a deadline",
@@ -31,6 +32,7 @@ _CAUSES: Final[dict[Kind, str]] = {
     "unknown": "unknown",
     "outage": "the network was out",
     "clock": "the clock of the leader {party} was wrong",
+    "slow": "the network was slow",
 }
 _IN_OUTAGE: Final[dict[Kind, str]] = {
     "deadline": "a deadline passed in an outage",
