@@ -151,7 +151,7 @@ def _show(
         where = f"both of view {one.view}"
     first = f"First fork at sequence {one.sequence}: two batches, {where}."
     lines = [
-        f"{protocol.say(first)} Forks: {len(forks)}.",
+        f"{protocol.say(first)} Forks: {len(forks)}, one for each disputed height.",
         f"Logs read: {read}. Provably guilty: {', '.join(culprits) or 'none'}.",
     ]
     lines += [f"  {culprit}  {kind}  {path}" for culprit, kind, path in proofs]

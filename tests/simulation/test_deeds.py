@@ -168,3 +168,11 @@ def test_the_dashboard_shows_the_deeds_of_each_validator_while_the_fault_is_acti
     frame = screen(app, 170, 45)
     assert "v0: 3 conflicting messages" in frame
     assert "v6: it never led" in frame
+
+
+@pytest.mark.parametrize(("second_at", "is_told"), [("0s", True), ("2s", False)])
+def test_too_many_attackers_at_one_time_are_told_although_no_rule_broke(second_at, is_told) -> None:
+    first = byzantine("false-reply", "v1", more='at = "0s", until = "1800ms"')
+    second = byzantine("false-reply", "v2", more=f'at = "{second_at}"')
+    summary = run(first, second, expect='safety = "ignore"')
+    assert ("could not be relied on, and this network tolerates 1" in story(summary)) is is_told

@@ -100,7 +100,8 @@ class Conservation(ChainProperty):
         if wrong:
             key = min(wrong)
             found, right = (self.shown(it.get(key, 0), key[1]) for it in (held, rebuilt))
-            what = Text("holds {} in {}, but its postings sum to {}", found, "/".join(key), right)
+            template = "holds {} in {}, but the postings in the run's chain sum to {}"
+            what = Text(template, found, "/".join(key), right)
             self.fail(at_us, node, ledger.height, what)
 
     def _balances_at(self, height: Sequence) -> dict[BalanceKey, int]:

@@ -129,16 +129,16 @@ def _doubt(fork: Fork, name: Name) -> Iterator[str]:
     if fork.differences is None:
         yield "the recorded blocks don't show which balances differ"
         return
-    balances, after = fork.differences.balances, f"after block {fork.differences.height:,}"
+    balances, when = fork.differences.balances, f"as of block {fork.differences.height:,}"
     if any(branch.height > fork.differences.height for branch in fork.branches):
-        after += ", where the shortest compared branch ends"
+        when += ", where the shortest compared branch ends"
     if not balances:
-        yield f"no balance differs {after}"
+        yield f"no balance differs {when}"
         return
     owners = _names((balance.owner or balance.account for balance in balances), name)
     yield f"the holdings of {owners} {'are' if fork.ledgers > 1 else 'were'} in doubt"
     largest = f"; these are the {spelled(MAX_BALANCES)} largest" if balances[MAX_BALANCES:] else ""
-    yield f"the branches disagree on {plural(len(balances), 'balance')} {after}{largest}"
+    yield f"the branches disagree on {plural(len(balances), 'balance')} {when}{largest}"
 
 
 def _table(differences: Differences) -> Iterator[tuple[str, ...]]:
@@ -153,7 +153,7 @@ def _table(differences: Differences) -> Iterator[tuple[str, ...]]:
 def _transactions(differences: Differences) -> Iterator[str]:
     up_to, disputed = f"up to block {differences.height:,}", differences.transactions
     if not disputed:
-        order = ", though not in the same places" if differences.balances else ""
+        order = ", but in another order or in other blocks" if differences.balances else ""
         yield f"{up_to}, the branches have the same transactions{order}"
     if lacking := sum(None in transaction.codes for transaction in disputed):
         yield f"{up_to}, {plural(lacking, 'transaction')} did not reach every branch"

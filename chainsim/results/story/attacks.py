@@ -48,4 +48,5 @@ def delay(summary: RunSummary, outcome: Outcome) -> str:
     cause = "the attack" if is_only_cause else "the attack and the other faults"
     against = listed([seconds(usual.p50), seconds(usual.max)][: during.requests])
     without = "it" if is_only_cause else "them"
-    return f"{cause} slowed {requests}: {figures}, against {against} without {without}"
+    # Not each of these requests was slowed, so their number only says what the figures cover.
+    return f"{cause} slowed the ledger: {figures}, against {against} without {without} ({requests})"

@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from chainsim.results.outcome import Outcome
+from chainsim.results.spans import NEVER_US
 from chainsim.results.story.business import noun_of
 from chainsim.results.story.faults import moment
 from chainsim.results.story.names import Names
-from chainsim.results.summary import RunSummary
+from chainsim.results.summary import FaultLine, RunSummary
 from chainsim.results.summary_parts.highlight_values import Highlights, Reconfiguration
 from chainsim.text.prose import MAX_NAMED, listed
 from chainsim.text.quantities import plural
@@ -41,12 +42,23 @@ def defences(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[st
     if unproven := [node for node in cheats if node not in (*proven, *caught)]:
         yield f"the run recorded no proof against {names.of(unproven)}"
     faulty = {node for fault in faults if fault.hostile for node in fault.nodes}
-    if outcome.violated and highlights.tolerated is not None and len(faulty) > highlights.tolerated:
+    if not outcome.violated:  # attacks that follow one another may each be tolerated
+        faulty = _largest_coalition([fault for fault in faults if fault.behaviour])
+    if highlights.tolerated is not None and len(faulty) > highlights.tolerated:
         yield (
             f"{plural(len(faulty), 'validator')} could not be relied on, and this network "
             f"tolerates {highlights.tolerated or 'none'}"
         )
     yield from _attacks(summary, highlights, names)
+
+
+def _largest_coalition(attacks: Sequence[FaultLine]) -> set[str]:
+    """The most validators that attacked at one time."""
+    coalition: set[str] = set()
+    for at_us in {attack.from_us for attack in attacks}:
+        active = [it for it in attacks if it.from_us <= at_us < (it.until_us or NEVER_US)]
+        coalition = max(coalition, {node for it in active for node in it.nodes}, key=len)
+    return coalition
 
 
 def _attacks(summary: RunSummary, highlights: Highlights, names: Names) -> Iterator[str]:
