@@ -57,13 +57,13 @@ def never_led(protocol: str = "pbft") -> RunSummary:
 def test_of_two_equivocators_only_the_one_that_led_is_told_as_acting(protocol: str) -> None:
     summary = never_led(protocol)
     assert "v0 (the leader) sent conflicting proposals" in story(summary)
-    assert "There was no attack by v6: it never led." in story(summary)
+    assert "There was no attack by v6: it never led while" in story(summary)
     assert "no proof against" not in story(summary)
     (planned,), (drawn,) = summary.faults, summary.effective_faults
     assert (planned.nodes, planned.from_us) == (("v0", "v6"), 0)
     assert drawn.nodes == ("v0",)
     assert SECOND < drawn.from_us < SECOND + 50_000
-    assert planned.what_each_did(summary.clock)[1] == "v6: it never led"
+    assert planned.what_each_did(summary.clock)[1] == "v6: it never led while the fault was active"
     assert from_json(to_json(summary).encode()).faults == summary.faults
 
 

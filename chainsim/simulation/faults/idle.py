@@ -73,7 +73,7 @@ def no_attack(primitive: Hostile, deeds: Deeds, processes: Processes) -> str:
     if processes in _STOPPED:
         return _STOPPED[processes]
     if kind.AS_PRIMARY and not deeds.has_led and processes is not Processes.LEADING:
-        return "it never led"
+        return "it never led while the fault was active"
     return kind.NO_ATTACK or kind.IDLE or "it sent only what an honest validator would"
 
 
