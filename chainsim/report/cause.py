@@ -17,6 +17,7 @@ from chainsim.results.money.summary.obligations import Obligation
 from chainsim.results.money.summary.row_wording import LIMITS
 from chainsim.results.outcome import Outcome, outcome_of
 from chainsim.results.service.periods import ClientDowntime, Outage, Period, spans_of
+from chainsim.results.spans import NEVER_US
 from chainsim.results.story.names import city_name
 from chainsim.results.story.recovery import interruptions
 from chainsim.results.story.sites import cut_off_by
@@ -200,14 +201,18 @@ class Causes:
     def _absence(self, client: ClientDowntime) -> str:
         """Says how long a client was cut off and how long it was down, and when it was down."""
         down = f"down for {long_duration(client.down_us)}"
-        end_us = self._summary.virtual_time_us
-        if stops := [*spans_of(client.absences or (), "down", "paused")]:
-            until_us = stops[-1][1] if stops[-1][1] <= end_us else None
+        absences = client.absences or ()
+        if stops := [it for it in absences if it.kind in ("down", "paused")]:
+            until_us = stops[-1].until_us if stops[-1].is_over else None
             down += f" in {spelled(len(stops))} periods" if stops[1:] else ""
-            down += f", from {self._summary.clock.span(stops[0][0], until_us)}"
-        cut_off = f"cut off for {long_duration(client.cut_off_us)}"
+            down += f", from {self._summary.clock.span(stops[0].from_us, until_us)}"
+        # The total leaves out the outages that were told before.
+        is_partial = spans_of(absences, "cut-off", "entry").within(0, NEVER_US) > client.cut_off_us
+        cut_off = f"cut off for {'a further ' * is_partial}{long_duration(client.cut_off_us)}"
         if client.entry_nodes:
-            cut_off += f" because the {self._names.entry_failure(client.entry_nodes.items())}"
+            share = client.entry_share and f", {client.entry_share}"
+            failure = self._names.entry_failure(client.entry_nodes.items())
+            cut_off += f"{share or ' '}because the {failure}"
         return listed(
             [it for it, us in ((cut_off, client.cut_off_us), (down, client.down_us)) if us]
         )

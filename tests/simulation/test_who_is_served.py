@@ -91,6 +91,23 @@ def test_a_party_stays_where_it_is_if_only_its_distant_entry_node_fails():
     )
 
 
+def test_an_absence_is_ended_by_its_own_repair_and_not_by_a_move_at_the_same_instant():
+    faults = [fault("crash", "b", 2, 11), fault("crash", "v0", 5, None)]
+    (absence,) = run(STANDBY, faults=faults).service.clients[0].absences
+    assert absence.ended_by == Trigger(11 * SECOND, "repair", fault=0)
+
+
+def test_a_partys_own_downtime_is_told_without_the_outage_that_it_overlaps():
+    faults = [
+        fault("crash", "city:islamabad", 5, 10),
+        fault("crash", "a", 5, 15),
+        fault("crash", "v3", 16),
+    ]
+    summary = run('genesis.parties[0].via=["v3"]', faults=faults)
+    beyond_s = 15 - summary.service.outages()[0].until_us / SECOND
+    assert f"was down for a further {beyond_s:.3g} s" in story(summary)
+
+
 def test_the_loss_of_the_only_gateway_is_one_outage_with_its_cause():
     summary = run(GATES, 'clients.via=["gate"]', faults=[fault("crash", "gate")])
     assert "no party could reach the ledger while the entry node (gate) was down" in story(summary)

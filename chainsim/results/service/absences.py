@@ -21,12 +21,14 @@ from chainsim.results.service.periods import (
     Service,
     spans_of,
 )
-from chainsim.results.service.triggers import Triggers
+from chainsim.results.service.triggers import Trigger
 from chainsim.results.spans import NEVER_US, Membership, Spans
 from chainsim.results.summary import MAX_CLIENTS
 from chainsim.trace.availability import Availability
 from chainsim.trace.entry_access import Loss, Obstacle
 from consensus.types import NodeId
+
+_Change = tuple[Obstacle | None, Trigger | None]
 
 
 class Absences:
@@ -48,12 +50,11 @@ class Absences:
         self._back_off_us: Final = (
             cluster.context.client_retry_us + cluster.context.link_recovery_us
         )
-        self.triggers: Final = Triggers()
         self.now: Mapping[NodeId, Obstacle] = {}
         self.blocks_all = False
         """Whether no user can get a result, and that is not the trouble of one party."""
-        self._changes: Final = defaultdict[NodeId, dict[int, Obstacle | None]](dict)
-        """Each client's obstacle from each time on. Of one instant, only the last state counts."""
+        self._changes: Final = defaultdict[NodeId, dict[int, _Change]](dict)
+        """The changes of each client's obstacle by time. Of one instant, only the last counts."""
         self._blocked: Final = Membership()
         self._singled_out: Final = Membership()
         self._apart: Final = Membership()
@@ -61,13 +62,13 @@ class Absences:
         self._answered_us: Final[dict[NodeId, int]] = {}
         self._late_waits: Final[dict[NodeId, list[tuple[int, int]]]] = {}
 
-    def update(self, at_us: int) -> None:
+    def update(self, at_us: int, trigger: Trigger | None) -> None:
         """Take account of a change in the availability."""
         now = self._availability
         before, self.now = self.now, now.obstacles()
         for client in {*before, *self.now}:
             if before.get(client) != self.now.get(client):
-                self._changes[client][at_us] = self.now.get(client)
+                self._changes[client][at_us] = self.now.get(client), trigger
         self._blocked.update(at_us, now.blocked)
         self._singled_out.update(at_us, now.singled_out.union(now.lagging))
         apart = now.blocked | now.singled_out
@@ -117,22 +118,17 @@ class Absences:
     def _of(self, node: NodeId, now_us: int, served: Spans) -> Iterator[Absence]:
         oldest_us = next(iter(self._requests.sent.get(node, {}).values()), now_us)
         waits = Spans.merged((*self._late_waits.get(node, ()), (oldest_us, now_us)))
-        for obstacle, spans in self._spans_by_obstacle(node):
-            lost = spans
-            if obstacle.kind == "degraded":
-                late = Spans(part for part in spans & waits if part[1] - part[0] > self._late_us)
-                lost = late & served
-            for from_us, until_us in lost:
-                began_by, ended_by = self.triggers.last(from_us), self.triggers.remedy(until_us)
-                yield Absence(from_us, until_us, *obstacle, began_by, ended_by)
-
-    def _spans_by_obstacle(self, node: NodeId) -> Iterator[tuple[Obstacle, Spans]]:
-        obstacle, since_us = None, 0
-        for at_us, later in (*self._changes[node].items(), (NEVER_US, None)):
-            if later != obstacle:
-                if obstacle:
-                    yield obstacle, Spans([(since_us, at_us)])
-                obstacle, since_us = later, at_us
+        obstacle, from_us, began_by = None, 0, None
+        for at_us, (later, trigger) in (*self._changes[node].items(), (NEVER_US, (None, None))):
+            if later == obstacle:
+                continue
+            if obstacle and obstacle.kind != "degraded":
+                yield Absence(from_us, at_us, *obstacle, began_by, trigger)
+            elif obstacle:
+                parts = waits.between(from_us, at_us)
+                late = Spans(part for part in parts if part[1] - part[0] > self._late_us)
+                yield from (Absence(*part, *obstacle) for part in late & served)
+            obstacle, from_us, began_by = later, at_us, trigger
 
     def added_to(self, service: Service, absences: Mapping[NodeId, Sequence[Absence]]) -> Service:
         """The service periods together with the totals of the clients that lost most time."""
@@ -163,5 +159,11 @@ def _total(node: NodeId, absences: Sequence[Absence], service: Service) -> Clien
         cut_off_us=cut_off.within(0, service.length_us),
         entry_us=entry_us or UNSET,
         entry_nodes=dict(sorted(harms_us, key=harms_us.__getitem__)) or UNSET,
-        absences=tuple(absence for absence in absences if absence.kind != "degraded"),
+        absences=tuple(
+            replace(it, until_us=service.length_us, is_over=False)
+            if it.until_us == NEVER_US
+            else it
+            for it in absences
+            if it.kind != "degraded"
+        ),
     )

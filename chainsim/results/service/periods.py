@@ -131,11 +131,12 @@ class Absence(msgspec.Struct, frozen=True, omit_defaults=True):
 
     from_us: int
     until_us: int
-    """``NEVER_US`` if the absence has not ended."""
     kind: ObstacleKind
     entry_nodes: Troubles = ()
     began_by: Trigger | None = None
     ended_by: Trigger | None = None
+    is_over: bool = True
+    """False in a summary if the absence lasted to the end of the last period."""
 
 
 def spans_of(absences: Iterable[Absence], *kinds: ObstacleKind) -> Spans:
@@ -160,12 +161,18 @@ class ClientDowntime(msgspec.Struct, frozen=True):
     absences: tuple[Absence, ...] | None = None
     """The client's absences, without those in which it was only degraded. None if unrecorded."""
 
+    @property
+    def entry_share(self) -> str:
+        """Words such as ``5 min of it `` if entry nodes explain only a part of ``cut_off_us``."""
+        part = long_duration(self.entry_us or 0)
+        return "" if part == long_duration(self.cut_off_us) else f"{part} of it "
+
     def __str__(self) -> str:
         times = {"down": self.down_us, "cut off": self.cut_off_us}
         text = ", ".join(f"{what} {seconds(us)}" for what, us in times.items() if us)
         if self.entry_nodes:
             states = ", ".join(f"{node} {state}" for node, state in self.entry_nodes.items())
-            text += f" (entry: {states})"
+            text += f" ({self.entry_share}entry: {states})"
         return f"{shown_node(self.id)} {text}"
 
 

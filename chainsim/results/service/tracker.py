@@ -29,7 +29,7 @@ from chainsim.results.service.periods import (
 )
 from chainsim.results.service.reasons import Reason
 from chainsim.results.service.saturation import Saturation
-from chainsim.results.service.triggers import Trigger
+from chainsim.results.service.triggers import Trigger, trigger_of
 from chainsim.results.spans import NEVER_US, Membership, Spans
 from chainsim.results.transactions.request_log import RequestLog, RequestRow
 from chainsim.trace import records
@@ -78,6 +78,11 @@ class ServiceTracker:
         self._blockages: Final = Blockages(self._context)
         self._saturation: Final = Saturation(late_us, parameters.block_interval_us)
         self.absences: Final = Absences(self._availability, cluster, users, late_us)
+        self._trigger: Trigger | None = None
+        self._barriers: tuple[object, ...] = ()
+        """The state of all that can rule out service."""
+        self._triggers: Final[dict[int, Trigger | None]] = {}
+        """The event that caused each change of that state, by time."""
         self.sidelined: Final = Membership()
         """The validators that are down, can't vote or are cut off."""
         self._gaps: Final = Gaps(
@@ -175,9 +180,7 @@ class ServiceTracker:
         self, period: Period, absences: Mapping[NodeId, Sequence[Absence]]
     ) -> Trigger | None:
         """The event that ended a blockage, or the last absence of the party that opens the days."""
-        remedy = (
-            self.absences.triggers.remedy(period.until_us) if period.rules_out_service else None
-        )
+        remedy = self._triggers.get(period.until_us) if period.rules_out_service else None
         if period.reason.kind == "day-not-opened" and self._opened:
             for client, own in absences.items():
                 if self._context.clients[client] == self._opened[-1][2]:
@@ -234,11 +237,15 @@ class ServiceTracker:
                     self._opened.append((opening.body.date, record.at_us, request.sender))
 
     def _follow(self, record: records.Record) -> None:
-        self.absences.triggers.follow(record)
+        self._trigger = trigger_of(record, self._trigger)
         is_late_boot = record.node in self.absences.now and isinstance(record, records.NodeChanged)
         if not (self._availability.follow(record) or is_late_boot):
             return
-        self.absences.update(record.at_us)
+        self.absences.update(record.at_us, self._trigger)
+        now = self._availability
+        barriers = bool(now.working), self.absences.blocks_all, now.links.dropped
+        if barriers != self._barriers:
+            self._barriers, self._triggers[record.at_us] = barriers, self._trigger
         if self._revision != self._availability.revision or isinstance(record, records.Hindered):
             self._revision = self._availability.revision
             self.sidelined.update(record.at_us, self._availability.sidelined())

@@ -1,9 +1,8 @@
-"""Keeps the events that can begin or end a period without service."""
+"""Names the event that begins or ends a period without service."""
 
 from __future__ import annotations
 
-from collections import defaultdict
-from typing import Final, Literal
+from typing import Literal
 
 import msgspec
 
@@ -20,29 +19,16 @@ class Trigger(msgspec.Struct, frozen=True, omit_defaults=True):
     """The fault's index in the scenario."""
 
 
-class Triggers:
-    """The triggers of a run. An answer, an election or a link that flaps is none."""
-
-    def __init__(self) -> None:
-        self._events: Final = defaultdict[int, list[Trigger]](list)
-
-    def follow(self, record: Record) -> None:
-        at_us = record.at_us
-        if isinstance(record, FaultChanged) and record.kind != "restart":
-            kind: Literal["fault", "repair"] = "fault" if record.active else "repair"
-            self._events[at_us].append(Trigger(at_us, kind, fault=record.index))
-        elif isinstance(record, Moved):
-            self._events[at_us].append(Trigger(at_us, "move", record.node))
-        elif isinstance(record, NodeChanged) and record.state == "up" and not self._remedies(at_us):
-            self._events[at_us].append(Trigger(at_us, "restart", record.node))
-
-    def last(self, at_us: int) -> Trigger | None:
-        """The last trigger of an instant."""
-        return self._events[at_us][-1] if at_us in self._events else None
-
-    def remedy(self, at_us: int) -> Trigger | None:
-        """The last repair, restart or move of an instant, or else a fault that began then."""
-        return next(reversed(self._remedies(at_us)), self.last(at_us))
-
-    def _remedies(self, at_us: int) -> list[Trigger]:
-        return [event for event in self._events.get(at_us, ()) if event.kind != "fault"]
+def trigger_of(record: Record, last: Trigger | None) -> Trigger | None:
+    """The event to which a record is due, given that of the record before. The records of its
+    effects follow an event at the same instant. An answer or an election is no such event."""
+    at_us = record.at_us
+    if isinstance(record, FaultChanged):
+        return Trigger(at_us, "fault" if record.active else "repair", fault=record.index)
+    if isinstance(record, Moved):
+        return Trigger(at_us, "move", record.node)
+    current = last if last and last.at_us == at_us else None
+    is_boot = isinstance(record, NodeChanged) and record.state == "up"
+    if is_boot and (current is None or current.kind == "fault"):
+        return Trigger(at_us, "restart", record.node)
+    return current

@@ -165,6 +165,7 @@ def _held_up(summary: RunSummary) -> list[str]:
     if {(cause.kind, bool(cause.outage)) for cause in money.causes} != {("absent", False)}:
         return []
     hit = {party_of(node) for fault in summary.effective_faults for node in fault.nodes}
+    hit.update(party_of(client.id) for client in summary.service.clients)
     hit.update(party for cause in money.causes for party in cause.parties)
     harmed = (line for line in money.payers if line.caused("failed") or line.caused("late"))
     return [

@@ -13,9 +13,14 @@ from chainsim.results.summary import RunSummary
 from chainsim.results.summary_parts.highlight_values import Move
 from chainsim.text.prose import MAX_NAMED, first_few, listed
 from chainsim.text.quantities import long_duration, plural
+from chainsim.trace.entry_access import ObstacleKind
 
 _NOTABLE_US: Final = 1_000_000
 """A client that only passes a dead node, after a time-out that had another cause, loses less."""
+_OWN_KINDS: Final[dict[str, tuple[ObstacleKind, ...]]] = {
+    "down": ("down", "paused"),
+    "cut off": ("cut-off",),
+}
 
 
 def moves(summary: RunSummary, names: Names) -> Iterator[str]:
@@ -48,11 +53,11 @@ def entry_failures(summary: RunSummary, names: Names) -> Iterator[str]:
     # The parties' own outages come first, or an entry node's seconds would seem to be all.
     own: dict[str, list[str]] = {}
     for client in clients:
-        if client.down_us:
-            own.setdefault(f"down for {long_duration(client.down_us)}", []).append(client.id)
-        if cut_off_us := (spans_of(client.absences or (), "cut-off") & served).within(0, end_us):
-            length = ("a further " if has_stopped else "") + long_duration(cut_off_us)
-            own.setdefault(f"cut off for {length}", []).append(client.id)
+        for state, kinds in _OWN_KINDS.items():
+            # An outage of the service has been told already, so its time is left out.
+            if time_us := (spans_of(client.absences or (), *kinds) & served).within(0, end_us):
+                length = ("a further " if has_stopped else "") + long_duration(time_us)
+                own.setdefault(f"{state} for {length}", []).append(client.id)
     for how, ids in list(own.items())[:MAX_NAMED]:
         yield f"{names.of(ids)} {'were' if ids[1:] else 'was'} {how}"
     alike: dict[tuple[str, str], list[str]] = {}
@@ -64,7 +69,7 @@ def entry_failures(summary: RunSummary, names: Names) -> Iterator[str]:
         # A party that always had some entry node was still served, but late.
         is_late = client.absences is not None and not spans_of(client.absences, "entry")
         loss = f"waited {length} for answers" if is_late else f"lost {length} of service"
-        if end_us in spans_of(client.absences or (), "entry"):
+        if any(it.entry_nodes and not it.is_over for it in client.absences or ()):
             loss += " by the end of the run"
         alike.setdefault((loss, cause), []).append(client.id)
     groups = list(alike.items())  # the longest absences come first
