@@ -10,7 +10,7 @@ from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import Final
 
-from chainsim.trace.entry_access import Access, Health, Loss, Obstacle, access_of
+from chainsim.trace.entry_access import Access, Health, Loss, Obstacle, access_of, block_sources
 from chainsim.trace.epochs import Epochs
 from chainsim.trace.quorums import Link, outside, voters
 from chainsim.trace.recorder import Recorder, Subscriber
@@ -156,21 +156,21 @@ class Availability:
     def obstacles(self) -> dict[NodeId, Obstacle]:
         """The clients that can't count on the service for a reason of their own. All others are
         served whenever the ledger works."""
-        links, access = self.links, self._access
-        stranded = self._clients_on(links.cut, len(self.working) - 1)
-        if not self.working:
-            apart = self._apart(links.cut)
-            stranded = frozenset(apart.intersection(self.clients))
-            health = {node: self._health_without_quorum(node, apart) for node in self._used}
-            lost = frozenset((*links.cut, *links.filtered))
-            access = access_of(self._entry_nodes, health, lost, frozenset(links.degraded))
-        obstacles = dict.fromkeys(self.singled_out.union(self.lagging), Obstacle("degraded"))
-        obstacles.update(dict.fromkeys(self.blocked if self.working else stranded, _CUT_OFF))
-        for client, obstacle in access.obstacles.items():
+        access = self._access
+        if self.working:
+            obstacles = dict.fromkeys(self.singled_out | access.lagging, Obstacle("degraded"))
+            obstacles.update(dict.fromkeys(self.blocked, _CUT_OFF))
             # Better entry nodes would not help a client whose own site reaches no validator.
-            if obstacle.kind != "degraded":
-                obstacles[client] = _CUT_OFF if client in stranded else obstacle
-            elif client in obstacles and obstacles[client] != _CUT_OFF:
+            spare = len(self.working) - 1
+            stranded = self._clients_on(self.links.cut if access.losses else (), spare)
+        else:
+            apart = self._apart(self.links.cut)
+            access, stranded = self._access_without_quorum(apart), frozenset(apart)
+            obstacles = dict.fromkeys(self.singled_out, Obstacle("degraded"))
+            obstacles.update(dict.fromkeys(stranded.intersection(self.clients), _CUT_OFF))
+        for client, obstacle in access.obstacles.items():
+            is_affected = client in access.losses or client in obstacles
+            if is_affected and client not in stranded:
                 obstacles[client] = obstacle
         # A client that a fault keeps down from the start has left no record of its own.
         rebooting = (nodes for index, nodes in self._hit.items() if self._fault(index).REBOOTS)
@@ -372,27 +372,23 @@ class Availability:
     def _judge_entry_nodes(self, lost: frozenset[Link]) -> Access:
         if not (self._entry_nodes and self.working):
             return Access()
-        sources = self._sources()
+        running = [node for node in {*self._used, *self.honest} if not self._inability(node)]
+        leader = self._elected if self._elects and self._elected in self.working else ""
+        sources = block_sources(running, self.working, self.links, leader)
         health = {node: self._health(node, lost, sources.get(node)) for node in self._used}
         return access_of(self._entry_nodes, health, lost, frozenset(self.links.degraded))
 
-    def _sources(self) -> dict[NodeId, NodeId]:
-        """For each node that gets the blocks, a node from which it can get them."""
-        silenced = (links for types, links in self.links.dropped if not types)
-        cut = set(self.links.cut).union(*silenced)
-        nodes = sorted({*self._used, *self.honest})
-        if self._elects and self._elected in self.working:  # in Raft, only the leader sends blocks
-            return {node: self._elected for node in nodes if (self._elected, node) not in cut}
-        # A node outside the quorum asks all others for blocks, so a chain of links is enough.
-        following = sorted(self.working)
-        sources = {member: member for member in following}
-        for source in following:  # the list grows
-            for node in nodes:
-                is_linked = cut.isdisjoint({(node, source), (source, node)})
-                if node not in sources and is_linked and not self._inability(node):
-                    sources[node] = source
-                    following.append(node)
-        return sources
+    def _access_without_quorum(self, apart: Collection[NodeId]) -> Access:
+        """Judge the entry nodes by their own state and links, since none can get a result now."""
+        if not self._entry_nodes:
+            return Access()
+        health, lost = {}, frozenset((*self.links.cut, *self.links.filtered))
+        for node in self._used:
+            links = {(node, member) for member in self.committee.ids if member != node}
+            is_cut_off = node in apart or (links and links <= lost)
+            state = self._inability(node) or ("cut off" if is_cut_off else "")
+            health[node] = Health(state, forwards=not state, follows=not state)
+        return access_of(self._entry_nodes, health, lost, frozenset(self.links.degraded))
 
     def _faults_of(self, node: NodeId) -> list[Fault]:
         return [self._fault(index) for index, nodes in self._hit.items() if node in nodes]
@@ -401,12 +397,6 @@ class Availability:
         """The reason why a node can do nothing, such as ``down``; empty if it works."""
         state = self._stopped.get(node, "down") or ("halted" if node in self._halted else "")
         return state or next(filter(None, (it.inability() for it in self._faults_of(node))), "")
-
-    def _health_without_quorum(self, node: NodeId, apart: Collection[NodeId]) -> Health:
-        is_mute = {(node, it) for it in self.committee.ids if it != node} <= set(self.links.cut)
-        is_cut_off = node in apart or (is_mute and self.committee.n > 1)
-        state = self._inability(node) or ("cut off" if is_cut_off else "")
-        return Health(state, forwards=not state, follows=not state)
 
     def _health(self, node: NodeId, lost: frozenset[Link], source: NodeId | None) -> Health:
         if state := self._inability(node):

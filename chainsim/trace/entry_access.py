@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Iterable, Mapping
 from typing import Literal, NamedTuple
 
 import msgspec
 
 from chainsim.trace.quorums import Link
+from chainsim.trace.records import Hindered
 from consensus.messages import Reply, Request
 from consensus.types import NodeId
 
@@ -54,6 +55,26 @@ class Access(msgspec.Struct):
     """The clients that have trouble with each of their nodes."""
     lagging: set[NodeId] = set()
     """The clients whose requests are executed as usual, but answered late."""
+
+
+def block_sources(
+    running: Iterable[NodeId], working: Collection[NodeId], links: Hindered, leader: NodeId
+) -> dict[NodeId, NodeId]:
+    """For each running node that gets the blocks of the ``working`` quorum, a node from which it
+    can get them. ``leader`` is given if only it sends blocks, as in Raft."""
+    silenced = (dropped for types, dropped in links.dropped if not types)
+    cut = set(links.cut).union(*silenced)
+    if leader:
+        return {node: leader for node in running if (leader, node) not in cut}
+    # A node outside the quorum asks all others for blocks, so a chain of links is enough.
+    following, others = sorted(working), sorted(set(running).difference(working))
+    sources = {member: member for member in following}
+    for source in following:  # the list grows
+        for node in others:
+            if node not in sources and cut.isdisjoint({(node, source), (source, node)}):
+                sources[node] = source
+                following.append(node)
+    return sources
 
 
 def access_of(
