@@ -204,6 +204,13 @@ def test_the_report_does_not_blame_a_validator_for_a_fault_that_it_has_left_behi
     assert "Two of four validators were down (v1 and v3)" in text
 
 
+def test_a_cut_that_at_first_only_blocks_a_move_still_excuses_the_party_behind_it():
+    cut = {"kind": "isolate", "node": "city:hill", "at": "10h", "for": "2h"}
+    settings = {"faults": [crash("v0", "10h", "2h"), cut], "genesis.parties[0].city": "hill"}
+    market = day(("10:30", "alder", 10))
+    assert not failed_checks(chainsim.run(market, settings).summary)
+
+
 def test_skipped_turns_through_many_entry_nodes_are_no_silence_of_the_client():
     faults = [crash("city:north", "601m", "7m")]
     settings = {"faults": faults, "clients.via": "nearest", "consensus.status_interval": "1s"}

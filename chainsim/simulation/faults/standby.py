@@ -88,7 +88,11 @@ class Standbys:
         """Count a move that is overdue as an effect of the faults of the other site."""
         if self._due_us[host] < now_us:
             for window in self._outages_of_spare(host):
+                is_first = not window.touched.counts
                 window.stops(host)
+                if is_first and window.rules:
+                    # A fault's links count as impaired from its first effect on, whatever that is.
+                    self._world.network.transmission.struck(now_us)
 
     def _move(self, now_us: int, host: Host) -> None:
         world = self._world
