@@ -88,7 +88,8 @@ def _answered(summary: RunSummary) -> Iterator[str]:
     parts += [f"{lost:,} will never get one"] if lost else []
     yield "; ".join(parts)
     served = any(c.name == "liveness" and c.judged and c.ok for c in summary.checks)
-    is_sent = work.submitted == offered  # a client that stays down has excused liveness
+    # Liveness excuses a client that stays down, so it says nothing of requests that were not sent.
+    is_sent = work.submitted == offered and not summary.figures.get("transactions_never_sent")
     if waiting and served and is_sent and summary.settling_us:
         yield f"the waiting ones were answered within another {seconds(summary.settling_us)}"
 
