@@ -102,7 +102,7 @@ def print_events(simulation: Simulation) -> None:
     from chainsim.trace.records import Executed, Record
 
     info = run_info(simulation, len(simulation.scenario.faults))
-    model = ViewModel(info, simulation.measurement.log)
+    model = ViewModel(info, simulation.measurement.log, simulation.context)
 
     def on_record(record: Record) -> None:
         model.on_record(record)

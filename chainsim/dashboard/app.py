@@ -28,6 +28,7 @@ from chainsim.dashboard.margin import cut_off, groups
 from chainsim.dashboard.pacing import show_speed
 from chainsim.dashboard.panels.detail import detail
 from chainsim.dashboard.panels.footer import MARKET_LACKS, REAL_LACKS, footer, help_rows, menu_rows
+from chainsim.dashboard.panels.headline import header, status
 from chainsim.dashboard.player import Player
 from chainsim.dashboard.probe import take_probe
 from chainsim.dashboard.prompt import Prompt
@@ -35,6 +36,7 @@ from chainsim.dashboard.rows import Row, cells, row, span
 from chainsim.dashboard.scene import Collector, Scene, Statement, properties, statements
 from chainsim.dashboard.screen import Cell, FrameHistory
 from chainsim.text.names import shown_node
+from consensus.types import Sequence, View
 
 IMMEDIATE_KEYS: Final = ("q", "space", "escape")
 """Keys that are handled during a seek instead of being queued."""
@@ -75,6 +77,7 @@ class App:
         self._shows_market = run.model.info.has_market and run.model.info.clock.is_real
         self._party = min(run.simulation.context.clients, default="")
         self._selected = 0
+        self._chosen: tuple[Sequence, View] | None = None
         self._overlay = ""
         self._page = 0
         """Page of the overlay, taken modulo its page count."""
@@ -143,6 +146,7 @@ class App:
             self._overlay = ""
         elif not self.player.cancel_seek():
             self._filter, self._log_back, self._message = "", 0, ""
+            self._chosen = None
 
     def quit(self) -> None:
         """Closes the overlay, or quits if none is open."""
@@ -157,6 +161,15 @@ class App:
             self._selected = (self._selected + step) % len(self.run.model.info.nodes)
         elif clients := list(self.scene().market.parties):
             self._party = clients[(clients.index(self._party) + step) % len(clients)]
+
+    def select_block(self, step: int) -> None:
+        """Shows the next (1) or previous (-1) ballot. After the last, the table follows the run."""
+        ballot, places = self.scene().ballot, self.run.model.ballots.places()
+        if ballot is None:
+            self.say("no block has been proposed yet")
+            return
+        index = max(0, places.index((ballot.block.sequence, ballot.view)) + step)
+        self._chosen = places[index] if index < len(places) else None
 
     def switch_view(self) -> None:
         """Changes between the market view and the consensus view."""
@@ -265,9 +278,10 @@ class App:
             before = self._history.nearest(goal.at_us, (width, height))
             if before is not None:
                 return self._rewind_preview(*before, scene, width, height)
-        found: list[Cell] = []
-        for place in layout.arrange(width, height, scene, self._overlay):
-            rows = self._rows(place.panel, scene, place.width, place.height)
+        top = [*header(scene, width), *status(scene, width, height)]
+        found: list[Cell] = [(0, y, width, one) for y, one in enumerate(top)]
+        for place in layout.arrange(width, range(len(top), height - 1), scene, self._overlay):
+            rows = place.rows or self._rows(place.panel, scene, place.width, place.height)
             found += [
                 (place.x, place.y + number, place.width, one) for number, one in enumerate(rows)
             ]
@@ -330,6 +344,8 @@ class App:
             shows_market=self._shows_market,
             party=self._party,
             selected=-1 if self._shows_market else self._selected,
+            chosen=self._chosen,
+            fork=self._collector.fork(run, is_idle=is_idle),
             filter=self._filter,
             log_back=self._log_back,
             footer=message if self._prompt is None else str(self._prompt),
@@ -374,6 +390,8 @@ KEYS: Final[dict[str, Key]] = {
     "down": Key(lambda app: app.select(1), "select the next validator or party"),
     "left": Key(lambda app: app.select(-1), "select the previous validator or party"),
     "right": Key(lambda app: app.select(1), "select the next validator or party"),
+    "[": Key(lambda app: app.select_block(-1), "show the votes on the previous block"),
+    "]": Key(lambda app: app.select_block(1), "show the next block (Escape: follow the run)"),
     "enter": Key(
         lambda app: app.toggle("detail"),
         "log, certificates, timers and mempool of the selected validator",

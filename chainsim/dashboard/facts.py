@@ -1,4 +1,4 @@
-"""The view model's data types: run information, slots, blocks and planned faults."""
+"""The view model's data types: run information, blocks and planned faults."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from typing import Final
 
 import msgspec
+from rich.cells import cell_len
 
 from chainsim.runs.build import Simulation
 from chainsim.text.moments import Clock, clock_of
@@ -17,11 +18,11 @@ from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Partition
 from scenarios.market.genesis import has_assets
 from scenarios.market.genesis_merge import merged
-from scenarios.market.party_names import obscured_names
+from scenarios.market.party_names import distinct_names, obscured_names
 from scenarios.schema import Validator, ledger_nodes
 
-MILESTONES: Final = ("pre-prepare-accepted", "prepared", "committed")
-"""``Reached`` events of a slot, in order."""
+MAX_NAME_CELLS: Final = 24
+"""A validator with a longer name is shown by its id, because the table has no room for it."""
 
 
 class RunInfo(msgspec.Struct, frozen=True, kw_only=True):
@@ -41,6 +42,8 @@ class RunInfo(msgspec.Struct, frozen=True, kw_only=True):
     """(account, asset, partition) -> minor units at genesis."""
     party_names: Mapping[str, str] = {}
     """By id, the names that the ids of parties don't spell."""
+    names: Mapping[NodeId, str] = {}
+    """By id, the names under which validators are shown."""
     has_assets: bool = False
     has_market: bool = False
     """Whether the run is a simulation with assets, and so has a market view."""
@@ -49,6 +52,10 @@ class RunInfo(msgspec.Struct, frozen=True, kw_only=True):
         """Fills in a template that has PBFT's terms. Only the template is translated to the
         protocol's terms, because an argument may be a name such as "Primary Dealer One"."""
         return self.protocol.say(template).format(*arguments)
+
+    def name(self, id_: NodeId) -> str:
+        """The scenario's name for a validator, or else its id."""
+        return self.names.get(id_, id_)
 
     @property
     def ids(self) -> tuple[NodeId, ...]:
@@ -68,24 +75,8 @@ class PlannedFault(msgspec.Struct, frozen=True, kw_only=True):
     """Whether the fault was injected from the dashboard."""
 
 
-class Slot(msgspec.Struct):
-    """The consensus votes seen so far for one sequence number."""
-
-    view: View
-    digest: Digest
-    leader: NodeId
-    conflicting: dict[Digest, None] = {}
-    """Conflicting digests signed for this slot in the same view, which indicate equivocation."""
-    prepares: int = 0
-    """Bitmask of the nodes that signed a PREPARE for ``digest``."""
-    commits: int = 0
-    stage: dict[str, int] = msgspec.field(default_factory=lambda: dict.fromkeys(MILESTONES, 0))
-    """Milestone -> bitmask of the nodes that reached it."""
-    executed: int = 0
-
-
-class BlockRow(msgspec.Struct):
-    """A block in the chain panel; ``executed`` is a bitmask of the nodes that executed it."""
+class BlockRow(msgspec.Struct, frozen=True):
+    """A block in the chain panel."""
 
     height: Sequence
     at_us: int
@@ -93,7 +84,6 @@ class BlockRow(msgspec.Struct):
     hash: Digest
     transactions: int
     refused: int
-    executed: int = 0
 
 
 def run_info(simulation: Simulation, given: int) -> RunInfo:
@@ -103,6 +93,7 @@ def run_info(simulation: Simulation, given: int) -> RunInfo:
     # Panels translate whole rows, so a term that is also an id must stay as it is.
     ids = {*(node.id for node in ledger_nodes(scenario)), *context.clients.values()}
     words = {term: own for term, own in context.protocol.words.items() if term not in ids}
+    names = distinct_names({node.id: node.name for node in ledger_nodes(scenario) if node.name})
     return RunInfo(
         scenario=scenario.name,
         seed=scenario.seed,
@@ -114,6 +105,7 @@ def run_info(simulation: Simulation, given: int) -> RunInfo:
         faults=planned(scenario.faults, given),
         opening=context.opening,
         party_names=obscured_names(merged(scenario).parties),
+        names={id_: name for id_, name in names.items() if cell_len(name) <= MAX_NAME_CELLS},
         has_assets=has_assets(scenario),
         has_market=has_assets(scenario) and simulation.world.KIND == "simulated",
     )

@@ -1,8 +1,9 @@
 """Places the panels according to the terminal size.
 
-There is one column up to 109 cells, two up to 169, and three beyond. Earlier panels in a column get
-their preferred height first; the panel marked ``GROWS`` takes the remaining rows. The market view
-has one column, and from 160 cells on the consensus panels beside it.
+There is one column up to 109 cells, two up to 169, and three beyond. The table of votes stands
+above the first two. Earlier panels in a column get their preferred height first; the panel marked
+``GROWS`` takes the remaining rows. The market view has one column, and from 160 cells on the
+consensus panels beside it.
 """
 
 from __future__ import annotations
@@ -11,26 +12,22 @@ from typing import Final
 
 import msgspec
 
-from chainsim.dashboard.blockers import blocker_lines
 from chainsim.dashboard.panels.flow import fault_rows
-from chainsim.dashboard.panels.headline import verdict_rows
 from chainsim.dashboard.panels.market import overdue_height
+from chainsim.dashboard.panels.votes import table_rows, votes
+from chainsim.dashboard.rows import Row
 from chainsim.dashboard.scene import Scene
 
 SMALLEST: Final = (40, 10)
 """Minimum usable terminal size: (columns, rows)."""
-SERVICE_ROWS: Final = 16
-"""The height from which the status lines include the service timeline and blocking validators."""
 TWO_COLUMNS: Final = 110
 THREE_COLUMNS: Final = 170
 BOTH_VIEWS: Final = 160
-MARKET_SERVICE_ROWS: Final = 30
-"""Replaces ``SERVICE_ROWS`` in the market view, whose lists need the space."""
+MIN_TABLE_ROWS: Final = 14
+"""The height that the table of votes may take even if that is over half of the screen."""
 CHAIN_ROWS: Final = 6
 """The height of the panel of blocks in a run with assets."""
 GROWS: Final = 0
-FIGURE_CELLS: Final = 240
-"""The width, in terminal cells, needed to show all rows of figures side by side."""
 
 
 class Place(msgspec.Struct, frozen=True):
@@ -41,47 +38,56 @@ class Place(msgspec.Struct, frozen=True):
     y: int
     width: int
     height: int
+    rows: tuple[Row, ...] | None = None
+    """The content, if it had to be drawn to find the height."""
 
 
 PanelSize = tuple[str, int, int]
 """(panel name, preferred height including the title or GROWS, minimum height)"""
 
 
-def arrange(width: int, height: int, scene: Scene, overlay: str = "") -> list[Place]:
-    """The rectangles of all panels, leaving the last row for the footer.
+def arrange(width: int, lines: range, scene: Scene, overlay: str = "") -> list[Place]:
+    """The rectangles of all panels on the ``lines`` between the top lines and the footer.
 
-    ``overlay`` replaces every panel below the status lines.
+    ``overlay`` replaces every panel.
     """
-    answers = min(4 + len(verdict_rows(scene, width)), height - 3)
-    if height >= (MARKET_SERVICE_ROWS if scene.shows_market else SERVICE_ROWS):
-        answers += 1 + len(blocker_lines(scene, width))
-        if not scene.shows_market:
-            answers += min(height // 10 - 1, -(-FIGURE_CELLS // width))
-    places = [Place("header", 0, 0, width, 1), Place("answers", 0, 1, width, answers)]
-    top, rows = 1 + answers, height - 2 - answers
+    top, rows = lines.start, len(lines)
     if overlay:
-        return [*places, Place(overlay, 0, top, width, rows)]
+        return [Place(overlay, 0, top, width, rows)]
     if scene.shows_market and width < BOTH_VIEWS:
-        columns = [(_market(scene, width, rows), width)]
-    elif scene.shows_market:
+        return _column(_market(scene, width, rows), 0, top, width, rows)
+    if scene.shows_market:
         right = max(79, width * 45 // 100)
         left = width - right - 1
-        columns = [(_market(scene, left, rows), left), (_consensus(scene), right)]
-    elif width < TWO_COLUMNS:
-        columns = [(_single(scene, rows), width)]
-    elif width < THREE_COLUMNS:
-        left = max(79, width * 3 // 5)
+        places = _column(_market(scene, left, rows), 0, top, left, rows)
+        return places + _below_table(scene, left + 1, lines, [(_consensus(scene), right)])
+    if width < TWO_COLUMNS:
+        return _below_table(scene, 0, lines, [(_single(scene, rows), width)])
+    if width < THREE_COLUMNS:
+        left = max(69, width * 3 // 5)
         columns = [(_left(scene), left), (_right(scene), width - left - 1)]
-    else:
-        left, middle = width * 45 // 100, width * 27 // 100
-        columns = [
-            (_left(scene), left),
-            (_middle(scene), middle),
-            (_far_right(scene), width - left - middle - 2),
-        ]
-    x = 0
+        return _below_table(scene, 0, lines, columns)
+    left, middle = width * 45 // 100, width * 27 // 100
+    columns = [([*_branches(scene), ("log", GROWS, 4)], left), (_middle(scene), middle)]
+    x = left + middle + 2
+    places = _column(_far_right(scene), x, top, width - x, rows)
+    return _below_table(scene, 0, lines, columns) + places
+
+
+def _below_table(
+    scene: Scene, x: int, lines: range, columns: list[tuple[list[PanelSize], int]]
+) -> list[Place]:
+    """Places the table of votes, and below it columns of panels, each with its width."""
+    width = sum(wide + 1 for _, wide in columns) - 1
+    # The table joins rows to make room for a fork's branches and the first balance in dispute.
+    space = len(lines) - sum(min(wanted, minimum + 2) for _, wanted, minimum in _branches(scene))
+    space = min(space, max(len(lines) // 2, MIN_TABLE_ROWS))
+    table = votes(scene, width, space)[: len(lines)]
+    if not scene.fork:
+        table += [()] * (min(space, table_rows(scene)) - len(table))
+    places = [Place("votes", x, lines.start, width, len(table), tuple(table))]
     for sizes, wide in columns:
-        places += _column(sizes, x, top, wide, rows)
+        places += _column(sizes, x, lines.start + len(table), wide, len(lines) - len(table))
         x += wide + 1
     return places
 
@@ -120,17 +126,23 @@ def _market(scene: Scene, width: int, rows: int) -> list[PanelSize]:
     ]
 
 
+def _branches(scene: Scene) -> list[PanelSize]:
+    """The panel of a fork's branches, if there is a fork."""
+    if scene.fork is None:
+        return []
+    account = scene.fork_account()
+    drawing = 1 + len(account.branches)
+    return [("branches", drawing + max(1, len(account.balances)), drawing)]
+
+
 def _consensus(scene: Scene) -> list[PanelSize]:
     """The consensus panels that stand beside the market view."""
     n = len(scene.info.nodes)
-    validators, _, views, log = _left(scene)
     return [
-        validators,
-        ("slots", 5, 4),
-        views,
+        *_branches(scene),
         ("timeline", 2 + fault_rows(scene), 3),
         _folded_checks(scene),
-        log,
+        ("log", GROWS, 5),
         ("network", n + 5, n + 5),
         ("chain", CHAIN_ROWS, 4),
     ]
@@ -144,26 +156,19 @@ def _folded_checks(scene: Scene) -> PanelSize:
 def _single(scene: Scene, rows: int) -> list[PanelSize]:
     """The panels and their heights in the one-column layout; more ``rows`` allow more panels."""
     n = len(scene.info.nodes)
-    sizes: list[PanelSize] = [
-        ("validators", 2 + n, min(2 + n, max(4, rows - 8))),
-        ("slots", 5, 3),
-        ("log", GROWS, 3),
-    ]
+    if scene.fork and rows <= 24:  # the balances in dispute matter more than the events
+        return _branches(scene)
+    sizes = [*_branches(scene), ("log", GROWS, 2)]
     if rows > 24:
-        sizes[2:2] = [("timeline", 2 + fault_rows(scene), 3), ("money", 9, 4)]
+        sizes[-1:-1] = [("timeline", 2 + fault_rows(scene), 3), ("money", 9, 4)]
     if rows > 40:
-        sizes[2:2] = [("network", n + 5, n + 5), ("views", 7, 3), ("finality", 5, 5)]
+        sizes[-1:-1] = [("network", n + 5, n + 5), ("finality", 5, 5)]
     return sizes
 
 
 def _left(scene: Scene) -> list[PanelSize]:
-    n = len(scene.info.nodes)
-    return [
-        ("validators", 2 + n, min(2 + n, 14)),
-        ("slots", 12, 5),
-        ("views", 1 + max(2, min(6, 2 * len(scene.model.view_changes))), 3),
-        ("log", GROWS, 5),
-    ]
+    faults = ("timeline", 2 + fault_rows(scene), 3)
+    return [*_branches(scene), faults, ("log", GROWS, 4), ("finality", 5, 5)]
 
 
 def _right(scene: Scene) -> list[PanelSize]:
@@ -171,12 +176,7 @@ def _right(scene: Scene) -> list[PanelSize]:
     lower = [("money", 10, 5), ("properties", 5, 3), ("chain", GROWS, 3)]
     if scene.info.has_market:
         lower = [("money", GROWS, 5), _folded_checks(scene), ("chain", 3, 3)]
-    return [
-        ("network", n + 5, min(n + 5, 12)),
-        ("timeline", 2 + fault_rows(scene), 3),
-        ("finality", 5, 5),
-        *lower,
-    ]
+    return [("network", n + 5, min(n + 5, 10)), *lower]
 
 
 def _middle(scene: Scene) -> list[PanelSize]:

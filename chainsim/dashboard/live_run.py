@@ -20,7 +20,7 @@ from chainsim.results.service.periods import Service
 from chainsim.runs.build import Simulation
 from chainsim.runs.legacy import CURRENT, Legacy
 from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import FaultChanged, Record
+from chainsim.trace.records import FaultChanged, Record, Sent
 from nodes.ledger.execution import Ledger
 from nodes.ledger.memo import ExecutionMemo
 from nodes.validator import Validator
@@ -284,7 +284,9 @@ class LiveRun:
 
     def _follow(self) -> None:
         info = run_info(self.simulation, len(self.given))
-        self.model = ViewModel(info, self.simulation.measurement.log)
+        self.model = ViewModel(info, self.simulation.measurement.log, self.simulation.context)
+        if votes := self.model.ballots.signed_steps[1:]:
+            self.simulation.recorder.subscribe(Sent, self.model.ballots.on_sent, votes)
         for kind, read in self.model.readers.items():
             self.simulation.recorder.subscribe(kind, read)
             self.simulation.recorder.subscribe(kind, self._watch)

@@ -10,6 +10,7 @@ from typing import NamedTuple
 import msgspec
 
 from chainsim.checks.base import NotApplicable
+from chainsim.dashboard.ballots import Ballot
 from chainsim.dashboard.facts import RunInfo
 from chainsim.dashboard.live_run import LiveRun
 from chainsim.dashboard.margin import Margin, margin
@@ -20,12 +21,14 @@ from chainsim.dashboard.readings import Reading
 from chainsim.dashboard.view_model import ViewModel
 from chainsim.dashboard.wording import stamp
 from chainsim.results import verdict
+from chainsim.results.fork.values import Fork
+from chainsim.results.fork.wording import ForkAccount, Name, account_of
 from chainsim.results.measured import Measured
 from chainsim.results.outcome import Tone, outcome_of
 from chainsim.results.run_result import RunResult
 from chainsim.results.service.periods import Service
 from consensus.lazy import lazy
-from consensus.types import Committee, NodeId, View
+from consensus.types import Committee, NodeId, Sequence, View
 
 
 class Property(msgspec.Struct, frozen=True):
@@ -80,6 +83,9 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     party: NodeId = ""
     """The client of the selected party."""
     selected: int = 0
+    chosen: tuple[Sequence, View] | None = None
+    """The block and view that the user has selected; None follows the run."""
+    fork: Fork | None = None
     filter: str = ""
     log_back: int = 0
     """Number of lines by which the event log is scrolled back."""
@@ -100,7 +106,26 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         """The state of the market, which is read only if a panel shows it."""
         return self.read_market()
 
+    def fork_account(self, name: Name = str) -> ForkAccount:
+        assert self.fork is not None
+        info = self.info
+        return account_of(self.fork, info.clock, (), has_assets=info.has_assets, name=name)
+
+    @lazy
+    def current_ballot(self) -> Ballot | None:
+        """The ballot of the oldest block that is not final, or else of the newest block."""
+        ballots, height = self.model.ballots, self.model.height
+        return ballots.of_block(height + 1) or ballots.of_block(height)
+
     @property
+    def ballot(self) -> Ballot | None:
+        """The ballot that the table shows. A selected one may be gone after a rewind."""
+        if self.chosen is None:
+            return self.current_ballot
+        sequence, view = self.chosen
+        return self.model.ballots.by_block.get(sequence, {}).get(view, self.current_ballot)
+
+    @lazy
     def committee(self) -> Committee:
         return self.model.committee
 
@@ -123,9 +148,12 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         """The view that most validators are in; during a view change, the last view entered. If
         that majority is less than a quorum, it is at least the last view that a quorum entered."""
         committee, nodes = self.committee, self.voting
-        changes = [c for c in self.model.view_changes if c.committee.epoch == committee.epoch]
+        height = 0
         if self.info.protocol.rounds:  # rounds of earlier heights don't count
-            changes, nodes = [], tuple(it for it in nodes if it.executed >= self.model.height)
+            height = self.model.height
+            nodes = tuple(it for it in nodes if it.executed >= height)
+        places = self.model.history.view_changes.items()
+        changes = [change for place, change in places if place[:2] == (committee.epoch, height)]
         entered = [it.view for it in nodes if it.active] + [c.view for c in changes if c.entered]
         common, count = most_common_view(nodes) if nodes else (max(entered, default=0), 0)
         views = [view for view in entered if view <= common]
@@ -133,33 +161,41 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
             views += [c.view for c in changes if len(c.entered) >= committee.quorum]
         return max(views, default=0)
 
-    @property
+    @lazy
     def primary(self) -> NodeId:
         """The leader of ``view``; empty while its election has no winner."""
         history = self.model.history
         is_electing = history.leads[-1].view < self.view and self.view in history.terms
         return "" if is_electing else history.leader(self.committee, self.view)
 
-    @property
+    @lazy
     def voting(self) -> tuple[NodeProbe, ...]:
         """The running committee members that have entered the current epoch."""
         committee = self.committee
-        return tuple(
-            node
-            for node in self.probe.nodes
-            if node.up and node.epoch == committee.epoch and node.id in committee
-        )
+        nodes = [it for it in self.probe.nodes if it.up and it.epoch == committee.epoch]
+        for index, node in enumerate(nodes):
+            # A replica with rounds is active as soon as it asks for one, before the round begins.
+            is_current = self.info.protocol.rounds and node.executed >= self.model.height
+            if is_current and node.view == self._asked_for(node):
+                nodes[index] = msgspec.structs.replace(node, active=False)
+        return tuple(node for node in nodes if node.id in committee)
 
-    @property
-    def changing(self) -> tuple[NodeProbe, ...]:
-        """The running committee members that have left a view and not yet entered the next."""
-        return tuple(node for node in self.voting if not node.active)
+    def _asked_for(self, node: NodeProbe) -> View | None:
+        """The view that a validator has asked for, as the trace shows, and not entered yet."""
+        _, view, is_entered = (self.model.history.views.get(node.id) or [(0, 0, True)])[-1]
+        return None if is_entered else view
 
-    @property
+    @lazy
+    def callers(self) -> tuple[NodeProbe, ...]:
+        """The running committee members that want a higher view than ``view``, and can enter it."""
+        changing = (node for node in self.voting if not node.active and not node.halted)
+        return tuple(node for node in changing if self.view < node.view == self._asked_for(node))
+
+    @lazy
     def view_change(self) -> bool:
         """Whether a view change is under way: f+1 validators request a higher view, or too few
         remain in the current view to form a quorum."""
-        changing = [node for node in self.changing if node.view > self.view and not node.paused]
+        changing = [node for node in self.callers if not node.paused]
         running, committee = len(self.voting), self.committee
         stuck = running - len(changing) < committee.quorum <= running
         return bool(changing) and (stuck or len(changing) >= committee.weak_quorum)
@@ -180,6 +216,8 @@ class Collector:
         self._margin: Margin | None = None
         self._reading: Reading | None = None
         self._market: MarketReader | None = None
+        self._fork: Fork | None = None
+        self._fork_of: tuple[int, ...] = ()
 
     def margin(self, run: LiveRun, probe: Probe) -> Margin:
         """The number of further failures of honest validators that the quorum can survive."""
@@ -209,6 +247,18 @@ class Collector:
             self._status = ledger_status(run.ledger(), run.model.money.issued, before)
         return self._status
 
+    def fork(self, run: LiveRun, *, is_idle: bool) -> Fork | None:
+        """The fork so far. Finding the culprits is slow, so a moving run is read once per new
+        block. A paused one also shows who has executed a known block since then."""
+        if run.result is not None:
+            return run.result.fork
+        forks = run.simulation.measurement.forks
+        executions = run.model.executions if is_idle else 0
+        key = (run.executions, len(forks.tree.first_seen_us), executions)
+        if key != self._fork_of:
+            self._fork, self._fork_of = forks.fork(), key
+        return self._fork
+
     def market(self, run: LiveRun) -> MarketReader:
         if self._market is None or self._market.execution != run.executions:
             self._market = MarketReader(run)
@@ -226,12 +276,12 @@ class Collector:
 
 
 def statements(result: RunResult) -> list[Statement]:
-    """The dashboard's RESULT lines; if the run didn't fail, its warnings come first."""
+    """The dashboard's RESULT lines; unless the run failed or forked, its warnings come first."""
     outcome, code = outcome_of(result), int(result.exit_code)
     closing = f"{verdict.conclusion(outcome, code)}, exit code {code}; digest {result.digest[:8]}"
     closing += "; settled" if result.ended == "settled" else "; time is up"
     concerns = "; ".join((*verdict.money(result), *(it.long for it in verdict.concerns(result))))
-    first, *rest = filter(None, (closing, concerns) if code else (concerns, closing))
+    first, *rest = filter(None, (closing, concerns) if code or result.fork else (concerns, closing))
     return [
         Statement("RESULT", outcome.tone, first),
         *(Statement("", outcome.tone, it) for it in rest),
@@ -253,6 +303,8 @@ def properties(run: LiveRun) -> tuple[Property, ...]:
         at_us = check.findings[0].at_us if check.findings else 0
         detail = verdict.detail if verdict is not None else ""
         reason = check.unjudged()
+        if verdict is not None:  # the summary decides which checks count
+            reason = "" if verdict.judged else verdict.detail
         kind = (verdict or check.result()).kind if breaches else check.kind
         applies = not isinstance(check, NotApplicable)
         found.append(Property(check.name, kind, breaches, first, at_us, detail, reason, applies))

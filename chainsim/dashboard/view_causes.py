@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
-from chainsim.dashboard.wording import with_names
 from chainsim.results.history import History, ViewChange
 from chainsim.text.moments import Clock
 from scenarios.faults import traits_of
@@ -39,15 +38,7 @@ def why(history: History, change: ViewChange, clock: Clock) -> Why | None:
     return next((Why("", f"after {it.kind}") for it in recent), None)
 
 
-def fault_words(change: ViewChange, found: Why, *, past: bool) -> str:
-    """Describes the fault behind a view change in a clause, such as ``mof was down``."""
-    verb = PAST.get(found.verb, found.verb) if past else found.verb
-    return f"{change.before} {verb} {found.rest}" if verb else found.rest
-
-
-def causes(history: History, change: ViewChange, clock: Clock, *, past: bool = False) -> str:
-    """Describes why the view changed: the old leader's fault, and the cause a validator gave."""
-    found = why(history, change, clock)
-    said = f"says: {with_names(change.cause)}" if change.cause else "gave no cause"
-    said = f"{change.node} {said}"
-    return f"{fault_words(change, found, past=past)}; {said}" if found else said
+def fault_words(leader: str, found: Why) -> str:
+    """Describes the fault behind a past view change, as in ``as mof was down``."""
+    verb = PAST.get(found.verb, found.verb)
+    return f"as {leader} {verb} {found.rest}" if verb else found.rest

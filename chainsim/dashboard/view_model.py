@@ -10,8 +10,10 @@ from collections import deque
 from collections.abc import Callable
 from typing import Any, Final
 
+from chainsim.checks.context import CheckContext
 from chainsim.dashboard import highlights
-from chainsim.dashboard.facts import MILESTONES, BlockRow, RunInfo, Slot
+from chainsim.dashboard.ballots import ACCEPTED, BLOCKS_KEPT, COMMITTED, Ballots
+from chainsim.dashboard.facts import BlockRow, RunInfo
 from chainsim.dashboard.money import Money
 from chainsim.results.history import ViewChange
 from chainsim.results.transactions.request_log import RequestLog, refusals_in
@@ -29,8 +31,8 @@ from chainsim.trace.records import (
 )
 from consensus.types import Committee, NodeId, Sequence
 
-BLOCKS_KEPT: Final = 64
-SLOTS_KEPT: Final = 64
+MILESTONES: Final = (ACCEPTED, "prepared", COMMITTED)
+"""The ``Reached`` events of normal voting."""
 LOG_KEPT: Final = 4_000
 """Number of recent records that the event filter can search."""
 NEWS_KEPT: Final = 1_000
@@ -38,24 +40,16 @@ NEWS_KEPT: Final = 1_000
 
 
 class ViewModel:
-    """Slots, blocks and events accumulated from one execution's trace."""
+    """Votes, blocks and events accumulated from one execution's trace."""
 
-    def __init__(self, info: RunInfo, log: RequestLog) -> None:
+    def __init__(self, info: RunInfo, log: RequestLog, context: CheckContext) -> None:
         self.info = info
         self.history: Final = log.history
         self._copies: Final = log.copies
-        agreement = (*info.protocol.votes, info.protocol.proposal)
-        self._agreement: Final = frozenset(kind.TYPE for kind in agreement)
-        """Message types that refer to a slot: proposals and votes."""
-        *first, last = [vote.TYPE for vote in info.protocol.votes] or [""]
-        self._first_votes: Final = frozenset(first)
-        self._last_vote: Final = last
-        self.slots: Final[dict[Sequence, Slot]] = {}
+        self.ballots: Final = Ballots(log.history, context)
         self.blocks: Final[deque[BlockRow]] = deque(maxlen=BLOCKS_KEPT)
         self.height: Sequence = 0
         """Height of the highest block that an honest node has executed."""
-        self.phase: Final[dict[NodeId, tuple[str, Sequence]]] = dict.fromkeys(info.ids, ("", 0))
-        """The last milestone of each validator, and its sequence number."""
         self.accused: Final[dict[tuple[NodeId, str], None]] = {}
         self.violated: Final[dict[str, None]] = {}
         self.stable: Sequence = 0
@@ -66,11 +60,10 @@ class ViewModel:
         """Times of faults, view changes, proofs of misbehaviour and market events, in order."""
         self.highlights: Final[dict[int, str]] = {}
         """The names of notable events, by time."""
-        self.log_entries = self.executions = self.moves = 0
-        """Counters of log entries, executions and view events, used as panel cache keys."""
-        self._bit: Final = {id_: 1 << place for place, id_ in enumerate(info.ids)}
+        self.log_entries = self.executions = 0
+        """Counters of log entries and executions, used as panel cache keys."""
         self.readers: Final[dict[type[Record], Callable[[Any], None]]] = {
-            Signed: self._on_signed,
+            Signed: self.ballots.on_signed,
             Reached: self._on_reached,
             Executed: self._on_executed,
             TimerExpired: self._log,
@@ -96,54 +89,13 @@ class ViewModel:
     def view_changes(self) -> list[ViewChange]:
         return list(self.history.view_changes.values())
 
-    def among(self, committee: Committee, bits: int) -> tuple[bool, ...]:
-        """Expands a node bitmask into one flag per committee member, in proposer order."""
-        return tuple(bool(bits & self._bit.get(id_, 0)) for id_ in committee.ids)
-
-    # Agreement
-
-    def _on_signed(self, record: Signed) -> None:
-        kind = record.type
-        if kind not in self._agreement:
-            return
-        slot = self._slot(record)
-        if slot is None:
-            return
-        if record.digest != slot.digest:
-            slot.conflicting[record.digest] = None
-        elif kind in self._first_votes:
-            slot.prepares |= self._bit[record.node]
-        elif kind == self._last_vote:
-            slot.commits |= self._bit[record.node]
-
-    def _slot(self, record: Signed | Reached) -> Slot | None:
-        """Finds or creates the vote tally of the record's sequence number; None if outdated."""
-        sequence = record.sequence
-        slot = self.slots.get(sequence)
-        if slot is None:
-            if sequence <= self.height - SLOTS_KEPT or record.node not in self._bit:
-                return None
-            slot = self.slots[sequence] = self._opened(record)
-        elif record.view > slot.view:
-            again = self._opened(record)
-            again.executed = slot.executed
-            slot = self.slots[sequence] = again
-        elif record.view < slot.view:
-            return None
-        return slot
-
-    def _opened(self, record: Signed | Reached) -> Slot:
-        leader = self.history.leader(self.history.epochs.at(record.sequence), record.view)
-        return Slot(record.view, record.digest, leader)
+    # Views and blocks
 
     def _on_reached(self, record: Reached) -> None:
         event = record.event
         self._log(record)
         if event in MILESTONES:
-            self.phase[record.node] = (event, record.sequence)
-            slot = self._slot(record)
-            if slot is not None and record.digest == slot.digest:
-                slot.stage[event] |= self._bit[record.node]
+            self.ballots.on_milestone(record)
         elif event in ("view-change-started", "new-view-entered"):
             self._on_view(record)
         elif event == "checkpoint-stable":
@@ -152,38 +104,25 @@ class ViewModel:
                 if not self.info.has_market:
                     self.news.append(record)
         else:
-            self.moves += 1
             self._mark_notable(record)
 
     def _on_view(self, record: Reached) -> None:
         """Logs a view change; only its first request and first completion are marked important."""
         is_entered = record.event == "new-view-entered"
-        self.phase[record.node] = ("new-view" if is_entered else "view-change", record.view)
-        self.moves += 1
         change = self.history.change_of(record)
         if change is not None:
             first = change.entered if is_entered else change.callers
             (self._mark_notable if first == {record.node} else self.news.append)(record)
 
     def _on_executed(self, record: Executed) -> None:
-        bit = self._bit.get(record.node, 0)
         self.executions += 1
-        if record.node in self.phase and not record.replayed:
-            self.phase[record.node] = ("executed", record.sequence)
+        self.ballots.on_executed(record)
         if (
             record.sequence > self.height
             and self.history.is_honest(record.node)
             and not record.replayed
         ):
             self._on_block(record)
-        for block in reversed(self.blocks):
-            if block.height <= record.sequence:
-                if block.height == record.sequence:
-                    block.executed |= bit
-                break
-        slot = self.slots.get(record.sequence)
-        if slot is not None:
-            slot.executed |= bit
 
     def _on_block(self, record: Executed) -> None:
         self.height = record.sequence
@@ -200,7 +139,6 @@ class ViewModel:
         )
         self.blocks.append(row)
         self._log(record)
-        self.slots.pop(record.sequence - SLOTS_KEPT, None)
 
     # Clients
 

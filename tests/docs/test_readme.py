@@ -27,7 +27,7 @@ def run(command: str, session: Session) -> tuple[int, str]:
     words = shlex.split(command)
     if "--live" in words:
         with Person(session.folder, "-m", *words) as terminal:
-            terminal.sees("PRIMARY")
+            terminal.sees("NOW")
             terminal.press("+" * 10)
             screen = terminal.sees("RESULT")
             terminal.press("q")

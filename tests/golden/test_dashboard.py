@@ -9,7 +9,16 @@ import pytest
 
 from chainsim.dashboard.app import App
 from scenarios.loader import load, load_text, resolved_toml
-from tests.unit.dashboard.support import HOUR_US, finish, karachi_down, live, screen, small, until
+from tests.unit.dashboard.support import (
+    HOUR_US,
+    finish,
+    karachi_down,
+    live,
+    screen,
+    small,
+    table_row,
+    until,
+)
 
 Golden = Callable[[str, str], None]
 HASHES = re.compile(r"\b[0-9a-f]{8}\b(?!\.\d)")
@@ -100,9 +109,11 @@ def test_status_lines_are_shown_at_every_supported_size(size: tuple[int, int]) -
     for at_us in (0, 1_500_000, 3_500_000):
         until(app.run, at_us)
         text = screen(app, *size)
-        assert "PRIMARY" in text or "VIEWS" in text
-        assert "QUORUM" in text
-        assert "MONEY" in text
+        assert " NOW " in text
+        if size[1] >= 16:  # lower screens have room only for what happens now
+            assert "MONEY" in text
+        if size[1] >= 23:
+            assert "QUORUM" in text
         for key in ("?", "enter", "b"):
             app.press(key)
             screen(app, *size)
@@ -114,12 +125,12 @@ def test_too_small_terminal_shows_a_size_notice() -> None:
 
 
 @pytest.mark.slow
-def test_long_validator_list_scrolls_to_the_selection() -> None:
+def test_selected_validator_leaves_its_joined_row() -> None:
     text = resolved_toml(small()).partition("[[validators]]")[0]
     scenario = load_text(f"validators = 40\n{text}")
     app = App(live(scenario), 1_000)
     until(app.run, 400_000)
-    assert "v39" not in screen(app, 80, 24)
+    assert not table_row(screen(app, 80, 24), "v39")
     app.press("up")  # from the first to the last
-    assert "v39" in screen(app, 80, 24)
+    assert "\n▸  v39  " in screen(app, 80, 24)
     screen(app, 200, 60)

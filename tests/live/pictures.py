@@ -63,23 +63,37 @@ SHOTS = (
             (" ", ("PAUSED",)),
             ("g2021-03-04T15:00\r", ("PAUSED", "15:00:00.000000")),
             ("f2", ("crash of Karachi",)),
-            ("g+1h\r", ("PAUSED", "16:00:00.000000", "HELD")),
+            ("g+1h\r", ("PAUSED", "16:00:00.000000", "WAITING")),
             ("\x1b", ("q quit",)),
         ),
         "chainsim run sovereign-week --live: Karachi is down",
     ),
     Shot(
+        "dashboard-block",
+        (80, 24),
+        ("run", "equivocating-primary", "--live"),
+        ((" ", ("PAUSED",)), ("g1.3\r", ("PAUSED", "1.300000 of")), ("\x1b", ("q quit",))),
+        "chainsim run equivocating-primary --live: two versions of a block",
+    ),
+    Shot(
         "dashboard-view-change",
-        (100, 28),
-        ("run", "sovereign-day", "--live", "--speed", "max"),
+        (80, 24),
+        ("run", "primary-crash", "--live"),
         (
             (" ", ("PAUSED",)),
-            ("g4\r", ("PAUSED", "4.000000 of")),
-            ("kview-change-started at exchange-a\r", ("stops at",)),
-            ("g30\r", ("PAUSED", "VIEWS", "stopped at")),
-            ("k\x15\r\x1b", ("VIEWS",)),
+            ("kview-change-started at v1\r", ("stops at",)),
+            ("g30\r", ("PAUSED", "stopped at", "A view change is under way")),
+            ("k\x15\r", ("PAUSED",)),
+            ("\x1b", ("q quit",)),
         ),
-        "chainsim run sovereign-day --live: a view change under way",
+        "chainsim run primary-crash --live: a view change under way",
+    ),
+    Shot(
+        "dashboard-fork",
+        (100, 30),
+        ("run", "fork-bond", "--live"),
+        (("\t", ("tab market",)), ("g1h\r", ("OVER", "FORK", "Branches")), ("\x1b", ("q quit",))),
+        "chainsim run fork-bond --live: two ledgers",
     ),
     Shot(
         "dashboard-live",
@@ -105,7 +119,7 @@ def take(shot: Shot) -> str:
         tempfile.TemporaryDirectory() as folder,
         Person(Path(folder), "-m", "chainsim", *shot.arguments, size=shot.size) as person,
     ):
-        person.sees("Validators")
+        person.sees("NOW")
         for keys, words in shot.acts:
             person.press(keys)
             person.sees(*words)

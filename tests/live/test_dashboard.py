@@ -42,14 +42,14 @@ def summary(folder: Path) -> dict[str, object]:
 
 @pytest.mark.slow
 def test_the_dashboard_shows_the_panels_that_fit_each_terminal_size(tmp_path: Path) -> None:
-    answers = ("OVER", "RESULT", "PRIMARY", "QUORUM", "OUT", "MONEY", "✓ safe", "more failure")
-    always = (*answers, "─ Validators", "─ Slots", "─ Events")
+    answers = ("OVER", "RESULT", "NOW", "QUORUM", "MONEY", "✓ safe", "more failure")
+    always = (*answers, "─ Block ", "─ Events")
     with start(tmp_path, "--speed", "max", size=(120, 40)) as person:
-        person.sees(*always, "─ View changes", "─ Network", "─ Faults", "─ Money")
+        person.sees(*always, "─ Network", "─ Faults", "─ Money")
         person.resize(80, 24)
         person.sees(*always, unless=("─ Network", "─ Money"))
         person.resize(200, 60)
-        person.sees(*always, "─ View changes", "─ Properties", "─ Chain", "─ Finality", "─ Money")
+        person.sees(*always, "─ Properties", "─ Chain", "─ Finality", "─ Money")
         person.resize(30, 5)
         person.sees("too small: 30x5")
         person.press("q")
@@ -82,13 +82,13 @@ def test_a_saved_interactive_crash_reproduces_the_same_digest(
         person.press("\x1b[B", "\x1b[B", "c")  # down to v2, crash it
         person.sees("crash of v2 from 2.600001 s on")
         person.press(">")
-        person.sees("✗ DOWN", "v2 DOWN", "any")
+        person.sees("v2  down", "v2 is down.", "One more failure")
         person.press("g", "+0.5\r")
         person.sees("PAUSED", unless=("2.600000 of",))
         person.press("c")
         person.sees("crash of v2 ends at")
         person.press("g", "20\r")
-        text = person.sees("OVER", "RESULT", "exit code 0", "OUT      none")
+        text = person.sees("OVER", "RESULT", "exit code 0", "4 of 4 validators take part")
         digest = text.partition("digest ")[2][:8]
         person.press("w")
         person.sees("wrote small-live.toml")
@@ -123,11 +123,11 @@ def test_keys_control_speed_stepping_filters_and_breakpoints(tmp_path: Path) -> 
         person.press(">")
         person.sees("PAUSED", f"height {height + 1}", "stopped at")
         person.press("n")
-        person.sees("stopped at 1.000000 s: crash begins: v0", "v0 DOWN")
+        person.sees("stopped at 1.000000 s: crash begins: v0", "v0 is down.")
         person.press("n")
         person.sees("stopped at 2.000000 s: crash is over")
         person.press("p")
-        person.sees("PAUSED", "1.000000 of", "v0 DOWN")
+        person.sees("PAUSED", "1.000000 of", "v0 is down.")
         person.press("\r")
         person.sees("─ v0, other in islamabad", "the process is down")
         person.press("\x1b[B")
@@ -168,7 +168,7 @@ def test_every_live_fault_has_a_key_and_can_be_undone(tmp_path: Path) -> None:
         person.press("\x1b[A", "i")  # up to the last, v3
         person.sees("isolate of v3")
         person.press(">")
-        person.sees("≠ CUT OFF", "SPLIT")
+        person.sees("v3 is cut off.", "SPLIT")
         person.press("i")
         person.sees("isolate of v3 ends")
         person.press("b")
@@ -177,7 +177,7 @@ def test_every_live_fault_has_a_key_and_can_be_undone(tmp_path: Path) -> None:
         person.press(silent)
         person.sees("byzantine silent of v3")
         person.press(">")
-        person.sees("! BYZANTINE", "v3 BYZANTINE")
+        person.sees("ATTACK   v3 has ")
         person.press("f")
         person.sees("─ Fault for v3", "slow disk", "amnesia")
         person.press("p")
@@ -231,7 +231,7 @@ def test_suspending_restores_the_terminal_and_continuing_redraws(tmp_path: Path)
             person.raw.clear()
             person.screen.reset()
             person.signal(signal.SIGCONT)
-            person.sees("running x1", "Validators", "QUORUM")
+            person.sees("running x1", "NOW", "QUORUM")
         person.press("\x03")  # Ctrl-C
         assert person.ends() == 130
 
@@ -269,9 +269,9 @@ def test_an_internal_error_in_the_dashboard_restores_the_terminal(tmp_path: Path
     broken = (
         "from chainsim.dashboard import layout\n"
         "whole = layout.arrange\n"
-        "def arrange(width, height, scene, overlay=''):\n"
+        "def arrange(width, lines, scene, overlay=''):\n"
         "    assert scene.now_us == 0, 'planted'\n"
-        "    return whole(width, height, scene, overlay)\n"
+        "    return whole(width, lines, scene, overlay)\n"
         "layout.arrange = arrange\n"
         "from chainsim.cli import main\n"
         "main(['run', './small.toml', '--live'])\n"
@@ -304,7 +304,7 @@ def test_the_dashboard_shows_node_states_in_ascii_without_colour(tmp_path: Path)
     plain = {"NO_COLOR": "1", "PYTHONUTF8": "0", "PYTHONIOENCODING": "ascii", "LC_ALL": "C"}
     with start(tmp_path, size=(120, 40), **plain) as person:
         person.press(" ", "g1.5\r")
-        person.sees("PAUSED", "1.500000 of", "X DOWN", "v0 DOWN", "+ safe")
+        person.sees("PAUSED", "1.500000 of", ">* v0  down", "v0 is down.", "+ safe")
         assert person.raw.isascii()
         colours = {cell.fg for row in person.screen.buffer.values() for cell in row.values()}
         assert colours <= {"default", "brightblack"}  # faint, which NO_COLOR leaves

@@ -217,7 +217,7 @@ def test_the_dashboard_kills_a_real_process(begin, tmp_path) -> None:
         person.press(" ")
         person.sees("only a simulation can")
         person.press("c")
-        person.sees("HALTED")
+        person.sees("A quorum needs")
         assert not first.is_running()
         person.press("q")
         assert person.ends() == 130

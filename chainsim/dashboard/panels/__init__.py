@@ -12,11 +12,9 @@ from chainsim.dashboard.panels import (
     day,
     events,
     flow,
-    headline,
     market,
     money,
     network,
-    validators,
 )
 from chainsim.dashboard.rows import Row, heading
 from chainsim.dashboard.scene import Scene
@@ -61,12 +59,8 @@ def _faults_key(scene: Scene) -> object:
 
 
 PANELS: Final[dict[str, Panel]] = {
-    "header": Panel("", headline.header),
-    "answers": Panel("", headline.answers),
-    "validators": Panel("Validators", validators.validators),
-    "slots": Panel("Slots: votes towards the quorum", agreement.slots),
+    "branches": Panel("Branches", agreement.branches, lambda scene: scene.fork),
     "chain": Panel("Chain", agreement.chain, lambda scene: (scene.model.executions, scene.today)),
-    "views": Panel("View changes", agreement.views, lambda scene: scene.model.moves),
     "network": Panel("Network", network.network, _network_key),
     "money": Panel("Money", money.money, _money_key),
     "finality": Panel("Finality and throughput", flow.finality, lambda scene: scene.reading),

@@ -11,6 +11,7 @@ HINTS = (
     ("?", "help"),
     ("space", "pause"),
     ("↑↓", "select"),
+    ("[]", "blocks"),
     ("c", "crash"),
     ("i", "isolate"),
     ("b", "Byzantine"),
@@ -18,7 +19,7 @@ HINTS = (
     ("enter", "detail"),
     ("+-", "speed"),
     (".", "event"),
-    (">", "block"),
+    (">", "next block"),
     ("f", "faults"),
     ("g", "go to"),
     ("n/p", "next/prev. event"),
@@ -26,7 +27,7 @@ HINTS = (
     ("u", "undo"),
     ("/", "filter"),
 )
-MARKET_LACKS = ("b", "enter", "/")
+MARKET_LACKS = ("b", "enter", "/", "[]", "[", "]")
 REPLAY_LACKS = ("c", "i", "b", "f", "u")
 REAL_LACKS = ("space", "+-", "n/p", *".>+-gnpkub")
 """Keys and hints unavailable with real processes, because they pause or rewind the run."""
@@ -93,12 +94,13 @@ def _votes(protocol: Declaration) -> str:
 
 
 MARKS = (
-    "★ primary   ✗ down or cut   ≠ cut off   ! Byzantine   ‖ frozen",
-    "⟳ changing view   ↑ behind   · backup, or observer",
+    "★ primary   ▸ selected   ✓ enough votes were signed   - nothing signed",
+    "A, B: the versions of a block. A proposal is sent, and got once it is accepted.",
     "SERVICE: ▁ serving  ░ saturated  ▒ stalled  ▓ changing leader  █ no quorum",
 )
 LEGEND = (
-    "OUT lists faulty nodes; QUORUM says how many more failures halt the network.",
+    "OUT lists faulty nodes, and ATTACK what Byzantine ones have done.",
+    "QUORUM says how many more failures halt the network.",
     "Injected faults start at once. w saves a scenario that reproduces the run.",
 )
 

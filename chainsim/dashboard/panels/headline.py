@@ -2,27 +2,39 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Collection, Sequence
+from collections.abc import Sequence
 from itertools import pairwise
 from typing import Final
 
-from chainsim.dashboard.blockers import LABEL, Group, blocker_lines, fitted
+from chainsim.dashboard import situation
 from chainsim.dashboard.market import wording as market_wording
-from chainsim.dashboard.probe import NodeProbe
 from chainsim.dashboard.readings import SERVICE
 from chainsim.dashboard.rows import Row, cells, row, span, wrapped
-from chainsim.dashboard.scene import Scene, most_common_view
-from chainsim.dashboard.view_causes import causes, fault_words, why
-from chainsim.dashboard.wording import stamp, with_names
+from chainsim.dashboard.scene import Scene, Statement
+from chainsim.dashboard.wording import stamp
+from chainsim.results.fork.wording import guilt
 from chainsim.results.measured import Measured
 from chainsim.results.money.summary import credit_wording, wording
 from chainsim.results.money.summary.values import Column
 from chainsim.results.service.periods import LABELS, OUTAGE_STATES, Service, State
-from chainsim.results.validators.coalitions import Coalition
+from chainsim.text.prose import first_few, listed, sentences
 from chainsim.text.quantities import plural, seconds
 
-NO_PROPOSALS: Final = "nothing is proposed until the view changes"
+LABEL: Final = 8
+"""Width of the label of a status line."""
+ORDER: Final = (
+    "fork", "guilt", "leader", "progress", "quorum", "attacks", "outages", "money", "figures",
+    "verdict", "remarks",
+)  # fmt: skip
+"""The statements of the top lines, from top to bottom."""
+MIN_ROWS: Final = 8
+"""The rows that the top lines may take on a low screen, if four are left for a menu."""
+PANEL_ROWS: Final = 9
+"""The rows that the top lines leave for the table of votes."""
+FORK_PANEL_ROWS: Final = 14
+"""The same after a fork, when the branches are drawn too."""
+LARGE_SCREEN_ROWS: Final = 30
+"""The height from which the availability is always shown."""
 SAFE: Final = "; balances are safe"
 TONES: Final = {"good": ("✓", "calm"), "warning": ("!", "warn"), "bad": ("✗", "alarm")}
 """(symbol, style) of each tone of a verdict."""
@@ -40,7 +52,7 @@ CLOSED_MARK: Final = ("·", "dim")
 MARKS: Final = {"running": "▶", "PAUSED": "‖", "OVER": "■", "ahead": "▶▶", "again": "◀◀"}
 
 
-def header(scene: Scene, width: int, _height: int) -> list[Row]:
+def header(scene: Scene, width: int) -> list[Row]:
     """Draws the header bar: scenario, playback state, time, height and view."""
     mode = scene.mode
     state = {"ahead": "seeking", "again": "executing again"}.get(mode, mode)
@@ -71,27 +83,52 @@ def header(scene: Scene, width: int, _height: int) -> list[Row]:
     return [row(span(cells(text, width), "bar"))]
 
 
-def answers(scene: Scene, width: int, height: int) -> list[Row]:
-    """Draws the status lines: primary, quorum margin, faults, money, figures and verdict."""
-    rows = [_leading(scene), _quorum(scene, width), _out(scene, width), _money(scene, width)]
-    verdict = verdict_rows(scene, width)
-    if height > len(rows) + len(verdict):
-        rows[2:2] = _blockers(scene, width)
-        rows.append(_service(scene, width))
-        space = height - len(rows) - len(verdict)
-        rows += [*_figures(scene, width), *[()] * space][:space]
-    return [*rows, *verdict][:height]
+def status(scene: Scene, width: int, height: int) -> list[Row]:
+    """Draws the top lines for a screen of this size. A statement is shown whole or not at all: if
+    space is short, the least important ones give way."""
+    is_failing = scene.view_change or scene.margin.halted or not scene.primary
+    margin_style = "alarm" if scene.margin.halted else "warn" if scene.margin.more == 1 else "calm"
+    forked = scene.fork_account().heading if scene.fork else ""
+    culprits = sentences(guilt(scene.fork, (), scene.info.name)) if scene.fork else ""
+    by_importance = {
+        "fork": _paragraph("FORK", "alarm", forked, width, "bad"),
+        "leader": _paragraph(
+            "NOW", "alarm" if is_failing else "calm", situation.leader(scene), width
+        ),
+        "progress": _paragraph("", "", situation.progress(scene), width),
+        "verdict": _verdict(scene.verdict[:1], width),
+        "guilt": _paragraph("", "", culprits, width, "bad"),
+        "remarks": _verdict(scene.verdict[1:], width),
+        "money": _money(scene, width),
+        "quorum": _paragraph("QUORUM", margin_style, situation.quorum(scene), width),
+        "attacks": _paragraph("ATTACK", "warn", situation.attacks(scene), width),
+        "outages": _paragraph("OUT", "warn", situation.outages(scene), width),
+    }
+    panel_rows = FORK_PANEL_ROWS if scene.fork else PANEL_ROWS
+    space = max(height - 2 - panel_rows, min(height - 6, MIN_ROWS))
+    shown: dict[str, list[Row]] = {}
+    for name, rows in by_importance.items():
+        if len(rows) <= space:
+            shown[name] = rows
+            space -= len(rows)
+    # Figures say nothing about what happens now, so they get only the rows that are to spare.
+    spare = min(space, height // 10)
+    if height < LARGE_SCREEN_ROWS:
+        spare = min(spare, height // 3 - sum(map(len, shown.values())))
+    if scene.shows_market:
+        shown["figures"] = [_service(scene, width)] if spare and height >= LARGE_SCREEN_ROWS else []
+    elif spare > 0:
+        shown["figures"] = [_service(scene, width), *_figures(scene, width)][:spare]
+    return [one for name in ORDER for one in shown.get(name, ())]
 
 
-def verdict_rows(scene: Scene, width: int) -> list[Row]:
+def _verdict(statements: Sequence[Statement], width: int) -> list[Row]:
     """The status lines on the run's result, and on whether a replay matches its recording."""
     rows = []
-    for label, tone, text in scene.verdict:
+    for label, tone, text in statements:
         mark, style = TONES[tone]
-        first, *rest = wrapped(f"{mark} {text}" if label else text, width - LABEL - 2, 2)
         ink = "warn" if tone == "warning" else ""
-        rows.append(_answer(label, style if label else "", span(first, ink)))
-        rows += [_answer("", "", span(line, ink)) for line in rest]
+        rows += _paragraph(label, style, f"{mark} {text}" if label else text, width, ink)
     return rows
 
 
@@ -101,14 +138,14 @@ def _figures(scene: Scene, width: int) -> list[Row]:
     is_old = read_us < scene.now_us and scene.mode != "OVER"
     lead = f"at {scene.info.clock.time(read_us)}: " if is_old else ""
     groups = {
-        name.upper(): lead + _listed(own, space - len(lead))
+        name.upper(): lead + _listed(own, space - len(lead) - max(0, len(name) - LABEL))
         for name, own in scene.figures.items()
         if name != SERVICE
     }
     rows: list[Row] = []
     used = width
     for label, text in groups.items():
-        length = LABEL + 2 + len(text)
+        length = max(LABEL, len(label)) + 2 + len(text)
         if used + length > width:
             rows.append(())
             used = 0
@@ -130,151 +167,16 @@ def _answer(label: str, style: str, *spans: str | tuple[str, str]) -> Row:
     return row(span(f" {label:<{LABEL}}", style), " ", *spans)
 
 
-def _leading(scene: Scene) -> Row:
-    if scene.view_change:
-        return _view_change(scene)
-    if not scene.primary:
-        history = scene.model.history
-        failed = history.failed_elections(history.leads[-1].at_us, scene.now_us)
-        state = span(f"⟳ electing a leader for term {scene.view}", "warn")
-        count = f"; {plural(failed, 'election')} failed" if failed else ""
-        return _answer(scene.info.say("VIEWS"), "alarm", state, count)
-    primary = next((node for node in scene.probe.nodes if node.id == scene.primary), None)
-    wrong = _faults(scene, primary)
-    words = scene.info.say(" leads view {}; height {} is next", scene.view, scene.model.height + 1)
-    if wrong:
-        effect = scene.info.say(next(iter(wrong.values())))
-        words = scene.info.say(" of view {} is {}: {}", scene.view, " ".join(wrong), effect)
-    style = "warn" if wrong else "calm"
-    spans: list[str | tuple[str, str]] = [span(f"★ {scene.primary}", "primary"), words]
-    ahead = [node for node in scene.changing if node.view > scene.view]
-    if ahead:
-        names = ", ".join(scene.info.say("{} (view {})", node.id, node.view) for node in ahead)
-        spans.append(span(scene.info.say("; a higher view is wanted only by {}", names), "dim"))
-    else:
-        since = _since(scene)
-        spans.append(span(f"; {since}" if since else "", "dim"))
-    return _answer(scene.info.say("PRIMARY"), style, *spans)
+def _paragraph(label: str, style: str, text: str, width: int, ink: str = "") -> list[Row]:
+    """Wraps sentences beside their label; there are no rows without a text."""
+    rows = []
+    for line in wrapped(text, width - LABEL - 2, len(text)):
+        rows.append(_answer(label, style if label else "", span(line, ink)))
+        label = ""
+    return rows
 
 
-def _since(scene: Scene) -> str:
-    """Describes when and why the current primary took over; empty if it has led from the start."""
-    model, clock = scene.model, scene.info.clock
-    epoch = model.committee.epoch
-    changes = (c for c in reversed(model.view_changes) if c.committee.epoch == epoch)
-    change = next((c for c in changes if c.view <= scene.view or scene.info.protocol.rounds), None)
-    if change is None:
-        return f"new committee since {clock.at(model.history.entered[epoch])}" if epoch else ""
-    if change.entered_us is None:
-        return scene.info.say(
-            "a change to view {} began at {}", change.view, clock.at(change.started_us)
-        )
-    since = f"since {clock.at(change.entered_us)}"
-    found = why(model.history, change, clock)
-    if found is None:
-        return f"{since}: {with_names(change.cause)}" if change.cause else since
-    return f"{since}, {'as ' if found.verb else ''}{fault_words(change, found, past=True)}"
-
-
-def _view_change(scene: Scene) -> Row:
-    wanted, calling = most_common_view(node for node in scene.changing if node.view > scene.view)
-    committee = scene.committee
-    key = (committee.epoch, wanted)
-    changes = reversed(scene.model.view_changes)
-    change = next((c for c in changes if (c.committee.epoch, c.view) == key), None)
-    words = scene.info.say("⟳ changing to view {}: ", wanted)
-    count = f". {calling} want it, {committee.quorum} needed"
-    count += f"; {scene.model.history.leader(committee, wanted)} would lead"
-    reason = causes(scene.model.history, change, scene.info.clock) if change else "no cause given"
-    return _answer(scene.info.say("VIEWS"), "alarm", span(words, "warn"), reason, count)
-
-
-def _shortfall(scene: Scene) -> str:
-    """Describes by how much the validators miss a quorum."""
-    margin = scene.margin
-    needed, able = f"{margin.quorum} must take part", margin.quorum - margin.short
-    sides = [len(side) for side in margin.sides]
-    if margin.needs_byzantine:
-        return f"DEPENDS ON Byzantine votes: {needed}, at most {able} honest ones do"
-    if sides and sides[0] >= margin.quorum:
-        return f"HALTED: {needed}, but too many links are cut"
-    if len(sides) > 1:
-        return f"HALTED: {needed}, but the network is split {' | '.join(map(str, sides))}"
-    return f"HALTED: {needed}, {able} do: {margin.short} short"
-
-
-def _blockers(scene: Scene, width: int) -> list[Row]:
-    label = "MISSING" if scene.margin.needs_byzantine else "BLOCKED"
-    return [
-        _answer("", "", span(line, "bad")) if number else _answer(label, "alarm", span(line, "bad"))
-        for number, line in enumerate(blocker_lines(scene, width))
-    ]
-
-
-def _quorum(scene: Scene, width: int) -> Row:
-    margin = scene.margin
-    if margin.halted:
-        return _answer("QUORUM", "alarm", span(_shortfall(scene), "bad"))
-    part = len(margin.taking_part)
-    some = "1 more failure halts it" if margin.more == 1 else f"{margin.more} more failures halt it"
-    roles = ", or ".join(" + ".join(c.groups) for c in margin.coalitions[:6])
-    if margin.more == 1:
-        enough = "any" if margin.anyone else f"any of {', '.join(margin.critical)}"
-    elif margin.anyone:
-        several = len({role for c in margin.coalitions for role in c.groups}) > 1
-        enough = f"any {margin.more}" + (f"; by role: {roles}" if several else "")
-    else:
-        enough = roles
-    words = f" ({enough})"
-    lead = f"{part} of {margin.n} take part, {margin.quorum} needed; "
-    style = "warn" if margin.more == 1 else "calm"
-    if len(lead + some + words) > width - LABEL - 2:
-        lead = f"{part} of {margin.n}, {margin.quorum} needed; "
-        some = f"{margin.more} more halt{'s' if margin.more == 1 else ''} it"
-        present = {node.role for node in scene.info.nodes if node.id in margin.taking_part}
-        # If any k validators suffice, k roles with one validator each add no information.
-        informative = [
-            c for c in margin.coalitions if not margin.anyone or len(c.groups) < c.members
-        ]
-        roles = summarise_roles(informative, present)
-        if margin.more == 1:
-            words = f": {enough}"
-        elif margin.anyone:
-            words = f": any {margin.more}" + (f", or {roles}" if roles else "")
-        else:
-            words = f": {roles}"
-    return _answer("QUORUM", style, lead, span(some, "strong"), words)
-
-
-def summarise_roles(coalitions: Sequence[Coalition], present: Collection[str]) -> str:
-    """Lists the validator roles whose outage, alone or in pairs, halts the network."""
-    alone = [c.groups[0] for c in coalitions if len(c.groups) == 1]
-    pairs = [c.groups for c in coalitions if len(c.groups) == 2]
-    found = [f"{role} alone" for role in alone]
-    while pairs:
-        counts = Counter(role for pair in pairs for role in pair)
-        role = max(counts, key=lambda one: (counts[one], one))
-        others = [a if b == role else b for a, b in pairs if role in (a, b)]
-        with_all = set(others) == set(present) - {role} and len(others) > 1
-        found.append(f"{role} + {'any other role' if with_all else '/'.join(others)}")
-        pairs = [pair for pair in pairs if role not in pair]
-    return ", ".join(found) or " + ".join(coalitions[0].groups if coalitions else ())
-
-
-def _out(scene: Scene, width: int) -> Row:
-    found: dict[str, list[str]] = {}
-    for node in scene.probe.nodes:
-        if labels := " ".join(_faults(scene, node)):
-            name = node.id if node.id in scene.committee else f"{node.id} (observer)"
-            found.setdefault(labels, []).append(name)
-    if not found:
-        nodes = "validators" if scene.shows_market else "nodes"  # a party may still be down
-        return _answer("OUT", "calm", f"none: all {nodes} are up and connected")
-    groups = [Group(ids, f" {what}") for what, ids in found.items()]
-    return _answer("OUT", "warn", *fitted("", groups, width - LABEL - 2, 1))
-
-
-def _money(scene: Scene, width: int) -> Row:
+def _money(scene: Scene, width: int) -> list[Row]:
     money = scene.model.money
     unequal = money.unequal()
     broken = [p for p in scene.properties if p.breaches and p.kind in ("money", "safety")]
@@ -282,12 +184,14 @@ def _money(scene: Scene, width: int) -> Row:
         words = [f"supply of {', '.join(unequal)} unequal"] if unequal else []
         words += [f"{money.half_settled} half-settled DvPs"] if money.half_settled else []
         words += [f"{money.overdrawn} overdrawn"] if money.overdrawn else []
-        words += [f"{p.name} violated" for p in sorted(broken, key=lambda p: p.kind != "money")]
-        return _answer("MONEY", "alarm", span("✗ NOT SAFE: " + "; ".join(words), "bad"))
+        if broken:
+            names = first_few(p.name for p in sorted(broken, key=lambda p: p.kind != "money"))
+            words.append(f"{listed(names)} violated")
+        return _paragraph("MONEY", "alarm", "✗ NOT SAFE: " + "; ".join(words), width, "bad")
     if scene.info.has_assets and (harm := _harm(scene, width - LABEL - 4)):
         if any(item.is_overdue for item in scene.market.held[:1]):
-            return _answer("MONEY", "alarm", span(f"✗ {harm}", "bad"))
-        return _answer("MONEY", "warn", span(f"! {harm}", "warn"))
+            return _paragraph("MONEY", "alarm", f"✗ {harm}", width, "bad")
+        return _paragraph("MONEY", "warn", f"! {harm}", width, "warn")
     ledger = scene.ledger
     words_ = ": supply equal, no overdrafts"
     if money.dvp["proposed"]:
@@ -297,7 +201,7 @@ def _money(scene: Scene, width: int) -> Row:
         words_ += (
             f", cap {tenths // 10}.{tenths % 10} %, {plural(ledger.coupons_due, 'coupon')} due"
         )
-    return _answer("MONEY", "calm", span("✓ safe", "ok"), words_)
+    return _paragraph("MONEY", "calm", f"✓ safe{words_}", width)
 
 
 def _harm(scene: Scene, width: int) -> str:
@@ -363,44 +267,3 @@ def _service(scene: Scene, width: int) -> Row:
 def _is_closed(service: Service, state: State, from_us: int, until_us: int) -> bool:
     """Whether a cell of the availability strip is outside market hours and has no outage."""
     return state == "serving" and from_us < until_us and not service.counted_us(from_us, until_us)
-
-
-# Validator states
-
-
-def _faults(scene: Scene, node: NodeProbe | None) -> dict[str, str]:
-    """Maps each fault of a validator to its effect if that validator leads, worst first."""
-    if node is None or not node.up:  # a party can be a committee member without running a node
-        return {"DOWN": NO_PROPOSALS}
-    late = "its proposals come late"
-    states = (
-        (node.halted, "HALTED", NO_PROPOSALS),
-        (node.paused, "FROZEN", NO_PROPOSALS),
-        (node.unable and not node.byzantine, "DISK FULL", NO_PROPOSALS),
-        (node.id in scene.cut_off, "CUT OFF", "its proposals reach no quorum"),
-        (node.loses_fsyncs, "LOSING WRITES", "if it crashes, it forgets what it signed"),
-        (node.byzantine, "BYZANTINE", "it may propose anything, or nothing"),
-        (node.slow > 1, f"SLOW x{node.slow}", late),
-        (node.slow_disk > 1 and node.slow <= 1, f"SLOW DISK x{node.slow_disk}", late),
-    )
-    return {label: consequence for holds, label, consequence in states if holds}
-
-
-def state_of(scene: Scene, node: NodeProbe) -> tuple[str, str, str]:
-    """(symbol, label, style) of a validator's state; faults take precedence over its role."""
-    if not node.up:
-        return "✗", "DOWN", "alarm"
-    if labels := " ".join(_faults(scene, node)):
-        bad = node.byzantine or node.halted or node.loses_fsyncs
-        mark = "!" if bad else "≠" if node.id in scene.cut_off else "‖"
-        return mark, labels, "bad" if bad else "fault"
-    if not node.active and node.epoch == scene.committee.epoch and node.view > scene.view:
-        return "⟳", scene.info.say("changing view"), "warn"
-    if node.id not in scene.committee:  # observers sync only at checkpoints, so lag is normal
-        return "·", "observer", "dim"
-    behind = scene.model.height - node.executed
-    if behind > 2:
-        return "↑", f"behind {behind}", "warn"
-    if node.id == scene.primary:
-        return "★", scene.info.say("primary"), "primary"
-    return "·", scene.info.say("backup"), "ok"

@@ -55,7 +55,7 @@ def account_of(
         mixed = ", which no validator holds" if len(fork.measured) > 1 else ""
         remarks.append(f"the figures of money were measured {scope(fork)}{mixed}")
     remarks.append("the figures of service count all branches together")
-    findings = map(sentences, (_outside(fork, cheats, name), _guilt(fork, cheats, name), doubt))
+    findings = map(sentences, (_outside(fork, cheats, name), guilt(fork, cheats, name), doubt))
     return ForkAccount(
         heading=sentences([f"at {clock.at(fork.at_us)}, {headline(fork)}: {state}"]),
         trunk=trunk if differences else "...",
@@ -114,7 +114,8 @@ def _outside(fork: Fork, cheats: Sequence[str], name: Name) -> Iterator[str]:
         yield f"the branches leave out {_names(unproven, name)}, which can't be relied on"
 
 
-def _guilt(fork: Fork, cheats: Sequence[str], name: Name) -> Iterator[str]:
+def guilt(fork: Fork, cheats: Sequence[str], name: Name) -> Iterator[str]:
+    """Yields the clauses on who is proven guilty of the fork, or on why no validator is."""
     if fork.culprits:
         yield f"signed votes prove {_names(fork.culprits, name)} guilty of the fork"
     else:

@@ -142,9 +142,16 @@ def baseline() -> RunResult:
 
 
 def label(text: str, name: str) -> str:
-    """The status line with this label; empty if there is none."""
-    found = re.search(rf"^ {name} +(.*)$", text, re.MULTILINE)
-    return found[1] if found else ""
+    """The status line with this label, joined with its continuations; empty if there is none."""
+    found = re.search(rf"^ {name} +(.*(?:\n {{10}}\S.*)*)", text, re.MULTILINE)
+    return " ".join(line.strip() for line in found[1].splitlines()) if found else ""
+
+
+def table_row(text: str, name: str) -> list[str]:
+    """The cells that follow a validator's name or a total's label in the table of votes."""
+    table = text.partition("\n─ ")[2]
+    found = re.search(rf"^[ ▸][ ★] +{name}  +(.*)$", table, re.MULTILINE)
+    return re.split("  +", found[1]) if found else []
 
 
 def screen(app: App, width: int, height: int) -> str:

@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
 from chainsim.dashboard.app import App
-from chainsim.dashboard.panels.headline import summarise_roles
+from chainsim.dashboard.situation import summarise_roles
 from chainsim.results.validators.coalitions import smallest
 from consensus.types import quorum_size, weak_quorum_size
 from scenarios.loader import load
-from tests.unit.dashboard.support import label, live, screen, until
+from tests.unit.dashboard.support import label, live, screen, table_row, until
 
 FAST = ("consensus.signatures=fast",)
 MOMENTS = {
@@ -21,15 +23,10 @@ MOMENTS = {
 """Scenario -> virtual times at which the screen is read."""
 
 
-def named(out: str, state: str) -> set[str]:
-    """The nodes that the OUT line lists with ``state``."""
-    parts = [part.strip() for part in out.split(";")]
-    return {
-        id_.strip()
-        for part in parts
-        if part.endswith(state)
-        for id_ in part.removesuffix(state).split(",")
-    }
+def named(sentences: str, predicate: str) -> set[str]:
+    """The validators that are the subject of the sentences with this predicate."""
+    subjects = re.findall(rf"([^.]*) (?:is|are|has|have) {predicate}", sentences)
+    return set(re.findall(r"v\d+", " ".join(subjects)))
 
 
 @pytest.mark.slow
@@ -46,35 +43,35 @@ def test_status_lines_match_the_simulation_state(name: str) -> None:
         statuses = {h.id: h.node.status() for h in hosts if h.node is not None}  # type: ignore[attr-defined]
         # Primary or view change.
         changing = [id_ for id_, (view, active, *_) in statuses.items() if not active]
-        if label(text, "PRIMARY"):
-            assert f"★ {world.primary().id} " in label(text, "PRIMARY")
+        now = label(text, "NOW")
+        if " leads " in now:
+            assert now.startswith(f"{world.primary().id} leads ")
             assert len(changing) < n
             seen.add("primary")
         else:
-            words = label(text, "VIEWS")
             wanted = max(view for view, active, *_ in statuses.values() if not active)
-            assert words.startswith(f"⟳ changing to view {wanted}: ")
-            assert "not executed in time" in words or "NEW-VIEW" in words or "changed view" in words
+            assert re.match(rf"A view change is under way: .* wants? view {wanted}, ", now)
             assert len(changing) >= min(weak_quorum_size(n), len(statuses))
             seen.add("view change")
         # Faulty validators.
         out = label(text, "OUT")
         down = {host.id for host in hosts if not host.up}
-        assert named(out, " DOWN") == down
-        links = {h.id: {o.id for o in hosts if h.rules.get(o.instance)} for h in hosts}
-        cut = any(links.values())
-        assert ("CUT OFF" in out) == (cut and len(down) < n)
-        assert ("none" in out) == (not down and not cut and "BYZANTINE" not in out)
+        cut = any(host.rules.get(other.instance) for host in hosts for other in hosts)
+        assert {host.id for host in hosts if table_row(text, host.id)[0] == "down"} == down
+        assert ("cut off" in text) == (cut and len(down) < n)
+        if "It lacks" not in label(text, "QUORUM"):
+            assert named(out, "down") == down
+            assert bool(out) == bool(down or cut)
         # Quorum margin.
         byzantine = {host.id for host in hosts if world.faults.is_hostile(host)}
-        assert named(out, " BYZANTINE") == byzantine - down
+        assert named(label(text, "ATTACK"), "") == byzantine
         left = n - len(down | byzantine)
         if not cut and left >= quorum_size(n):
             more = left - quorum_size(n) + 1
-            plural = "failure halts" if more == 1 else "failures halt"
-            assert f"{more} more {plural} it" in label(text, "QUORUM")
+            words = "One more failure halts" if more == 1 else f"{more} more failures halt"
+            assert f"{words} it" in label(text, "QUORUM")
         elif not cut and left + len(byzantine - down) < quorum_size(n):
-            assert label(text, "QUORUM").startswith("HALTED")
+            assert label(text, "QUORUM").startswith("A quorum needs")
             seen.add("halted")
         # Money.
         if app.scene().market.held:
@@ -92,7 +89,7 @@ def test_money_line_reports_a_safety_violation() -> None:
     until(app.run, 12_000_000)
     text = screen(app, 120, 40)
     assert label(text, "MONEY").startswith("✗ NOT SAFE: ")
-    assert "agreement violated" in label(text, "MONEY")
+    assert re.search(r"agreement.* violated", label(text, "MONEY"))
     assert "─ Properties: " in text
     assert "VIOLATED" in text
     app.run.model.money.total["PKR"] += 1  # corrupt the books directly
@@ -103,14 +100,14 @@ def test_money_line_reports_a_safety_violation() -> None:
 @pytest.mark.parametrize(
     ("at_us", "wanted"),
     [
-        (1_000_000, "7 of 7, 5 needed; 3 more halt it: any 3, or exchange + any other role"),
-        (7_000_000, "6 of 7, 5 needed; 2 more halt it: any 2, or exchange alone"),
+        (1_000_000, "3 more failures halt it (by role: exchange + any other role)."),
+        (7_000_000, "2 more failures halt it (by role: exchange alone)."),
     ],
 )
-def test_quorum_line_fits_the_halting_roles_into_80_columns(at_us: int, wanted: str) -> None:
+def test_quorum_line_names_the_halting_roles_at_80_columns(at_us: int, wanted: str) -> None:
     app = App(live(load("sovereign-day", FAST)), 1_000)
     until(app.run, at_us)
-    assert label(screen(app, 80, 24), "QUORUM") == wanted
+    assert label(screen(app, 80, 24), "QUORUM").endswith(wanted)
 
 
 @pytest.mark.parametrize(

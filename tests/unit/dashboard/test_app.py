@@ -12,10 +12,10 @@ from chainsim.dashboard.app import KEYS, App
 from chainsim.dashboard.breakpoints import EVENTS, BadBreakpoint, parse
 from chainsim.dashboard.live_faults import LIVE_BEHAVIOURS, LIVE_FAULTS
 from chainsim.dashboard.panels.footer import LEGEND
-from chainsim.dashboard.view_causes import causes
+from chainsim.dashboard.view_causes import fault_words, why
 from chainsim.dashboard.wording import bar, sparkline, stamp
 from chainsim.text.moments import Clock
-from chainsim.trace.records import Executed, FaultChanged, Reached, Signed
+from chainsim.trace.records import Executed, FaultChanged, Reached
 from scenarios.loader import load
 from tests.unit.dashboard.support import arrive, live, screen, small, until
 
@@ -41,7 +41,7 @@ def test_cached_panels_equal_freshly_drawn_panels() -> None:
         assert watched.frame(200, 60) == watched.frame(200, 60)
     with patch.object(watched._panels, "_draw", wraps=watched._panels._draw) as draw:
         watched.frame(200, 60)
-    assert draw.call_count == 4  # those that are cheap to draw
+    assert draw.call_count == 0
 
 
 @pytest.mark.slow
@@ -182,24 +182,6 @@ def test_invalid_breakpoint_is_rejected_with_a_hint(text: str, message: str) -> 
     assert message in str(error.value)
 
 
-def test_slot_tracks_votes_and_conflicting_digests_of_its_latest_view() -> None:
-    seen = live().model
-    for node, kind in (("v0", "pre-prepare"), ("v1", "prepare"), ("v2", "prepare")):
-        seen.on_record(Signed(1, node, kind, 0, 0, 1, b"a"))
-    slot = seen.slots[1]
-    assert (slot.prepares, slot.commits, dict(slot.conflicting)) == (0b0110, 0, {})
-    seen.on_record(Signed(2, "v3", "prepare", 0, 0, 1, b"b"))
-    assert (slot.prepares, list(slot.conflicting)) == (0b0110, [b"b"])
-    # A later view resets the slot, and votes of earlier views are ignored.
-    seen.on_record(Signed(3, "v1", "pre-prepare", 0, 1, 1, b"a"))
-    seen.on_record(Signed(4, "v3", "prepare", 0, 0, 1, b"b"))
-    assert (seen.slots[1].view, seen.slots[1].prepares, dict(seen.slots[1].conflicting)) == (
-        1,
-        0,
-        {},
-    )
-
-
 def test_view_change_records_its_first_requester_and_the_primarys_fault() -> None:
     run = live()
     seen = run.model
@@ -211,8 +193,9 @@ def test_view_change_records_its_first_requester_and_the_primarys_fault() -> Non
         run.simulation.recorder.record(record)
     (change,) = seen.view_changes
     assert (change.node, change.callers) == ("v2", {"v2", "v3"})
-    assert causes(seen.history, change, Clock()) == "v0 is Byzantine; v2 says: v3's client waits"
-    assert causes(seen.history, change, Clock(), past=True).startswith("v0 was Byzantine; ")
+    cause = why(seen.history, change, Clock())
+    assert cause
+    assert fault_words(change.before, cause) == "as v0 was Byzantine"
     assert seen.notable == [5, 9]
 
 
@@ -225,7 +208,7 @@ def test_times_and_bars_are_formatted_compactly() -> None:
 def test_dashboard_help_uses_qbft_terms_for_a_qbft_run() -> None:
     app = App(live(load("quick", ["consensus.protocol=qbft"])), 1_000)
     until(app.run, 1_500_000)
-    assert "─ Round changes ─" in screen(app, 120, 44)
+    assert " in round 0, " in screen(app, 120, 44)
     app.press("?")
     text = screen(app, 120, 44)
     assert "★ proposer" in text
@@ -239,4 +222,4 @@ def test_last_entered_view_is_shown_while_all_nodes_change_view() -> None:
     run = live(load("partition-heal", [f"faults=[{crash}, {split}]"]))
     until(run, 11_000_000)
     scene = App(run, None).scene()
-    assert (len(scene.changing), scene.view, scene.primary) == (4, 1, "v1")
+    assert (len(scene.callers), scene.view, scene.primary) == (4, 1, "v1")

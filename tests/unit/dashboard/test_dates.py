@@ -115,7 +115,7 @@ def test_compressed_days_show_the_date_beside_the_virtual_time() -> None:
     until(app.run, 10_000_000)
     text = screen(app, 120, 40)
     assert "10.000 of 140 s (2021-03-03)" in text
-    assert "9 s (2021-03-03) to view 1" in text
+    assert " s (2021-03-03), as Ministry of Finance was down" in text
 
 
 def test_events_of_another_day_carry_their_dates() -> None:

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from chainsim.cli import dashboard
 from chainsim.dashboard.app import App
-from chainsim.dashboard.panels.headline import answers
+from chainsim.dashboard.situation import leader
 from chainsim.runs.recorded import run_recorded
 from chainsim.trace.records import Reached
 from scenarios.loader import load_text
@@ -19,11 +19,11 @@ from tests.unit.dashboard.support import TEXT, finish, label, live, screen, smal
 @pytest.mark.parametrize(
     ("views", "changing", "shown"),
     [
-        ((1, 1, 200, 1), (), "★ v1 leads view 1; "),
-        ((0, 1, 1, 1), (), "★ v1 leads view 1; "),
-        ((0, 0, 0, 9), (3,), "★ v0 leads view 0; "),
-        ((2, 2, 200, 2), (0, 1, 3), "⟳ changing to view 2: "),
-        ((2, 2, 200, 2), (0, 1, 2, 3), "⟳ changing to view 2: "),
+        ((1, 1, 200, 1), (), "v1 leads view 1."),
+        ((0, 1, 1, 1), (), "v1 leads view 1."),
+        ((0, 0, 0, 9), (3,), "v0 leads view 0."),
+        ((2, 2, 200, 2), (0, 1, 3), "3 validators want view 2, "),
+        ((2, 2, 200, 2), (0, 1, 2, 3), "3 validators want view 2, "),
     ],
 )
 def test_displayed_view_does_not_follow_a_single_validator_that_is_ahead(
@@ -36,17 +36,18 @@ def test_displayed_view_does_not_follow_a_single_validator_that_is_ahead(
         replace(node, view=views[number], active=number not in changing)
         for number, node in enumerate(scene.probe.nodes)
     )
-    first, *_ = answers(replace(scene, probe=replace(scene.probe, nodes=nodes)), 120, 4)
-    assert shown in "".join(text for text, _ in first)
+    for node in nodes:
+        scene.model.history.views[node.id] = [(0, node.view, node.active)]
+    assert shown in leader(replace(scene, probe=replace(scene.probe, nodes=nodes)))
 
 
-def test_view_change_without_a_known_cause_is_shown_without_a_dangling_colon() -> None:
+def test_view_that_one_validator_entered_without_a_cause_changes_no_leader() -> None:
     app = App(live(small()), 1_000)
     until(app.run, 300_000)
     app.run.simulation.recorder.record(Reached(300_000, "v2", "new-view-entered", 200, 0, b""))
     text = screen(app, 120, 40)
-    assert label(text, "PRIMARY").endswith(" is next")
-    assert "why: v2 gave no cause" in text
+    assert label(text, "NOW").startswith("v0 leads view 0. ")
+    assert "entered view 200" in text
     assert not [line for line in text.splitlines() if line.endswith(":")]
 
 

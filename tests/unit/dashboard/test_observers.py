@@ -14,6 +14,7 @@ from tests.unit.dashboard.support import (
     live,
     screen,
     small,
+    table_row,
     until,
     unwatched,
 )
@@ -82,14 +83,15 @@ def test_observer_does_not_affect_the_quorum_margin() -> None:
     app = App(live(small(OBSERVERS)), 1_000)
     until(app.run, 900_000)
     text = screen(app, 80, 24)
-    assert label(text, "QUORUM").startswith("4 of 4 take part, 3 needed; 2 more failures halt it")
-    assert "4/4         ■■■■■ 3/2 ✓ ★●●● ■■■■■ 4/3 ✓ ●●●● 4/4" in text
-    assert "joiner    other · observer" in text
+    assert label(text, "QUORUM").startswith("4 of 4 validators take part; 3 needed. 2 more")
+    assert table_row(text, "needed") == ["2", "3"]
+    assert table_row(text, "joiner")[0] == "observer"
     press(app, "up", "c")
     until(app.run, 950_000)
     text = screen(app, 80, 24)
-    assert label(text, "QUORUM").startswith("4 of 4 take part, 3 needed; 2 more failures halt it")
-    assert label(text, "OUT") == "joiner (observer) DOWN"
+    assert label(text, "QUORUM").startswith("4 of 4 validators take part; 3 needed. 2 more")
+    assert label(text, "OUT") == "joiner is down."
+    assert table_row(text, "joiner") == ["observer, down"]
 
 
 @pytest.mark.slow
@@ -97,8 +99,8 @@ def test_observer_adds_no_vote_to_its_side_of_a_partition() -> None:
     app = App(live(small(OBSERVERS, SPLIT)), 1_000)
     until(app.run, 3_500_000)
     text = screen(app, 120, 40)
-    assert "HALTED: 3 must take part, but the network is split 2 | 2" in text
-    assert label(text, "OUT") == "v0, v1, v2, v3, joiner (observer) CUT OFF"
+    assert "needs 3 validators, but the network is split 2 | 2" in text
+    assert [table_row(text, id_)[0] for id_ in ("v0", "v3")] == ["cut off", "cut off"]
 
 
 @pytest.mark.slow
@@ -107,13 +109,13 @@ def test_crash_of_a_removed_validator_does_not_lower_the_margin() -> None:
     press(app, "c", "down", "down", "down", "c")  # v0, which has left, and v3
     until(app.run, 19_000_000)
     text = screen(app, 80, 24)
-    assert label(text, "PRIMARY").startswith("★ v1 leads view 0; height 116 is next")
-    assert label(text, "QUORUM") == "3 of 4 take part, 3 needed; 1 more failure halts it (any)"
-    assert label(text, "OUT") == "v0 (observer), v3 DOWN"
-    assert "3/4         ■■■■■ 2/2 ✓ ★●·● ■■■■■ 3/3 ✓ ●●·● 3/4" in text
+    assert label(text, "NOW").startswith("v1 leads view 0. Block 115 became final")
+    assert label(text, "QUORUM").startswith("3 of 4 validators take part; 3 needed. One more")
+    assert label(text, "OUT") == "v0 and v3 are down."
+    assert table_row(text, "for A") == ["2 ✓", "3 ✓"]
     press(app, "c", "down", "c")
     until(app.run, 19_500_000)
-    assert label(screen(app, 80, 24), "QUORUM").startswith("3 of 4 take part")
+    assert label(screen(app, 80, 24), "QUORUM").startswith("3 of 4 validators take part")
 
 
 @pytest.mark.slow
@@ -133,8 +135,8 @@ def test_seeking_shows_the_committee_of_the_target_time() -> None:
         assert committee is not None
         assert app.run.model.committee == committee
         assert world.primary().id == primary
-        assert label(text, "PRIMARY").startswith(f"★ {primary} leads view 0")
-        assert label(text, "QUORUM").startswith(f"{members} of {members} take part")
+        assert label(text, "NOW").startswith(f"{primary} leads view 0")
+        assert label(text, "QUORUM").startswith(f"{members} of {members} validators take part")
 
 
 @pytest.mark.slow
@@ -143,8 +145,8 @@ def test_current_committee_is_shown_while_all_nodes_are_down() -> None:
     press(app, *("c", "down") * 5)
     until(app.run, 17_000_000)
     text = screen(app, 80, 24)
-    assert label(text, "PRIMARY").startswith("★ v1 of view 0 is DOWN")
-    assert label(text, "QUORUM").startswith("HALTED: 3 must take part, 0 do")
+    assert label(text, "NOW").startswith("v1 leads view 0, but is down.")
+    assert label(text, "QUORUM").startswith("A quorum needs 3 validators, but 0 can vote")
 
 
 @pytest.mark.slow
@@ -155,7 +157,7 @@ def test_dashboard_tracks_view_changes_separately_per_committee() -> None:
     changes = app.run.model.view_changes
     found = [(change.committee.epoch, change.view, change.primary) for change in changes]
     assert found == [(0, 1, "v1"), (1, 1, "v1")]
-    assert "5/5 entered" in screen(app, 120, 40)
+    assert label(screen(app, 120, 40), "NOW").startswith("v1 leads view 1. It took over at 4.")
 
 
 @pytest.mark.slow

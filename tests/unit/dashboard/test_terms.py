@@ -21,7 +21,7 @@ def test_names_that_contain_terms_of_pbft_are_not_translated(protocol: str) -> N
     app.press("c")
     until(app.run, app.run.now_us + 10)
     shown = screen(app, 200, 60)
-    for phrase in ("view DOWN", "crash begins: view", "2 backup", "3 sequence"):
+    for phrase in ("view is down.", "crash begins: view", "2 backup", "3 sequence"):
         assert phrase in shown
     assert "view" in app.scene().footer
     app.press("?")

@@ -1,0 +1,175 @@
+"""The table of votes on one block: a row for each validator, and a column for each phase."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from rich.cells import cell_len
+
+from chainsim.dashboard import vote_table
+from chainsim.dashboard.conditions import state_of
+from chainsim.dashboard.rows import Row, cells, heading, row, span, wrapped
+from chainsim.dashboard.scene import Scene
+from chainsim.dashboard.vote_table import Column
+from chainsim.text.names import fit_names
+from consensus.types import NodeId
+
+GAP: Final = 2
+MIN_STATE_CELLS: Final = 10
+"""The length of the longest word of a state; longer states wrap."""
+MIN_NAME_CELLS: Final = 8
+MAX_GROUP_CELLS: Final = 40
+"""The width of the names in a row that stands for several validators."""
+WIDE: Final = 100
+"""The width from which the table has further columns."""
+MAX_FURTHER_BLOCKS: Final = 2
+
+States = dict[NodeId, tuple[str, str]]
+"""The words and the style of each validator's state."""
+
+
+def table_rows(scene: Scene) -> int:
+    """The height of a table with a row for each validator. It has room for a second version or a
+    view change, so that the panels below stay in place."""
+    return len(scene.info.nodes) + (2 if scene.info.protocol.opaque else 5)
+
+
+def votes(scene: Scene, width: int, height: int) -> list[Row]:
+    """Draws the table, and joins ever more rows of validators until it fits into ``height``.
+    If even the shortest table is higher, that is returned."""
+    states = {node.id: state_of(scene, node) for node in scene.probe.nodes}
+    columns = _main_columns(scene)
+    # Rows are joined if they agree in the columns that are compared: at first in all of them, then
+    # regardless of the height, which is the last column, and at last in their state alone.
+    groupings = [_groups(scene, states, it) for it in (None, columns, columns[:-1], [])]
+    rows: list[Row] = []
+    for groups in groupings:
+        if len(groups) < height or groups is groupings[-1]:
+            rows = [heading(_title(scene), width), *_table(scene, states, groups, columns, width)]
+            if len(rows) <= height:
+                break
+    return rows
+
+
+def _main_columns(scene: Scene) -> list[Column]:
+    ballot = scene.ballot
+    columns: list[Column] = []
+    if ballot is not None and ballot.steps:
+        columns += vote_table.phases(scene, ballot)
+    elif ballot is not None:
+        columns.append(vote_table.executed(scene, ballot))
+    if scene.callers:
+        columns.append(vote_table.wishes(scene))
+    if scene.info.protocol.opaque:
+        columns.append(vote_table.running(scene, scene.info.say("view"), "view"))
+    return [*columns, vote_table.running(scene, "height", "executed")]
+
+
+def _further_columns(scene: Scene) -> Iterator[Column]:
+    ballot = scene.ballot
+    if ballot is not None and ballot.steps:
+        yield vote_table.executed(scene, ballot)
+        # The blocks that follow are of more interest than those that are over.
+        shown, steps = ballot.block.sequence, range(1, MAX_FURTHER_BLOCKS + 1)
+        near = [shown + step for step in steps] + [shown - step for step in steps]
+        others = [other for other in map(scene.model.ballots.of_block, near) if other]
+        for other in sorted(others[:MAX_FURTHER_BLOCKS], key=lambda it: it.block.sequence):
+            yield vote_table.further_block(scene, other)
+    yield from vote_table.details(scene)
+
+
+def _title(scene: Scene) -> str:
+    ballot = scene.ballot
+    if ballot is None:
+        return "Validators"
+    block = ballot.block
+    text = scene.info.say("Block {} in view {}", block.sequence, ballot.view)
+    if scene.chosen == (block.sequence, ballot.view):
+        text += " (selected)"
+    if block.decided_in is None:
+        text += ", not final"
+    elif block.decided_in == ballot.view:
+        text += ", final"
+    else:
+        text += scene.info.say(", final in view {}", block.decided_in)
+    if ballot.steps:
+        first, *others = vote_table.letters_of(scene, ballot).values()
+        return f"{text}: who signed {'which version' if others else f'version {first}'}"
+    if scene.info.protocol.opaque:
+        return f"{text}: this protocol shows no votes"
+    return f"{text}: the trace has no votes for it"
+
+
+def _groups(scene: Scene, states: States, compared: list[Column] | None) -> list[list[NodeId]]:
+    """The validators of each row. The leader and the selected one keep rows of their own."""
+    groups: dict[object, list[NodeId]] = {}
+    for place, id_ in enumerate(scene.info.ids):
+        if compared is None or id_ == scene.primary or place == scene.selected:
+            groups[id_] = [id_]
+        else:
+            key = (states[id_], *(column.cells.get(id_) for column in compared))
+            groups.setdefault(key, []).append(id_)
+    return list(groups.values())
+
+
+def _name(scene: Scene, group: list[NodeId], width: int) -> str:
+    if len(group) == 1:
+        return scene.info.name(group[0])
+    names = ", ".join(map(scene.info.name, group))
+    return names if len(names) <= width else fit_names(group, width)
+
+
+def _cell(column: Column, group: list[NodeId]) -> str:
+    """The cell of a row. If its validators differ, that is their range, or "mixed"."""
+    if len(group) == 1:
+        return column.cells.get(group[0], "")
+    values = {column.cells.get(id_, "") for id_ in group}
+    if len(values) == 1:
+        return next(iter(values))
+    if all(value.isdecimal() for value in values):
+        return f"{min(values, key=int)}-{max(values, key=int)}"
+    return "mixed"
+
+
+def _width(column: Column, groups: list[list[NodeId]]) -> int:
+    texts = (column.heading, *column.totals.values(), *(_cell(column, it) for it in groups))
+    return max(map(len, texts)) + GAP
+
+
+def _table(
+    scene: Scene, states: States, groups: list[list[NodeId]], columns: list[Column], width: int
+) -> Iterator[Row]:
+    sized = [(column, _width(column, groups)) for column in columns]
+    space = width - 3 - sum(wide for _, wide in sized)
+    # States wrap before names are shortened, and the totals' labels stand below both.
+    max_name_cells = max(MIN_NAME_CELLS, space - MIN_STATE_CELLS)
+    names = [_name(scene, group, min(MAX_GROUP_CELLS, max_name_cells - GAP)) for group in groups]
+    name_cells = min(max(map(cell_len, names)) + GAP, max_name_cells)
+    longest = max(len(words) for words, _ in states.values())
+    state_cells = max(MIN_STATE_CELLS, min(longest, space - name_cells))
+    labels = list(dict.fromkeys(label for column in columns for label in column.totals))
+    lead = max(name_cells + state_cells, min(space, max(map(len, labels), default=0)))
+    for column in _further_columns(scene) if width >= WIDE else ():
+        wide = _width(column, groups)
+        if lead + wide <= space and all(column.heading != it.heading for it in columns):
+            sized.append((column, wide))
+            space -= wide
+    headings = "".join(column.heading.ljust(wide) for column, wide in sized)
+    yield row(span(" " * (3 + lead + GAP) + headings.rstrip(), "head"))
+    for group, name in zip(groups, names, strict=True):
+        is_selected = scene.selected >= 0 and group == [scene.info.ids[scene.selected]]
+        leads = group == [scene.primary]
+        words, style = states[group[0]]
+        first, *rest = wrapped(words, state_cells, len(words)) or [""]
+        yield row(
+            span("▸" if is_selected else " ", "strong"),
+            span("★ " if leads else "  ", "primary"),
+            span(cells(name, name_cells - 1), "selected" if is_selected else ""),
+            span(f" {first:<{lead - name_cells + GAP}}", style),
+            "".join(_cell(column, group).ljust(wide) for column, wide in sized).rstrip(),
+        )
+        yield from (row(span(" " * (3 + name_cells) + line, style)) for line in rest)
+    for label in labels:
+        totals = "".join(column.totals.get(label, "").ljust(wide) for column, wide in sized)
+        yield row(span(f"   {label:>{lead}}  ", "head"), span(totals.rstrip(), "strong"))
