@@ -5,8 +5,8 @@ import pytest
 from tests.cases import sized
 from tests.properties.site_relations import survey
 
-SEEDS = (160, 201, 166, 235)
-"""Together, these few markets meet every relation."""
+SEEDS = (160, 201, 166, 235, 20_200)
+"""Together, these few markets meet every relation. The last one once had an unknown cause."""
 
 
 @pytest.mark.slow

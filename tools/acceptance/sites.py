@@ -10,7 +10,7 @@ from tests.properties.site_relations import survey
 from tools.acceptance.command import Scale, Verdict
 from tools.journal import Journal, Result, Step
 
-FIRST_SEED: Final = 20_000
+FIRST_SEED: Final = 30_000
 """Once the code has been changed because of one of these seeds, they must be replaced."""
 SEEDS: Final = 300
 CHUNK: Final = 10

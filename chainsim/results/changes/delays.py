@@ -123,8 +123,10 @@ class Delays:
         if not cause and origin is not row:
             # The backlog of an outage or absence that was over when this step became due.
             cause = self._impairment([origin], origin.due_us, ended_us)
-        is_slow = origin.sent_us is not None and ended_us - origin.sent_us > self._late_us
-        return cause or (Cause("slow") if is_slow else None)
+        if not cause and origin.sent_us is not None and ended_us - origin.sent_us > self._late_us:
+            cause = Cause("slow")
+        # A brief absence can cost a step its turn, so that most of its wait comes afterwards.
+        return cause or self._absent([row], row.due_us, until_us)[0]
 
     def _impairment(self, rows: list[RequestRow], from_us: int, until_us: int) -> Cause | None:
         """The outage, or else the absent senders of ``rows``, that explain most of a wait."""
