@@ -89,6 +89,12 @@ def progress(scene: Scene) -> str:
     period = service.periods[-1] if service.periods else None
     if period is None or period.state not in (*OUTAGE_STATES, "saturated"):
         return _next_block(scene)
+    ballot = scene.current_ballot
+    is_proposed = (
+        ballot is not None and ballot.block.sequence > height and ballot.view == scene.view
+    )
+    if period.state == "changing-leader" and is_proposed and not scene.view_change:
+        return _next_block(scene)  # the others may still decide what a dead leader has proposed
     if period.state == "saturated":
         text = f"The ledger has been saturated for {_waited(scene, period.from_us)}"
     else:

@@ -125,3 +125,21 @@ def test_fork_shows_its_branches_and_disputed_balances_at_80_columns() -> None:
         assert f"─ branch {branch.name}, up to block {branch.height}: held by {holder}\n" in text
         assert table_row(text, holder)[:3] == [f"got {branch.name}", branch.name, branch.name]
     assert f"\n {fork.differences.balances[0].account} " in text
+
+
+def test_a_block_that_a_dead_leader_has_proposed_waits_for_votes_and_not_for_a_leader() -> None:
+    text = """
+    schema = 4
+    name = "one-block"
+    duration = "12s"
+    validators = 4
+    genesis.include = "cash"
+    network.latency = { kind = "constant", value = "100ms" }
+    workload = [{ kind = "transfers", rate = "30/m", start = "2s", stop = "3s" }]
+    faults = [{ kind = "crash", node = "v0", at = "2150ms" }]
+    """
+    app = App(live(load_text(text)), 1_000)
+    until(app.run, 2_300_000)
+    now = label(screen(app, 80, 24), "NOW")
+    assert "more commit votes" in now
+    assert "new leader" not in now
