@@ -89,12 +89,8 @@ def progress(scene: Scene) -> str:
     period = service.periods[-1] if service.periods else None
     if period is None or period.state not in (*OUTAGE_STATES, "saturated"):
         return _next_block(scene)
-    ballot = scene.current_ballot
-    is_proposed = (
-        ballot is not None and ballot.block.sequence > height and ballot.view == scene.view
-    )
-    if period.state == "changing-leader" and is_proposed and not scene.view_change:
-        return _next_block(scene)  # the others may still decide what a dead leader has proposed
+    if period.state == "changing-leader" and not scene.view_change and _is_prepared(scene):
+        return _next_block(scene)  # the others can decide this block without the leader
     if period.state == "saturated":
         text = f"The ledger has been saturated for {_waited(scene, period.from_us)}"
     else:
@@ -109,6 +105,18 @@ def progress(scene: Scene) -> str:
     reason = replace(period.reason, nodes=tuple(map(scene.info.name, period.reason.nodes)))
     cause = f": {reason}" if period.cause else ""
     return f"{text}{cause}. {_next_block(scene)}"
+
+
+def _is_prepared(scene: Scene) -> bool:
+    """Whether a version of the next block has the first votes that it needs in this view."""
+    ballots, ballot = scene.model.ballots, scene.current_ballot
+    if ballot is None or ballot.block.sequence <= scene.model.height or ballot.view != scene.view:
+        return False
+    return any(
+        ballots.count(ballot, step, version) >= ballots.needed(ballot.block.sequence, step)
+        for step in ballots.signed_steps[1:2]
+        for version in ballot.block.versions
+    )
 
 
 def _waited(scene: Scene, since_us: int) -> str:
