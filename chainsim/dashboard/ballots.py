@@ -24,7 +24,7 @@ COMMITTED: Final = "committed"
 
 
 class BlockVotes(msgspec.Struct):
-    """What the ballots of one block have in common."""
+    """The proposed versions and the progress of one block, across all its views."""
 
     sequence: Sequence
     first_us: int

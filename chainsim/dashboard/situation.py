@@ -138,7 +138,7 @@ def _next_block(scene: Scene) -> str:
 
 
 def _lack(scene: Scene, ballot: Ballot) -> str:
-    """What a block that is not final needs next."""
+    """Say what an undecided block waits for, such as ``for 2 more commit votes``."""
     ballots, votes = scene.model.ballots, scene.model.ballots.signed_steps[1:]
     deciders = set[NodeId]().union(*ballot.steps.get(COMMITTED, {}).values())
     honest = [it for it in scene.voting if it.id in deciders and not it.byzantine]

@@ -23,7 +23,7 @@ entry node in trouble."""
 
 
 class Obstacle(NamedTuple):
-    """What keeps one client from the service, and the entry nodes that have a part in it."""
+    """The reason why a client gets no results or late ones, with any entry nodes to blame."""
 
     kind: ObstacleKind
     entry_nodes: Troubles = ()

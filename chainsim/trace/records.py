@@ -210,7 +210,7 @@ class FaultTouched(Record, frozen=True, tag="touched"):
     nothing: str = ""
     """The reason why the fault had no effect."""
     deeds: tuple[Deeds, ...] = ()
-    """What each validator of a Byzantine fault did."""
+    """The number and times of the acts of each validator that the fault made Byzantine."""
 
 
 class NodeChanged(Record, frozen=True, tag="node"):

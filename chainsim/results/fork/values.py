@@ -42,8 +42,8 @@ class DisputedTransaction(msgspec.Struct, frozen=True):
 
 
 class Differences(msgspec.Struct, frozen=True, kw_only=True):
-    """What differs between ``branches`` after block ``height``, the last that all of them have.
-    Amounts, codes and counts are in the order of ``branches``."""
+    """The balances and transactions on which the branches of a fork disagree, as of ``height``, the
+    greatest that all reached. Amounts, codes and counts are in the order of ``branches``."""
 
     branches: tuple[str, ...]
     """The names of all branches or, while several are held, of those."""

@@ -164,8 +164,9 @@ class ClientDowntime(msgspec.Struct, frozen=True):
     @property
     def entry_share(self) -> str:
         """Words such as ``5 min of it `` if entry nodes explain only a part of ``cut_off_us``."""
-        part = long_duration(self.entry_us or 0)
-        return "" if part == long_duration(self.cut_off_us) else f"{part} of it "
+        entry_us = self.entry_us or 0
+        is_nearly_all = 100 * entry_us >= 99 * self.cut_off_us
+        return "" if is_nearly_all else f"{long_duration(entry_us)} of it "
 
     def __str__(self) -> str:
         times = {"down": self.down_us, "cut off": self.cut_off_us}

@@ -80,7 +80,7 @@ class Censored(msgspec.Struct, frozen=True):
 
 
 def shown_deeds(deeds: Deeds, clock: Clock) -> str:
-    """What a Byzantine validator did, such as ``v0: 3 withheld messages from 1.3 s``."""
+    """Describe a Byzantine validator's acts, as in ``v0: 3 withheld messages from 1.3 s``."""
     parts = [deeds.no_attack] if deeds.no_attack else []
     if deeds.first_us is not None:
         counts = (
@@ -120,7 +120,8 @@ class FaultLine(msgspec.Struct, frozen=True, kw_only=True):
     leader: str | msgspec.UnsetType = msgspec.UNSET
     """The one of ``nodes`` that was the leader when the fault began, if any."""
     deeds: tuple[Deeds, ...] | msgspec.UnsetType = msgspec.UNSET
-    """What each validator of a Byzantine fault did; unset for other faults, and up to 0.9.0."""
+    """The number and times of the acts of each validator that this fault made Byzantine. Unset for
+    other kinds of fault, and in runs stored by releases up to 0.9.0."""
 
     @property
     def no_effect(self) -> str:

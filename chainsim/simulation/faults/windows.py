@@ -243,7 +243,7 @@ class Window:
         return FaultTouched(*head, touched, nothing, self.deeds())
 
     def deeds(self) -> tuple[Deeds, ...]:
-        """What each validator that the fault makes Byzantine has done so far."""
+        """The number and times of each Byzantine validator's acts so far under this fault."""
         copies = [replace(it, counts=dict(it.counts)) for it in self.touched.nodes.values()]
         for deeds in copies:
             if not deeds.attacked:
