@@ -14,11 +14,11 @@ from chainsim.explore.sweep.workers import workers
 from chainsim.planning.variation import Point, Row, measure
 from chainsim.runs.baseline import SHARED, undisturbed
 from chainsim.runs.build import run_undisturbed
+from chainsim.runs.forks import Forks, exit_if_orphaned
 from chainsim.stress_testing.outages.grid import OutageGrid
 from chainsim.stress_testing.outages.variants import Variants
 from chainsim.stress_testing.ranking import Ranking
 from chainsim.stress_testing.runs import Market, Runs
-from chainsim.stress_testing.screening.forks import Forks, exit_if_orphaned
 from chainsim.stress_testing.screening.refusals import (
     NewValidators,
     NotScreenable,

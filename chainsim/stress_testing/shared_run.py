@@ -34,9 +34,9 @@ from chainsim.planning.variation import MeteredRun, Point, Row, measure
 from chainsim.results.reference import Reference, reference_of
 from chainsim.runs.baseline import undisturbed
 from chainsim.runs.build import run_undisturbed
+from chainsim.runs.forks import Children, Forks, exit_if_orphaned, send_result
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.stopping import POLL_S
-from chainsim.stress_testing.screening.forks import Children, Forks, exit_if_orphaned, send_result
 from chainsim.stress_testing.screening.refusals import obstacle_in
 from consensus.protocol import declaration_of
 from scenarios.plan.clients import active_parties

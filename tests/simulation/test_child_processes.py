@@ -15,7 +15,7 @@ import pytest
 from chainsim.api.loading import load
 from chainsim.external import commands
 from chainsim.planning.variation import Row
-from chainsim.stress_testing.screening.forks import Children, Forks
+from chainsim.runs.forks import Children, Forks
 from chainsim.stress_testing.shared_run import SharedRun
 from tests.simulation.screened_day import DAY
 from tests.unit.cli.conftest import Chainsim, chainsim

@@ -16,10 +16,10 @@ from chainsim.cli import main
 from chainsim.exit_codes import Refused
 from chainsim.runs.baseline import undisturbed
 from chainsim.runs.build import build
+from chainsim.runs.forks import Forks
 from chainsim.stress_testing.outages.variants import Variants
 from chainsim.stress_testing.screening import estimates, rows
 from chainsim.stress_testing.screening.estimates import Undisturbed
-from chainsim.stress_testing.screening.forks import Forks
 from chainsim.stress_testing.screening.market import Market
 from chainsim.stress_testing.screening.probe import Probe
 from scenarios.moved_outages import with_moved_outages

@@ -15,8 +15,8 @@ from chainsim.planning.variation import MeteredRun, measure
 from chainsim.results.agreed_chain import AgreedChain
 from chainsim.results.history import History
 from chainsim.runs.baseline import BESIDE, SHARED
+from chainsim.runs.forks import Children, Forks
 from chainsim.stress_testing import shared_run
-from chainsim.stress_testing.screening.forks import Children, Forks
 from chainsim.stress_testing.shared_run import SharedRun, can_branch
 from tests.simulation.screened_day import DAY
 

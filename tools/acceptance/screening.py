@@ -20,9 +20,9 @@ import chainsim
 from chainsim.planning.money import Money
 from chainsim.runs.baseline import undisturbed
 from chainsim.runs.build import build
+from chainsim.runs.forks import Forks
 from chainsim.stopping import checkpoint
 from chainsim.stress_testing.screening.estimates import Undisturbed
-from chainsim.stress_testing.screening.forks import Forks
 from chainsim.stress_testing.screening.market import Market
 from chainsim.stress_testing.screening.probe import Probe
 from chainsim.stress_testing.screening.refusals import light_pace

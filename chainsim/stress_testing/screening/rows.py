@@ -13,12 +13,12 @@ from chainsim.planning.money import Money, ScreeningPath
 from chainsim.planning.variation import Point, Row, screened_row
 from chainsim.runs.baseline import undisturbed
 from chainsim.runs.build import Simulation, build
+from chainsim.runs.forks import Forks
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.stopping import checkpoint
 from chainsim.stress_testing.screening.estimates import Undisturbed
 from chainsim.stress_testing.screening.fast_estimates import FastEstimates
 from chainsim.stress_testing.screening.fast_market import FastMarket
-from chainsim.stress_testing.screening.forks import Forks
 from chainsim.stress_testing.screening.market import Market
 from chainsim.stress_testing.screening.plain_plan import plain_payments
 from chainsim.stress_testing.screening.probe import Probe

@@ -8,13 +8,13 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.planning.variation import Point, Row
+from chainsim.runs.forks import Forks
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.stress_testing.journal import Journal, Searched
 from chainsim.stress_testing.outages.grid import OutageGrid, latest_start_us
 from chainsim.stress_testing.outages.planned import PlannedOutage, Target
 from chainsim.stress_testing.outages.variants import Variants
 from chainsim.stress_testing.ranking import HELD_UP, MAX_ASSETS, Ranking
-from chainsim.stress_testing.screening.forks import Forks
 from chainsim.stress_testing.screening.rows import Screening, Screenings
 from chainsim.stress_testing.search.worst import Pick, finalist_count, finalists
 from chainsim.stress_testing.selection import quoted

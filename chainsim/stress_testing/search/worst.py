@@ -10,9 +10,9 @@ import msgspec
 
 from chainsim.results.money.valuation import Valuation
 from chainsim.results.spans import Spans
+from chainsim.runs.forks import Forks
 from chainsim.stress_testing.outages.planned import CITY, Target
 from chainsim.stress_testing.outages.variants import MINUTE_US
-from chainsim.stress_testing.screening.forks import Forks
 from chainsim.stress_testing.screening.rows import Screening
 from chainsim.stress_testing.search.own_starts import (
     ROUNDS_BESIDE,
