@@ -49,7 +49,10 @@ class _Teller:
     def __init__(self, kernel: Kernel) -> None:
         assert kernel.journal is not None
         self._kernel: Final = kernel
-        self._entries: Final = kernel.journal[-MAX_ENTRIES:]
+        # The account shows what a boot or a sync leads to, but not the event itself.
+        untold = journal.Booted, journal.Synced
+        entries = [entry for entry in kernel.journal if not isinstance(entry[1], untold)]
+        self._entries: Final = entries[-MAX_ENTRIES:]
         self._layout: Final = Layout(kernel.program.greeting.signers, kernel.ids)
         self._notation: Final = Notation(self._layout, kernel.tokens)
         self._drafts: Final[list[_Draft]] = []

@@ -242,7 +242,10 @@ class Cluster:
         assert process.instance is not None
         if self._is_piped:  # a Node has no handler for this event
             self.events += 1
-        return process.instance.synced(self.now_us, process.disk.finish_sync())
+        id_ = process.disk.finish_sync()
+        if self.journal is not None:
+            self.journal.append((process, log.Synced(id_)))
+        return process.instance.synced(self.now_us, id_)
 
     def _note(self, process: Process, event: log.Event) -> None:
         if self.journal is not None:

@@ -10,6 +10,18 @@ from chainsim.protocol_run.messages import Message
 from chainsim.protocol_run.process import Process
 
 
+class Booted(NamedTuple):
+    """The node has started, for the first time or after a crash."""
+
+    boot: wire.Boot
+
+
+class Synced(NamedTuple):
+    """The node's oldest sync has finished."""
+
+    id: int
+
+
 class Received(NamedTuple):
     """A message has arrived."""
 
@@ -76,6 +88,8 @@ class Lied(NamedTuple):
     fields: list[Altered]
 
 
-Event = Received | Expired | Offered | LinkChanged | LinkReset | Crashed | Restarted | Lied
+Handled = Booted | Synced | Received | Expired | Offered | LinkChanged
+"""An event that the node handles. The node's next actions are its answer."""
+Event = Handled | LinkReset | Crashed | Restarted | Lied
 Entry = tuple[Process, Event | Message | wire.Effect]
 """An event at a process, or one of its actions; a ``Message`` is one that it sends."""

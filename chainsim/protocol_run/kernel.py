@@ -167,6 +167,7 @@ class Kernel(Cluster):
             decided=process.decided,
             disk=tuple(process.disk.records),
         )
+        self._note(process, log.Booted(boot))
         self._handle(process, process.instance.boot(boot), crash_after)
         for peer in peers if self.is_ordered else ():
             self._connect(process, peer)
