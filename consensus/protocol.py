@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import contextmanager
+from contextvars import ContextVar
 from functools import cache
 from importlib import import_module
 from typing import Any, Final, Protocol, cast
@@ -37,8 +39,10 @@ __all__ = [
     "declaration_of",
     "find_protocol",
     "is_external",
+    "is_withheld",
     "known",
     "log_record_of",
+    "without_users_code",
 ]
 
 
@@ -315,6 +319,25 @@ DEFAULT: Final = "pbft"
 """The default protocol; its messages also apply to protocols without a declaration."""
 
 
+_WITHHOLDS: Final = ContextVar("withholds", default=False)
+
+
+@contextmanager
+def without_users_code() -> Iterator[None]:
+    """Treat every protocol ``module:Name`` as one that can't be imported, in a block or decorated
+    function. Readers of a stored run use this, because its folder may name any module."""
+    token = _WITHHOLDS.set(True)
+    try:
+        yield
+    finally:
+        _WITHHOLDS.reset(token)
+
+
+def is_withheld(name: str) -> bool:
+    """Whether ``without_users_code`` keeps the protocol ``name`` from being imported."""
+    return _WITHHOLDS.get() and ":" in name and command_of(name) is None
+
+
 def declaration_of(name: str) -> Declaration:
     """Return the ``Declaration`` of the protocol ``name``.
 
@@ -374,6 +397,8 @@ def find_protocol(name: str) -> Callable[[Environment], ConsensusProtocol]:
         raise ConfigurationError("an external protocol runs only in a simulation, with --exec")
     if ":" not in name:
         raise ConfigurationError(f'unknown protocol "{name}"')
+    if is_withheld(name):
+        raise ConfigurationError(f"the protocol {name} is not imported while a stored run is read")
     return _imported(name)
 
 

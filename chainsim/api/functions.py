@@ -49,6 +49,7 @@ from chainsim.stress_testing.outages.ranges import is_range
 from chainsim.stress_testing.outages.variants import Variants
 from chainsim.stress_testing.runs import MAX_SEED, Runs
 from chainsim.trace.recorder import Level
+from consensus.protocol import without_users_code
 from scenarios.errors import did_you_mean
 from scenarios.files.summary import FileSummary
 from scenarios.schema import Scenario
@@ -129,7 +130,8 @@ def open_run(run: str | os.PathLike[str] = run_folder.LAST) -> Run:
     name or ``@last``."""
     folder = run_folder.find(run if isinstance(run, str) else run_folder.as_argument(Path(run)))
     summary = msgspec.structs.replace(read_summary(folder), run_dir=os.fspath(folder))
-    return Run(loading.load_recorded(folder), summary, folder)
+    with without_users_code():
+        return Run(loading.load_recorded(folder), summary, folder)
 
 
 def vary(

@@ -20,6 +20,7 @@ from chainsim.exit_codes import Refused
 from chainsim.export.chain import decoded_body, opened
 from chainsim.results.log_table import LogLine
 from chainsim.text.amounts import OUNCES
+from consensus.protocol import without_users_code
 from nodes.ledger.currencies import PKR
 from scenarios.keys import Keys
 from scenarios.market.genesis import make_genesis
@@ -202,7 +203,8 @@ class Ledger:
     @cached_property
     def _places(self) -> dict[str, int]:
         """The decimal places of each currency, and of each security's face value."""
-        genesis = make_genesis(self._scenario, Keys(self._scenario.seed, "fast"))
+        with without_users_code():  # the units don't depend on the protocol
+            genesis = make_genesis(self._scenario, Keys(self._scenario.seed, "fast"))
         series = [(it.id, it.instrument, it.currency) for it in genesis.series]
         for (content,) in self._select(
             "SELECT body FROM transactions JOIN receipts r USING (height, position) "

@@ -68,14 +68,16 @@ def command(
         needs_extra("HTML")
         needs_extra("HTML", "Matplotlib")
     from chainsim.report.differences import compare
+    from consensus.protocol import without_users_code
 
     last = [run_folder.find(run) for run in runs if run == run_folder.LAST]
     folders = [run_folder.find(run, taken=last) for run in runs]
-    compared = compare(folders, labels)
-    if len(set(folders)) < len(folders):
-        output.note(f"The same run is given more than once: {', '.join(map(str, folders))}")
-    if target is not None:
-        _write(compared, folders, target)
+    with without_users_code():
+        compared = compare(folders, labels)
+        if len(set(folders)) < len(folders):
+            output.note(f"The same run is given more than once: {', '.join(map(str, folders))}")
+        if target is not None:
+            _write(compared, folders, target)
     if as_json:
         output.write_json(_fields(compared))
     else:

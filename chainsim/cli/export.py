@@ -79,19 +79,22 @@ class _Source(NamedTuple):
 
 @contextmanager
 def _of_run(run: str) -> Iterator[_Source]:
+    from consensus.protocol import without_users_code
     from scenarios.keys import Keys
     from scenarios.market.genesis import make_genesis
 
     folder = run_folder.find(run)
-    scenario = load_recorded(folder)
+    with without_users_code():
+        scenario = load_recorded(folder)
     if (stored := folder / run_folder.GENESIS).is_file():  # a successor's isn't its scenario's
         yield _Source(folder, folder / run_folder.CHAIN, lambda: _read_genesis(stored))
         return
-    yield _Source(
-        folder,
-        folder / run_folder.CHAIN,
-        lambda: make_genesis(scenario, Keys(scenario.seed, "fast")),
-    )
+
+    @without_users_code()  # the exports read parties and currencies, and nothing of the protocol
+    def genesis() -> Genesis:
+        return make_genesis(scenario, Keys(scenario.seed, "fast"))
+
+    yield _Source(folder, folder / run_folder.CHAIN, genesis)
 
 
 def _read_genesis(path: Path) -> Genesis:

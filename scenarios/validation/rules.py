@@ -14,6 +14,7 @@ from typing import Any, Final
 import msgspec
 from msgspec.structs import replace
 
+from consensus.protocol import is_withheld
 from consensus.types import Bound, max_faulty
 from nodes.ledger.genesis import Genesis
 from scenarios.calendar.business_days import CLOCK_DAY_US
@@ -86,6 +87,10 @@ def problems(scenario: Scenario, invalid: Collection[str] = ()) -> list[Scenario
     files = ("genesis.balances.", "genesis.parties.")
     is_complete = not any(f"{path}.".startswith(files) for path in invalid)
     genesis, genesis_problems = checked_genesis(scenario, keys, is_complete=is_complete)
+    if whole(scenario.consensus) and is_withheld(scenario.consensus.protocol):
+        # Most other rules need the protocol's declaration, and a reader uses only the genesis.
+        needed = (*_validators(scenario), *genesis_problems)
+        return [error for error in needed if error.path not in invalid]
     matrix = _matrix(scenario)
     found = [
         *_validators(scenario),
