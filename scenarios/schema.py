@@ -65,6 +65,9 @@ class Calendar(Table, frozen=True, kw_only=True):
     """The longest time for which the operator keeps a day open after the close of ``hours``, while
     settlements of that day are outstanding. They then keep their value date. It must end by
     midnight, and a compressed day scales it. Left out: every day closes on time."""
+    held_up_after: Duration | None = None
+    """The length from which a wait counts in ``value_held_up``; a compressed day scales it. Left
+    out, or if it is shorter: the few seconds after which a settlement is ``delayed``."""
 
 
 @with_settings(Limits)

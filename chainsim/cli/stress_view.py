@@ -19,6 +19,8 @@ from chainsim.stress_testing.findings.analysis import Analysis
 from chainsim.stress_testing.findings.notes import notes
 from chainsim.stress_testing.findings.verdicts import losses_without_outage
 from chainsim.stress_testing.findings.wording import Wording, wordings
+from chainsim.stress_testing.page.method import limits
+from chainsim.text.prose import sentences
 
 TARGETS: Final = 5
 
@@ -48,6 +50,8 @@ def show_findings(
     if first.section.worst:
         console.print()
         _show_targets(console, first)
+    if clauses := limits(findings):
+        console.print(sentences(clauses))
     for gap in gaps:
         console.print(gap, style=STYLES["warning"])
     for note in notes(analysis.ranking):

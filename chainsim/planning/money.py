@@ -130,6 +130,16 @@ class Money(msgspec.Struct, frozen=True, kw_only=True):
         figure = self.figure(name, asset)
         return None if figure is None else figure.value
 
+    def is_briefly_held_up(self, asset: str) -> bool:
+        """Whether value was held up, but every wait lasted under a minute."""
+        hold_up = self.settlements.hold_up(asset)
+        return hold_up is not None and bool(hold_up.is_brief)
+
+    def lasting_hold_up(self, asset: str) -> int:
+        """The value held up; 0 if it is unknown, or if every wait lasted under a minute."""
+        hold_up = self.settlements.hold_up(asset)
+        return 0 if hold_up is None or hold_up.is_brief else hold_up.value_held_up
+
     def settled_within(self, asset: str) -> str:
         """A table's cell on how long the value of ``value_held_up`` was held up."""
         hold_up = self.settlements.hold_up(asset)

@@ -277,11 +277,12 @@ class Measurement:
             return table
         undisturbed = baseline.tables.settlements
         turns = turns_of(tables.requests, self._world.settings.patience_us, table.tolerance_us)
+        days = DayValues(undisturbed, valuation)
         table = replace(
             table,
             impacts=impacts(table, tables.requests, self._scenario, valuation),
             baseline_harm=undisturbed.total_harm,
-            hold_ups=hold_ups(table, DayValues(undisturbed, valuation), valuation, turns),
+            hold_ups=hold_ups(table, days, valuation, turns, self._scenario.calendar),
         )
         clock = clock_of(self._scenario)
         return replace(table, curves=tuple(curves(table, undisturbed, valuation, clock)))

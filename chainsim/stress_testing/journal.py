@@ -35,6 +35,8 @@ class Searched(msgspec.Struct, frozen=True):
     """The worst starts, each with its target."""
     sketched: int
     """The number of starts that were tried."""
+    beyond_budget: tuple[Target, ...] = ()
+    """The targets that have starts which the search could not afford."""
 
 
 class _Header(msgspec.Struct, frozen=True):

@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 
 from chainsim.planning.variation import Point, Row
 from chainsim.results.story.settings import Settings
-from chainsim.stress_testing.outages.planned import PlannedOutage, read_outage
+from chainsim.stress_testing.outages.planned import PlannedOutage, Target, read_outage
 from chainsim.stress_testing.outages.untried import Gap
 from chainsim.text.names import shown_node
 from scenarios.metrics import METRICS
@@ -22,13 +22,8 @@ MAX_ASSETS: Final = 4
 """The number of assets without a common rate that get their own findings and tables."""
 HELD_UP: Final = "value_held_up"
 DELAY: Final = "mean_delay"
-MONEY_TIE_BREAKERS: Final = (
-    BY_MONEY,
-    "value_failed",
-    HELD_UP,
-    "value_on_others",
-    "extra_liquidity",
-)
+HARM_TIE_BREAKERS: Final = (BY_MONEY, "value_failed")
+MINOR_TIE_BREAKERS: Final = (HELD_UP, "value_on_others", "extra_liquidity")
 TIE_BREAKERS: Final = ("time_down", "longest_wait")
 
 
@@ -51,6 +46,8 @@ class Background(NamedTuple):
     """The number of dishonest validators that the ledger tolerates, by remedy."""
     is_provisional: bool = False
     """Whether all rows are screened, and full runs are about to confirm the worst."""
+    beyond_budget: Collection[tuple[Point, Target]] = ()
+    """The targets that have starts which the search could not afford, each with its remedy."""
 
 
 class Ranking:
@@ -123,6 +120,11 @@ class Ranking:
         figure = row.figure(self.figure, asset)
         return figure is not None and figure.at_least
 
+    def is_beyond_budget(self, row: Row) -> bool:
+        """Whether a run's target may do more harm from a start that the search left out."""
+        outage = self.outage(row)
+        return (outage.remedy, outage.target) in self.background.beyond_budget
+
     def _order(self, rows: Sequence[Row], asset: str) -> list[Row]:
         return sorted(rows, key=lambda row: list(self.badness(row, asset)), reverse=True)
 
@@ -130,6 +132,9 @@ class Ranking:
         """Yield the ranking's figure and then the tie-breakers, so that higher is worse."""
         value = self.value(row, asset)
         yield value is not None
+        if self.figure == HELD_UP:
+            # A change of the leader can hold up the day's largest payment, but only for seconds.
+            yield row.money.lasting_hold_up(asset)
         yield -(value or 0) if self.metric.lower_is_worse else value or 0
         if self.figure == HELD_UP and value:
             # The figure ignores duration. A confirmed run keeps its estimate here: its latencies
@@ -138,7 +143,9 @@ class Ranking:
             yield round((row.estimate or row.money).amount(asset, DELAY) or 0, -6)
         if self.is_money:
             yield row.money.impact(asset).still_open
-            yield from (row.money.amount(asset, name) or 0 for name in MONEY_TIE_BREAKERS)
+            yield from (row.money.amount(asset, name) or 0 for name in HARM_TIE_BREAKERS)
+            yield row.money.lasting_hold_up(asset)
+            yield from (row.money.amount(asset, name) or 0 for name in MINOR_TIE_BREAKERS)
         # An outage of the grid may do its harm only by ending exactly at a deadline. A start of the
         # search is the last that catches an instruction, and so leaves the widest margin.
         yield self.outages[row.point].is_added if row.point in self.outages else False

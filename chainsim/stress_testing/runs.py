@@ -102,7 +102,14 @@ class Runs:
             if remedy not in dishonest:
                 bound = declared(scenario).fault_bound
                 dishonest[remedy] = max_byzantine(len(seats(scenario)), bound)
-        sketched = self._search.sketched if self._search else 0
+        search = self._search
+        background = Background(
+            sketched=search.sketched if search else 0,
+            has_equal_seeds=self._has_equal_seeds,
+            dishonest=dishonest,
+            is_provisional=is_provisional,
+            beyond_budget=frozenset(search.beyond_budget if search else ()),
+        )
         return Ranking(
             variants.figure,
             self.rows,
@@ -111,7 +118,7 @@ class Runs:
             asks_screening=asks_screening,
             untried=variants.untried,
             outages=variants.outages,
-            background=Background(sketched, self._has_equal_seeds, dishonest, is_provisional),
+            background=background,
             settings=Settings(written(self._tasks[0][0])),
         )
 

@@ -25,6 +25,7 @@ class Quoted(NamedTuple):
     worst: Row | None
     """The worst run by the figure that ranks the test."""
     hold_up: Row | None
+    """The largest hold-up in which anything waits for a minute or more."""
     failure: Row | None
     finish: Row | None
     overrun: Row | None
@@ -40,6 +41,14 @@ def by_setting(ranking: Ranking) -> list[list[Row]]:
     groups: dict[Point, list[Row]] = {}
     for row in ranking.rows:
         groups.setdefault(ranking.outage(row).remedy if has_money else (), []).append(row)
+    return list(groups.values())
+
+
+def by_target(ranking: Ranking, rows: Sequence[Row]) -> list[list[Row]]:
+    """The runs of each target."""
+    groups: dict[Target, list[Row]] = {}
+    for row in rows:
+        groups.setdefault(ranking.outage(row).target, []).append(row)
     return list(groups.values())
 
 
@@ -61,7 +70,7 @@ def quoted(ranking: Ranking, rows: Sequence[Row], asset: str) -> Quoted:
     by_hold_up = Ranking(HELD_UP, (), outages=ranking.outages)
 
     def hold_up(row: Row) -> tuple[int, ...]:
-        return row.money.amount(asset, HELD_UP) or 0, *by_hold_up.badness(row, asset)
+        return row.money.lasting_hold_up(asset), *by_hold_up.badness(row, asset)
 
     def failure(row: Row) -> tuple[int, ...]:
         # If the largest hold-up fails as much as any outage, both findings quote that one.

@@ -2,9 +2,10 @@
 
 Value is held up from when it settles without the faults until it settles with them, or for ever.
 No deadline enters this rule, so an outage counts whether or not it touches the close. A wait
-begins to count once it exceeds the threshold for "delayed". A payment that arrives while a backlog
-drains within seconds therefore doesn't add to that backlog's peak. Nor does a wait count that only
-the simulator's order of steps causes (``turns``).
+begins to count once it exceeds the threshold for "delayed", or ``calendar.held_up_after`` if that
+is longer. A payment that arrives while a backlog drains within seconds therefore doesn't add to
+that backlog's peak. Nor does a wait count that only the simulator's order of steps causes
+(``turns``).
 
 Each business is compared by itself. A bid that takes the place of another therefore makes up for
 it, but a payment that settles early doesn't make up for another one that waits.
@@ -18,12 +19,19 @@ from itertools import chain, count
 from math import lcm
 from typing import Final, NamedTuple
 
+from msgspec.structs import replace
+
 from chainsim.results.money.harm import business_of
+from chainsim.results.money.summary.row_wording import FULL_DAY_US
 from chainsim.results.money.summary.values import HoldUp
 from chainsim.results.money.table import SettlementTable
 from chainsim.results.money.turns import Turns
 from chainsim.results.money.valuation import Valuation
 from chainsim.results.spans import NEVER_US
+from scenarios.schema import Calendar
+
+BRIEF_US: Final = 60_000_000
+"""A hold-up is brief if all its waits are shorter than this, on the market's clock."""
 
 _Flow = list[tuple[int, int]]
 """(time, amount) of each settlement of one business in one asset."""
@@ -36,6 +44,37 @@ class Wait(NamedTuple):
     until_us: int
     asset: str
     minor: int
+
+
+class HoldUpRule:
+    """Decides which waits count as held up, for full runs, screening and the search alike."""
+
+    def __init__(self, calendar: Calendar, tolerance_us: int) -> None:
+        """``tolerance_us`` is the longest wait that is normal."""
+        stated_us = (calendar.held_up_after or 0) * calendar.day // FULL_DAY_US
+        self.after_us: Final = max(tolerance_us, stated_us)
+        """The time for which value must have waited before it counts."""
+        self.brief_us: Final = BRIEF_US * calendar.day // FULL_DAY_US
+
+    def counts(self, from_us: int, until_us: int) -> bool:
+        """Whether a wait is long enough to count at any moment."""
+        return until_us - from_us > self.after_us
+
+    def peak(self, waits: Iterable[tuple[int, int, int]]) -> tuple[int, int]:
+        """The most value that is held up at one moment, and the first such moment. Each wait is
+        given as (start, end, value)."""
+        changes = Counter[int]()
+        for from_us, until_us, value in waits:
+            if self.counts(from_us, until_us):
+                changes[from_us + self.after_us] += value
+                changes[until_us] -= value
+        waiting = peak = peak_us = 0
+        for at_us in sorted(changes):
+            waiting += changes[at_us]
+            if waiting > peak:
+                peak = waiting
+                peak_us = at_us
+        return peak, peak_us
 
 
 class DayValues:
@@ -70,28 +109,28 @@ def hold_ups(
     days: DayValues,
     valuation: Valuation,
     turns: Turns,
+    calendar: Calendar,
     more: Iterable[Wait] = (),
 ) -> tuple[HoldUp, ...]:
     """The hold-up in the home currency, and in each other affected asset that has no rate to it.
     ``table`` is joined with that of the run without faults, which has these ``days``. ``more``
     has the waits of payments that the table lacks."""
+    rule = HoldUpRule(calendar, table.tolerance_us)
     waits = defaultdict[str, list[Wait]](list, {valuation.home: []})
     for wait in chain(more, _waits_in(table, valuation)):
-        if not turns.explain(wait.from_us, wait.until_us):
+        period = wait.from_us, wait.until_us
+        if rule.counts(*period) and not turns.explain(*period):
             waits[valuation.unit_of(wait.asset)].append(wait)
     return tuple(
-        _hold_up(unit, waits[unit], days, valuation, table.tolerance_us)
-        for unit in valuation.ordered(waits)
+        _hold_up(unit, waits[unit], days, valuation, rule) for unit in valuation.ordered(waits)
     )
 
 
 def _waits_in(table: SettlementTable, valuation: Valuation) -> Iterator[Wait]:
-    """Yield the waits of a table's rows that exceed the threshold."""
+    """Yield the waits of a table's rows, however short they are."""
     expected, actual = _flows(table, valuation)
     for (business, asset), flow in expected.items():
-        for wait in _waits(asset, flow, actual.get((business, asset), [])):
-            if wait.until_us - wait.from_us > table.tolerance_us:
-                yield wait
+        yield from _waits(asset, flow, actual.get((business, asset), []))
 
 
 def _flows(
@@ -131,15 +170,15 @@ def _waits(asset: str, expected: _Flow, actual: _Flow) -> Iterator[Wait]:
 
 
 def _hold_up(
-    unit: str, waits: Sequence[Wait], days: DayValues, valuation: Valuation, threshold_us: int
+    unit: str, waits: Sequence[Wait], days: DayValues, valuation: Valuation, rule: HoldUpRule
 ) -> HoldUp:
     if not waits:
         return HoldUp(asset=unit)
-    peak_us = _peak_us(waits, valuation, threshold_us)
-    at_peak = [wait for wait in waits if wait.from_us + threshold_us <= peak_us < wait.until_us]
+    peak_us = _peak_us(waits, valuation, rule)
+    at_peak = [wait for wait in waits if wait.from_us + rule.after_us <= peak_us < wait.until_us]
     endless = [wait for wait in at_peak if wait.until_us == NEVER_US]
     settled = [wait for wait in at_peak if wait.until_us != NEVER_US]
-    return HoldUp(
+    hold_up = HoldUp(
         asset=unit,
         value_held_up=_value(at_peak, valuation),
         peak_us=peak_us,
@@ -148,24 +187,21 @@ def _hold_up(
         never_settled=_value(endless, valuation),
         day_value=days.at(peak_us, unit),
     )
+    # The waits at the peak are not enough to decide this: a smaller amount may wait for hours.
+    if all(wait.until_us - wait.from_us < rule.brief_us for wait in waits):
+        return replace(hold_up, is_brief=True)
+    return hold_up
 
 
-def _peak_us(waits: Sequence[Wait], valuation: Valuation, threshold_us: int) -> int:
+def _peak_us(waits: Sequence[Wait], valuation: Valuation, rule: HoldUpRule) -> int:
     """The first moment at which the most value waits."""
     # Whole weights in the ratio of the rates are exact, and much faster to add than fractions.
     rates = {asset: valuation.worth(1, asset) for asset in {wait.asset for wait in waits}}
     scale = lcm(*(rate.denominator for rate in rates.values()))
     weights = {asset: int(rate * scale) for asset, rate in rates.items()}
-    changes = Counter[int]()
-    for wait in waits:
-        changes[wait.from_us + threshold_us] += wait.minor * weights[wait.asset]
-        changes[wait.until_us] -= wait.minor * weights[wait.asset]
-    waiting = peak = peak_us = 0
-    for at_us in sorted(changes):
-        waiting += changes[at_us]
-        if waiting > peak:
-            peak = waiting
-            peak_us = at_us
+    _, peak_us = rule.peak(
+        (wait.from_us, wait.until_us, wait.minor * weights[wait.asset]) for wait in waits
+    )
     return peak_us
 
 

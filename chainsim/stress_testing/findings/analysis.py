@@ -113,6 +113,7 @@ class Analysis:
             value_late=row.money.amount(asset, "value_late"),
             halt_us=row.halt_us,
             is_pair=self.ranking.outage(row).is_pair,
+            is_beyond_budget=self.ranking.is_beyond_budget(row),
         )
 
     def _fault(self, row: Row) -> Fault | None:
@@ -153,6 +154,7 @@ class Analysis:
         lengths_us = {fault.for_ if isinstance(fault, Crash) else None for fault in faults}
         is_uniform = len(lengths_us) == 1 and all(targets) and not self._names_remedy
         hours = self.scenario.calendar.hours
+        beyond_budget = [self._target(row) for row in rows if ranking.is_beyond_budget(row)]
         return Scope(
             outages=len(rows),
             peaks=len(rows) - len(grid),
@@ -168,6 +170,8 @@ class Analysis:
             pairs=pairs,
             starts_tried=ranking.background.sketched,
             has_equal_seeds=ranking.background.has_equal_seeds,
+            beyond_budget=tuple(dict.fromkeys(beyond_budget)),
+            held_up_after_us=self.scenario.calendar.held_up_after,
         )
 
     def _section(self, asset: str) -> Section:
@@ -180,7 +184,9 @@ class Analysis:
             worst_runs.setdefault(self._target(row), row)
         critical: dict[str, str | None] = {}
         for rows in by_sample(self.ranking, self.rows) if self._scope.samples > 1 else ():
-            worst = quoted(self.ranking, rows, asset).worst
+            sample = quoted(self.ranking, rows, asset)
+            # The worst run by hold-up may be a brief one, which makes no target critical.
+            worst = sample.hold_up if self.ranking.figure == HELD_UP else sample.worst
             critical[self._sample(rows[0])] = self._target(worst) if worst else None
         return Section(
             asset=asset or next(iter(self.rows[0].money.assets), ""),
@@ -191,6 +197,7 @@ class Analysis:
             overrun=self._finish(own.overrun, asset) if own.overrun else None,
             targets=tuple(self.outage(row, asset) for row in worst_runs.values()),
             critical=critical,
+            has_brief_hold_ups=any(row.money.is_briefly_held_up(asset) for row in self.rows),
         )
 
     def _optional(self, row: Row | None, asset: str) -> Outage | None:
@@ -206,7 +213,7 @@ class Analysis:
         largest = row.money.amount(asset, HELD_UP) or 0
         equals = {}
         for other in self.rows:
-            if 100 * (other.money.amount(asset, HELD_UP) or 0) >= 99 * largest:
+            if 100 * other.money.lasting_hold_up(asset) >= 99 * largest:
                 equals[self._target(other)] = other
         del equals[self._target(row)]
         if self.ranking.outage(row).is_institution:
@@ -261,6 +268,7 @@ class Analysis:
                 setting=setting,
                 hold_up=self._optional(own.hold_up, asset),
                 failure=self._optional(own.failure, asset),
+                is_beyond_budget=any(map(self.ranking.is_beyond_budget, rows)),
             )
 
 

@@ -37,6 +37,8 @@ class Outage(msgspec.Struct, frozen=True, kw_only=True):
     value_late: int | None
     halt_us: int
     is_pair: bool = False
+    is_beyond_budget: bool = False
+    """Whether the search left out starts of this target, whose worst harm may thus be larger."""
 
 
 class Quorum(msgspec.Struct, frozen=True):
@@ -48,7 +50,7 @@ class Quorum(msgspec.Struct, frozen=True):
 
 
 class LargestHoldUp(msgspec.Struct, frozen=True, kw_only=True):
-    """The outage with the highest ``value_held_up``."""
+    """The outage with the highest ``value_held_up``, unless all its waits last under a minute."""
 
     outage: Outage
     quorum: Quorum
@@ -99,6 +101,8 @@ class Section(msgspec.Struct, frozen=True, kw_only=True):
     """The worst outage of each target, the worst first."""
     critical: dict[str, str | None]
     """With several days or seeds, the worst target of each; None if nothing harms it."""
+    has_brief_hold_ups: bool = False
+    """Whether any outage holds up value only for less than a minute, and so gets no finding."""
 
 
 class Remedy(msgspec.Struct, frozen=True, kw_only=True):
@@ -107,6 +111,8 @@ class Remedy(msgspec.Struct, frozen=True, kw_only=True):
     setting: Setting
     hold_up: Outage | None
     failure: Outage | None
+    is_beyond_budget: bool = False
+    """Whether the search left out starts under this setting, so that more may fail."""
 
 
 class Scope(msgspec.Struct, frozen=True, kw_only=True):
@@ -134,6 +140,11 @@ class Scope(msgspec.Struct, frozen=True, kw_only=True):
     """The number of starts among which the search has chosen the added ones."""
     has_equal_seeds: bool = False
     """Whether several seeds replay the same business, and so count as one sample."""
+    beyond_budget: tuple[str, ...] = ()
+    """The targets with starts that the search could not afford. If there are any, the largest
+    failure is a lower bound."""
+    held_up_after_us: int | None = None
+    """The scenario's ``calendar.held_up_after``, if it has one."""
 
 
 class Findings(msgspec.Struct, frozen=True, kw_only=True):

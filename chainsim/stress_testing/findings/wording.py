@@ -68,7 +68,7 @@ class Wording:
         """The main finding, and the largest failure if there is one."""
         worst = self.section.worst
         if self._findings.ranked_by == HELD_UP:
-            nothing = f"{self._no_outage} holds up any {self.section.asset}"
+            nothing = f"{self._no_outage} holds up any {self.section.asset}{self._shortest_wait()}"
             return sentences(self._harms()) or sentences([nothing])
         if all(outage.value is None for outage in self.section.targets):
             return sentences([f"{self.figure_name} is unknown", *self._harms()])
@@ -78,6 +78,18 @@ class Wording:
             return f"The {self._extreme} {self.figure_name} is {self.figure(worst)}."
         figure = f"{self.figure_name} is {self._extreme} in {self._outage_of(worst)}"
         return sentences([f"{figure}: {self.figure(worst)}"])
+
+    def _shortest_wait(self) -> str:
+        """The limit that a sentence needs if it denies any hold-up; empty if there is none."""
+        if self.section.has_brief_hold_ups:
+            return " for as long as a minute"
+        after_us = self._findings.scope.held_up_after_us
+        return f" for more than {long_duration(after_us)}" if after_us else ""
+
+    def _largest_failure(self, outage: Outage) -> str:
+        """The amount of the largest failure, which a start beyond the budget may exceed."""
+        amount = self.amount(outage.value_failed)
+        return f"at least {amount}" if self._findings.scope.beyond_budget else amount
 
     def _outage_of(self, outage: Outage) -> str:
         length_us = self._findings.scope.length_us
@@ -95,7 +107,7 @@ class Wording:
             subject = f"an outage of {failure.outage.target}"
             if largest and failure.outage.target == largest.target:
                 subject = "it" if failure.outage == largest else "at another time, it"
-            yield f"{subject} makes {self.amount(failure.outage.value_failed)} fail to settle"
+            yield f"{subject} makes {self._largest_failure(failure.outage)} fail to settle"
 
     def _share(self, held: HoldUp) -> str:
         amount = self.amount(held.value_held_up)
@@ -129,7 +141,8 @@ class Wording:
         heading = "Largest hold-up"
         finding = self.section.hold_up
         if finding is None or (held := finding.outage.hold_up) is None:
-            return self._empty(heading, "delays a settlement", self._other_halts(None))
+            predicate = f"delays a settlement{self._shortest_wait()}"
+            return self._empty(heading, predicate, self._other_halts(None))
         outage = finding.outage
         reason = [reasons.of_hold_up(finding), self._wait(outage, held)]
         if finding.equals:
@@ -198,7 +211,7 @@ class Wording:
         context = [f"something fails in {finding.failing_outages:,} of the {outages}"]
         if finding.are_all_at_auctions:
             context.append("each of these overlaps an auction's bidding or settlement")
-        amount = self.amount(finding.outage.value_failed)
+        amount = self._largest_failure(finding.outage)
         return Statement(
             heading, amount, _named(finding.outage), sentences(reason), sentences(context), True
         )
@@ -242,6 +255,8 @@ class Wording:
             hold_up = f"{marked(self.amount(held.value_held_up), outage)} ({case})"
         if outage := remedy.failure:
             amount = marked(self.amount(outage.value_failed), outage)
+            if remedy.is_beyond_budget:
+                amount = f"at least {amount}"
             failure = f"{amount} ({outage.target}, {outage.when})"
         return hold_up, failure
 

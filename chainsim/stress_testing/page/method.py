@@ -5,14 +5,17 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import chain
+from typing import Final
 
 from chainsim.planning.variation import Point
 from chainsim.report.narrative import ASSUMED
 from chainsim.results.story.names import city_name
 from chainsim.stress_testing.findings.analysis import Analysis
 from chainsim.stress_testing.findings.labels import Axes, cases, labels, other_settings
+from chainsim.stress_testing.findings.values import Findings
 from chainsim.stress_testing.outages.key_times import auction_times
-from chainsim.stress_testing.ranking import Ranking
+from chainsim.stress_testing.ranking import HELD_UP, Ranking
+from chainsim.stress_testing.search.worst import BUDGET_STEPS
 from chainsim.text.moments import clock_of
 from chainsim.text.prose import first_few, listed, sentences
 from chainsim.text.quantities import long_duration, plural
@@ -25,6 +28,9 @@ from scenarios.workload.intraday_credit import NO_CREDIT, IntradayCredit
 from scenarios.workload.log import Log
 from scenarios.workload.script import Script
 from scenarios.workload.transfers import Transfers
+
+NAMED_TARGETS: Final = 3
+"""The largest number of targets that a sentence names instead of counting them."""
 
 
 def basis(analysis: Analysis) -> str:
@@ -40,6 +46,7 @@ def basis(analysis: Analysis) -> str:
         clauses.append(
             "an untested start may be worse and, if cash is scarce, put another institution first"
         )
+    clauses += limits(findings)
     if screened := sum(row.is_screened for row in analysis.rows):
         others = plural(screened, "outage")
         if findings.is_complete and not analysis.ranking.background.is_provisional:
@@ -58,6 +65,22 @@ def basis(analysis: Analysis) -> str:
             "amounts are gross values, not financial losses",
         ]
     return sentences([*clauses, "details and the method follow on the next sheets"])
+
+
+def limits(findings: Findings) -> list[str]:
+    """Clauses on the waits that count, and on the starts that the search left out."""
+    scope = findings.scope
+    clauses = []
+    if scope.held_up_after_us:
+        length = long_duration(scope.held_up_after_us)
+        clauses.append(f"value counts as held up once it has waited {length}")
+    if names := scope.beyond_budget:
+        who = listed(list(names)) if len(names) <= NAMED_TARGETS else plural(len(names), "target")
+        clauses.append(
+            f"the search could try only some starts of {who}, so the worst cases are at least as "
+            "large as shown"
+        )
+    return clauses
 
 
 def _credit(scenarios: Iterable[Scenario]) -> str:
@@ -148,6 +171,15 @@ def assumptions(ranking: Ranking, scenarios: Mapping[Point, Scenario]) -> Iterat
         f"Outages are ranked by {ranking.metric.label or ranking.figure} "
         f"({ranking.metric.plain_meaning})."
     )
+    if ranking.figure == HELD_UP:
+        yield (
+            "An outage whose waits all last under a minute ranks below those that do longer harm."
+        )
+    if ranking.background.beyond_budget:
+        yield (
+            f"The search has a budget of {BUDGET_STEPS:,} simulated steps for each target. Beyond "
+            "it, a rough model of the payment queue chooses the starts."
+        )
     yield _network(used)
     if any(".desk" in setting for point in scenarios for setting in point):
         yield "An institution's “own system” sends its instructions. Its validator keeps running."

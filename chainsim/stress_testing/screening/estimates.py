@@ -164,7 +164,9 @@ class Undisturbed:
             overruns=overruns(table, self._valuation),
             baseline_harm=self._harm,
             baseline_queued=self._queued,
-            hold_ups=hold_ups(table, self._days, self._valuation, turns, punctual.waits),
+            hold_ups=hold_ups(
+                table, self._days, self._valuation, turns, scenario.calendar, punctual.waits
+            ),
         )
 
     def _run_until_recovered(self, market: Market, served_us: int) -> int:

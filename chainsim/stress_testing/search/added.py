@@ -16,8 +16,8 @@ from chainsim.stress_testing.outages.planned import PlannedOutage, Target
 from chainsim.stress_testing.outages.variants import Variants
 from chainsim.stress_testing.ranking import HELD_UP, MAX_ASSETS, Ranking
 from chainsim.stress_testing.screening.rows import Screening, Screenings
-from chainsim.stress_testing.search.worst import Pick, finalist_count, finalists
-from chainsim.stress_testing.selection import quoted
+from chainsim.stress_testing.search.worst import Pick, finalists
+from chainsim.stress_testing.selection import by_target, quoted
 from scenarios.faults import Fault
 from scenarios.metrics import MONEY_FIGURES
 
@@ -44,6 +44,8 @@ class OutageSearch:
         self._figure: Final = variants.figure if variants.figure in MONEY_FIGURES else HELD_UP
         self.sketched = 0
         """The number of starts that were tried under the first setting."""
+        self.beyond_budget: Final = set[tuple[Point, Target]]()
+        """The targets that have starts which the search could not afford, each with its remedy."""
 
     def added(self, outages: Sequence[PlannedOutage], seed: int) -> list[PlannedOutage]:
         """The worst outages of the targets among these ``outages``, which are all of one day. Each
@@ -55,6 +57,7 @@ class OutageSearch:
         for remedy, examples in settings.items():
             searched = self._searched(examples, seed)
             picks.update(dict.fromkeys(searched.picks))
+            self.beyond_budget.update((remedy, target) for target in searched.beyond_budget)
             if remedy == outages[0].remedy:
                 self.sketched += searched.sketched
         added = []
@@ -77,7 +80,7 @@ class OutageSearch:
         scenario = replace(scenarios[first.point()], seed=seed)
         screening = self._screenings.of(scenario, first.settings)
         with gc_disabled():
-            picks, sketched = finalists(
+            found = finalists(
                 screening,
                 faults,
                 self._figure or HELD_UP,
@@ -86,9 +89,10 @@ class OutageSearch:
                 lambda: self._report(0),
                 lambda: self._report(1),
             )
-        if picks and finalist_count(screening) > 1:
-            picks = list(dict.fromkeys(self._winners(screening, faults, picks)))
-        searched = Searched(*key, tuple(picks), sketched)
+        picks = dict.fromkeys(found.chosen)
+        if found.to_screen:
+            picks.update(dict.fromkeys(self._winners(screening, faults, found.to_screen)))
+        searched = Searched(*key, tuple(picks), found.tried, tuple(found.beyond_budget))
         if self._journal:
             self._journal.add_search(searched)
         return searched
@@ -96,7 +100,8 @@ class OutageSearch:
     def _winners(
         self, screening: Screening, faults: Mapping[Target, Fault], picks: Sequence[Pick]
     ) -> Iterator[Pick]:
-        """Screen the finalists. Yield the worst of each target, and those that would be quoted."""
+        """Screen the finalists. Yield the worst and the largest failure of each target, and those
+        that would be quoted."""
         market = screening.setup.scenario
         tasks = {}
         outages = {}
@@ -110,9 +115,11 @@ class OutageSearch:
         ranking = Ranking(self._figure or HELD_UP, [rows[n] for n in tasks], outages=outages)
         pick_of = {point: picks[number] for number, (_, point) in tasks.items()}
         for asset in ranking.assets[:MAX_ASSETS]:
-            worst: dict[Target, Row] = {}
-            for row in ranking.orders[asset]:
-                if ranking.value(row, asset):
-                    worst.setdefault(ranking.outage(row).target, row)
-            for row in filter(None, (*worst.values(), *quoted(ranking, ranking.rows, asset))):
+            winners: list[Row | None] = []
+            for own in by_target(ranking, ranking.orders[asset]):
+                if ranking.value(own[0], asset):
+                    winners.append(own[0])
+                winners.append(quoted(ranking, own, asset).failure)
+            winners += quoted(ranking, ranking.rows, asset)
+            for row in filter(None, winners):
                 yield pick_of[row.point]

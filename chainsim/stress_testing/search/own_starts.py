@@ -1,8 +1,8 @@
-"""Lists the starts just before a target's own instructions, and chooses among too many."""
+"""Lists the starts at which a target's outage may be at its worst, and chooses among too many."""
 
 from __future__ import annotations
 
-from bisect import bisect_right
+from bisect import bisect_left, bisect_right
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from fractions import Fraction
@@ -24,6 +24,8 @@ ROUNDS_BESIDE: Final = 3
 tried. A knock-on effect often needs one payment that crosses no share of the value."""
 KEY_SHARE: Final = 10
 """Deadlines and each close get one start for every so many that the value as a whole gets."""
+BEFORE_DEADLINE_US: Final = 10_000_000
+"""The time by which an outage ends before a deadline, so that its backlog still meets it."""
 
 
 class Instruction(NamedTuple):
@@ -95,10 +97,22 @@ class Timing:
         # It is taken only if a second earlier it would no longer last until the close.
         last_us = at_us if at_us + length_us in self.closes_us else at_us - 1
         last_us = min(last_us, until_us - 1)
-        moment = self._clock.moment(max(last_us, 0))
-        assert moment is not None, "a stress test has real days"
-        start_us = max(opening_us, last_us - moment.microsecond)
+        start_us = max(opening_us, self._whole_second(last_us))
         return start_us if at_us < start_us + length_us else None
+
+    def ending_before(self, deadline_us: int, length_us: int) -> int | None:
+        """The start of an outage that ends just before a deadline; None if none may start then."""
+        start_us = deadline_us - BEFORE_DEADLINE_US - length_us
+        begun = bisect_right(self._openings_us, start_us)
+        if not begun:
+            return None
+        opening_us, until_us = self._periods[begun - 1]
+        return max(opening_us, self._whole_second(start_us)) if start_us < until_us else None
+
+    def _whole_second(self, at_us: int) -> int:
+        moment = self._clock.moment(max(at_us, 0))
+        assert moment is not None, "a stress test has real days"
+        return at_us - moment.microsecond
 
 
 def own_starts(
@@ -123,6 +137,35 @@ def own_starts(
             is_payment=all(each.is_payment for each in first),
         )
         starts.append(start)
+    return starts
+
+
+def deadline_starts(
+    instructions: Iterable[Instruction], own: Sequence[Start], timing: Timing, length_us: int
+) -> list[Start]:
+    """The starts from which an outage ends just before a deadline, in order of time.
+
+    The payment with that deadline then still takes its cash, which a larger one may lack. It can be
+    any party's, since it may wait for the target's money. Each start has that payment's weight.
+    """
+    own_us = [start.at_us for start in own]
+    totals = Counter[str]()
+    by_start = defaultdict[int, list[Instruction]](list)
+    for instruction in instructions:
+        if instruction.deadline_us is None or not instruction.value:
+            continue
+        start_us = timing.ending_before(instruction.deadline_us, length_us)
+        if start_us is None:
+            continue
+        # The outage must withhold something of the target's before the deadline.
+        first = bisect_left(own_us, start_us)
+        if first < len(own_us) and own_us[first] < start_us + length_us:
+            by_start[start_us].append(instruction)
+            totals[instruction.unit] += instruction.value
+    starts = []
+    for start_us, due in sorted(by_start.items()):
+        weight = sum(each.value / totals[each.unit] for each in due)
+        starts.append(Start(start_us, weight, misses_deadline=False, is_payment=True))
     return starts
 
 

@@ -15,6 +15,7 @@ from typing import Final, Literal
 
 import msgspec
 
+from chainsim.results.money.held_up import HoldUpRule
 from chainsim.results.money.valuation import Valuation
 from chainsim.results.spans import NEVER_US, Spans
 from chainsim.stress_testing.screening.estimates import Undisturbed
@@ -41,6 +42,8 @@ MAX_BLOCKS: Final = 20_000
 block therefore has several steps, and the queue is searched only at its end."""
 _CREDIT: Final = ("CREDIT_DRAW", "CREDIT_REPAY")
 """The receipts that move cash, but settle no business."""
+_MODELLED: Final = ("PAYMENT_QUEUE", "DAY_OPEN", "FX_FIX", "NOOP")
+"""The steps that a sketch carries out itself, or that move no money. It only replays the others."""
 
 
 class _Payment(PlainPayment, frozen=True, gc=False):
@@ -131,13 +134,18 @@ class Sketch:
         genesis: Genesis,
         valuation: Valuation,
         closes_us: Sequence[int],
+        rule: HoldUpRule,
     ) -> None:
+        self._rule: Final = rule
         self._closes_us: Final = closes_us
         steps: list[_Step] = [*_payments(baseline, valuation), *_moves(baseline, valuation)]
         steps.sort(key=attrgetter("at_us"))
         self._steps: Final[list[_Step]] = [
             msgspec.structs.replace(step, position=position) for position, step in enumerate(steps)
         ]
+        is_modelled = all(step.type in _MODELLED for step in baseline.requests.planned)
+        self.is_reliable: Final = is_modelled and len(steps) <= MAX_STEPS
+        """Whether a try carries out all business to the end, and so can tell what fails."""
         self._times_us: Final = [step.at_us for step in steps]
         self._stride: Final = len(steps) // CHECKPOINTS + 1
         self._checkpoints: Final[list[tuple[dict[Holding, int], list[_Payment]]]] = []
@@ -170,11 +178,12 @@ class Sketch:
             run.play(backlog, absent, start_us + since_us)
             run.play(self._steps[played:last], absent)
         end_us = start_us + edges_us[-1]
-        # The hold-up is decided by now, unless something has failed or is about to.
+        # The hold-up is decided by now, unless something has failed or is about to. The backlog
+        # can still make a later payment fail, which only a reliable sketch is asked to find.
         self._fail_overdue(run, end_us)
         until_us = end_us
         has_lost = any(self._undisturbed_us[position] != NEVER_US for position in run.failed)
-        if has_lost and last < first + MAX_STEPS:
+        if self.is_reliable or (has_lost and last < first + MAX_STEPS):
             backlog, run.withheld = run.withheld, []
             run.play(backlog, from_us=end_us)
             run.play(self._steps[last : first + MAX_STEPS])
@@ -192,14 +201,13 @@ class Sketch:
     def _measured(self, run: _Run, end_us: int, until_us: int) -> Harm:
         """Compare a run that was followed up to ``until_us`` with the undisturbed one."""
         harm = Counter[tuple[Measure, str]]()
-        changes = defaultdict[str, Counter[int]](Counter)
+        waits = defaultdict[str, list[tuple[int, int, int]]](list)
         for position, settled_us in run.settled_us.items():
             step, expected_us = self._steps[position], self._undisturbed_us[position]
             if settled_us <= expected_us or not step.value:
                 continue
             if expected_us < until_us:
-                changes[step.unit][expected_us] += step.value
-                changes[step.unit][settled_us] -= step.value
+                waits[step.unit].append((expected_us, settled_us, step.value))
             close_us, finish_us = self._close_after(step.at_us), min(settled_us, end_us)
             if position in run.failed or settled_us == until_us == NEVER_US:
                 harm["failed", step.unit] += step.value
@@ -208,11 +216,10 @@ class Sketch:
                 harm["late", step.unit] += step.value
                 harm["failed or late", step.unit] += step.value
                 harm["finish", step.unit] = max(harm["finish", step.unit], finish_us - close_us + 1)
-        for unit, own in changes.items():
-            held = 0
-            for at_us in sorted(own):
-                held += own[at_us]
-                harm["held up", unit] = max(harm["held up", unit], held)
+        for unit, own in waits.items():
+            held, _ = self._rule.peak(own)
+            if held:
+                harm["held up", unit] = held
         return dict(harm)
 
     def _close_after(self, at_us: int) -> int:

@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 
 import msgspec
 
+from chainsim.results.money.held_up import HoldUpRule
 from chainsim.results.money.valuation import Valuation
 from chainsim.results.spans import Spans
 from chainsim.runs.forks import Forks
@@ -15,10 +16,12 @@ from chainsim.stress_testing.outages.planned import CITY, Target
 from chainsim.stress_testing.outages.variants import MINUTE_US
 from chainsim.stress_testing.screening.rows import Screening
 from chainsim.stress_testing.search.own_starts import (
+    KEY_SHARE,
     ROUNDS_BESIDE,
     Start,
     Timing,
     beside_worst,
+    deadline_starts,
     first_choice,
     instructions_of,
     own_starts,
@@ -27,6 +30,9 @@ from chainsim.stress_testing.search.own_starts import (
 from chainsim.stress_testing.search.sketch import Harm, Measure, Sketch
 from scenarios.faults import Fault
 
+BUDGET_STEPS: Final = 400_000
+"""Where the sketch is not reliable, all of a target's starts are screened if their number times the
+plan's length is at most this."""
 MIN_SKETCHES: Final = 50
 SKETCHED_STEPS: Final = 300_000
 """A target's starts are sketched until their number times the plan's length reaches this."""
@@ -35,10 +41,10 @@ SCREENED_STEPS: Final = 12_000
 """The same limit for the best starts by the ranked measure, among which screening decides."""
 SIDE_SHARE: Final = 3
 """Each other kind of start has one finalist for every so many of those."""
-QUOTED: Final[tuple[Measure, ...]] = ("held up", "failed", "late", "finish")
+QUOTED: Final[tuple[Measure, ...]] = ("held up", "late", "finish")
 LEADERS: Final = 2
-"""The findings quote only the worst target by each measure. A sketch may err, so this many cities,
-and as many other targets, get a row."""
+"""The findings quote only the worst target by each of those measures. A sketch may err, so this
+many cities, and as many other targets, get a row."""
 MEASURE_OF: Final[dict[str, Measure]] = {
     "value_failed": "failed",
     "value_unsettled": "failed",
@@ -55,18 +61,30 @@ Pick = tuple[Target, int]
 
 
 class Finalists(NamedTuple):
-    """The starts that are worth a screened run, and the number that were sketched to find them."""
+    """The starts that may become rows."""
 
-    picks: list[Pick]
-    sketched: int
+    to_screen: list[Pick]
+    """The starts among which screening decides."""
+    chosen: list[Pick]
+    """The starts that the sketch alone has chosen, because screening is too dear or impossible."""
+    tried: int
+    """The number of starts that were considered."""
+    beyond_budget: list[Target]
+    """The targets with starts that neither screening nor a reliable sketch gets to try."""
 
 
 class _Tried(msgspec.Struct, frozen=True):
-    """The sketches of one target."""
+    """The sketches of one target; it has none if all its starts are to be screened."""
 
     harms: dict[int, Harm]
     unsure_us: list[int]
-    """Starts before bids, trades and operators' steps, whose harm a sketch may miss."""
+    """The starts whose harm a sketch may miss, and which are therefore finalists in any case."""
+    is_beyond_budget: bool = False
+
+    @property
+    def count(self) -> int:
+        """The number of starts that are tried in either way."""
+        return len({*self.harms, *self.unsure_us})
 
     def best(self, key: tuple[Measure, str], count: int) -> list[int]:
         """The starts with most harm by one measure in one unit, if they have any."""
@@ -104,8 +122,19 @@ def finalists(
             forks.start(partial(search.tried, _unserved(screening, fault)), partial(keep, target))
         forks.wait()
     ordered = {target: results[target] for target in faults}
-    picks = dict.fromkeys(search.picks(ordered))
-    return Finalists(list(picks), sum(len(tried.harms) for tried in results.values()))
+    to_screen, chosen = [], []
+    has_rivals = finalist_count(screening) > 1
+    for target, start_us in dict.fromkeys(search.picks(ordered)):
+        if has_rivals or not results[target].harms:
+            to_screen.append((target, start_us))
+        else:
+            chosen.append((target, start_us))
+    return Finalists(
+        to_screen,
+        chosen,
+        tried=sum(tried.count for tried in results.values()),
+        beyond_budget=[target for target, tried in ordered.items() if tried.is_beyond_budget],
+    )
 
 
 def _unserved(screening: Screening, fault: Fault) -> dict[str, Spans]:
@@ -129,6 +158,14 @@ def _unserved(screening: Screening, fault: Fault) -> dict[str, Spans]:
     return unserved
 
 
+class _Absence(NamedTuple):
+    """The starts for those of a target's parties that are away for at least ``length_us``."""
+
+    length_us: int
+    own: list[Start]
+    before_deadlines: list[Start]
+
+
 class _Search:
     """The sketch of a market, and the rules by which its starts are chosen."""
 
@@ -138,15 +175,27 @@ class _Search:
         self._ranked: Final = ranked
         self._timing: Final = Timing(setup.scenario, latest_us)
         self._instructions: Final = instructions_of(setup.plan, valuation)
+        rule = HoldUpRule(setup.scenario.calendar, screening.baseline.table.tolerance_us)
         self._sketch: Final = Sketch(
-            screening.baseline, setup.genesis, valuation, self._timing.closes_us
+            screening.baseline, setup.genesis, valuation, self._timing.closes_us, rule
         )
+        self._affordable: Final = (
+            0 if screening.obstacle else BUDGET_STEPS // max(1, len(setup.plan))
+        )
+        """The number of one target's starts that the budget allows to be screened."""
         self._sketches: Final = max(MIN_SKETCHES, SKETCHED_STEPS // max(1, len(setup.plan)))
         self._finalists: Final = finalist_count(screening)
         self._side_finalists: Final = max(1, self._finalists // SIDE_SHARE)
 
     def tried(self, unserved: Mapping[str, Spans]) -> _Tried:
-        """Sketch the outages of one target."""
+        """Choose the way in which one target's starts are tried, and make its sketches."""
+        absences = list(self._absences(unserved))
+        every_us = set[int]()
+        for absence in absences:
+            every_us.update(start.at_us for start in (*absence.own, *absence.before_deadlines))
+        if not self._sketch.is_reliable and len(every_us) <= self._affordable:
+            return _Tried({}, sorted(every_us))
+
         harms: dict[int, Harm] = {}
         unsure_us = []
 
@@ -155,20 +204,30 @@ class _Search:
                 if start_us not in harms:
                     harms[start_us] = self._sketch.harm(unserved, start_us)
 
-        # Parties that are away for longer get a share of the starts, however small they are.
-        back_us = {party: max(spans)[1] for party, spans in unserved.items()}
-        for length_us in sorted(set(back_us.values())):
-            parties = {party for party in unserved if back_us[party] >= length_us}
-            starts = own_starts(self._instructions, parties, self._timing, length_us)
+        for length_us, starts, before_deadlines in absences:
             sketch(first_choice(starts, self._sketches, self._timing.closes_us, length_us))
+            has_room = len(starts) <= self._sketches and self._sketch.is_reliable
+            count = self._sketches if has_room else self._sketches // KEY_SHARE
+            sketch(spread(before_deadlines, count))
             for _ in range(ROUNDS_BESIDE if starts else 0):
                 for key in _keys(harms.values(), [self._ranked]):
                     sizes = {start_us: harm.get(key, 0) for start_us, harm in harms.items()}
                     sketch(beside_worst(starts, sizes))
             unsure_us += self._unsure_us(starts)
-        return _Tried(harms, unsure_us)
+        is_complete = self._sketch.is_reliable and every_us <= harms.keys()
+        return _Tried(harms, unsure_us, is_beyond_budget=not is_complete)
+
+    def _absences(self, unserved: Mapping[str, Spans]) -> Iterator[_Absence]:
+        # Parties that are away for longer get a share of the starts, however small they are.
+        back_us = {party: max(spans)[1] for party, spans in unserved.items()}
+        for length_us in sorted(set(back_us.values())):
+            parties = {party for party in unserved if back_us[party] >= length_us}
+            own = own_starts(self._instructions, parties, self._timing, length_us)
+            ending = deadline_starts(self._instructions, own, self._timing, length_us)
+            yield _Absence(length_us, own, ending)
 
     def _unsure_us(self, starts: Sequence[Start]) -> list[int]:
+        """All of a few starts, or else some before bids, trades and operators' steps."""
         if len(starts) <= self._finalists:
             return [start.at_us for start in starts]
         trades = [start for start in starts if not start.is_payment and start.weight]
@@ -176,7 +235,8 @@ class _Search:
         return [*spread(trades, self._side_finalists), *spread(others, self._side_finalists)]
 
     def picks(self, results: Mapping[Target, _Tried]) -> Iterator[Pick]:
-        """Yield each target's best starts by the ranked measure, and the leaders' by the others."""
+        """Yield each target's best starts by the ranked measure and by failed value, and the
+        leaders' by the other measures."""
         for target, tried in results.items():
             for start_us in tried.unsure_us:
                 yield target, start_us
@@ -184,6 +244,10 @@ class _Search:
         for key in _keys(harms, [self._ranked]):
             for target, tried in results.items():
                 for start_us in tried.best(key, self._finalists):
+                    yield target, start_us
+        for key in _keys(harms, ["failed"]):
+            for target, tried in results.items():
+                for start_us in tried.best(key, self._side_finalists):
                     yield target, start_us
         for key in _keys(harms, QUOTED):
             for target in _leaders(results, key):

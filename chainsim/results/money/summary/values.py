@@ -153,6 +153,8 @@ class HoldUp(msgspec.Struct, frozen=True, kw_only=True):
     day_value: int = 0
     """The value that is due without the faults on the day of the peak. A hold-up that began on
     an earlier day can exceed it."""
+    is_brief: bool | msgspec.UnsetType = msgspec.UNSET
+    """Set if value was held up, but every wait, at the peak or not, lasted under a minute."""
 
 
 class CurvePoint(NamedTuple):
