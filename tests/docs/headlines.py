@@ -55,7 +55,7 @@ def rows() -> list[tuple[str, str, str]]:
         ),
         (
             f"markets in which it finds {near} of the largest failure",
-            starts[worst_starts.NEAR_FAILURE],
+            starts[f"markets that reach {near} of their largest failure"],
             search,
         ),
         (

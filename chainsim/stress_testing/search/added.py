@@ -16,7 +16,7 @@ from chainsim.stress_testing.outages.planned import PlannedOutage, Target
 from chainsim.stress_testing.outages.variants import Variants
 from chainsim.stress_testing.ranking import HELD_UP, MAX_ASSETS, Ranking
 from chainsim.stress_testing.screening.rows import Screening, Screenings
-from chainsim.stress_testing.search.worst import Pick, finalists
+from chainsim.stress_testing.search.worst import Finalists, Pick, finalists
 from chainsim.stress_testing.selection import by_target, quoted
 from scenarios.faults import Fault
 from scenarios.metrics import MONEY_FIGURES
@@ -91,18 +91,18 @@ class OutageSearch:
             )
         picks = dict.fromkeys(found.chosen)
         if found.to_screen:
-            picks.update(dict.fromkeys(self._winners(screening, faults, found.to_screen)))
+            picks.update(dict.fromkeys(self._winners(screening, faults, found)))
         searched = Searched(*key, tuple(picks), found.tried, tuple(found.beyond_budget))
         if self._journal:
             self._journal.add_search(searched)
         return searched
 
     def _winners(
-        self, screening: Screening, faults: Mapping[Target, Fault], picks: Sequence[Pick]
+        self, screening: Screening, faults: Mapping[Target, Fault], found: Finalists
     ) -> Iterator[Pick]:
         """Screen the finalists. Yield the worst and the largest failure of each target, and those
         that would be quoted."""
-        market = screening.setup.scenario
+        market, picks = screening.setup.scenario, found.to_screen
         tasks = {}
         outages = {}
         for number, (target, start_us) in enumerate(picks):
@@ -110,8 +110,18 @@ class OutageSearch:
             tasks[number] = replace(market, faults=(replace(faults[target], at=start_us),)), point
             outages[point] = PlannedOutage(target=target)
         rows: dict[int, Row] = {}
+
+        def searched() -> int:
+            # The targets are screened together, so their progress is that of the rows.
+            return found.unsketched * len(rows) // len(tasks)
+
+        def keep(number: int, row: Row) -> None:
+            before = searched()
+            rows[number] = row
+            self._report(searched() - before)
+
         with Forks[Row](self._jobs, lambda: self._report(0)) as forks:
-            screening.screen(tasks, forks, rows.__setitem__)
+            screening.screen(tasks, forks, keep)
         ranking = Ranking(self._figure or HELD_UP, [rows[n] for n in tasks], outages=outages)
         pick_of = {point: picks[number] for number, (_, point) in tasks.items()}
         for asset in ranking.assets[:MAX_ASSETS]:

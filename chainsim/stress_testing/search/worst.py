@@ -71,6 +71,8 @@ class Finalists(NamedTuple):
     """The number of starts that were considered."""
     beyond_budget: list[Target]
     """The targets with starts that neither screening nor a reliable sketch gets to try."""
+    unsketched: int
+    """The number of targets whose starts are all to be screened."""
 
 
 class _Tried(msgspec.Struct, frozen=True):
@@ -79,6 +81,7 @@ class _Tried(msgspec.Struct, frozen=True):
     harms: dict[int, Harm]
     unsure_us: list[int]
     """The starts whose harm a sketch may miss, and which are therefore finalists in any case."""
+    screens_all: bool = False
     is_beyond_budget: bool = False
 
     @property
@@ -109,13 +112,15 @@ def finalists(
     on_target: Callable[[], None],
 ) -> Finalists:
     """Sketch the outages of targets, each given with one of its ``faults``. No start is later than
-    ``latest_us``. ``report`` is called regularly, and ``on_target`` after each target."""
+    ``latest_us``. ``report`` is called regularly, and ``on_target`` after each target that was
+    sketched, unlike one whose starts are all to be screened."""
     search = _Search(screening, MEASURE_OF.get(figure, "held up"), latest_us)
     results: dict[Target, _Tried] = {}
 
     def keep(target: Target, tried: _Tried) -> None:
         results[target] = tried
-        on_target()
+        if not tried.screens_all:
+            on_target()
 
     with Forks[_Tried](jobs, report) as forks:
         for target, fault in faults.items():
@@ -125,7 +130,7 @@ def finalists(
     to_screen, chosen = [], []
     has_rivals = finalist_count(screening) > 1
     for target, start_us in dict.fromkeys(search.picks(ordered)):
-        if has_rivals or not results[target].harms:
+        if has_rivals or results[target].screens_all:
             to_screen.append((target, start_us))
         else:
             chosen.append((target, start_us))
@@ -134,6 +139,7 @@ def finalists(
         chosen,
         tried=sum(tried.count for tried in results.values()),
         beyond_budget=[target for target, tried in ordered.items() if tried.is_beyond_budget],
+        unsketched=sum(tried.screens_all for tried in results.values()),
     )
 
 
@@ -193,8 +199,8 @@ class _Search:
         every_us = set[int]()
         for absence in absences:
             every_us.update(start.at_us for start in (*absence.own, *absence.before_deadlines))
-        if not self._sketch.is_reliable and len(every_us) <= self._affordable:
-            return _Tried({}, sorted(every_us))
+        if not self._sketch.is_reliable and 0 < len(every_us) <= self._affordable:
+            return _Tried({}, sorted(every_us), screens_all=True)
 
         harms: dict[int, Harm] = {}
         unsure_us = []
@@ -214,8 +220,8 @@ class _Search:
                     sizes = {start_us: harm.get(key, 0) for start_us, harm in harms.items()}
                     sketch(beside_worst(starts, sizes))
             unsure_us += self._unsure_us(starts)
-        is_complete = self._sketch.is_reliable and every_us <= harms.keys()
-        return _Tried(harms, unsure_us, is_beyond_budget=not is_complete)
+        trusted_us = harms.keys() if self._sketch.is_reliable else set()
+        return _Tried(harms, unsure_us, is_beyond_budget=bool(every_us - trusted_us))
 
     def _absences(self, unserved: Mapping[str, Spans]) -> Iterator[_Absence]:
         # Parties that are away for longer get a share of the starts, however small they are.

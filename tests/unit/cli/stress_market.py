@@ -52,3 +52,15 @@ tx = "{tx}"
 body = {{ source = "{payer}/a", target = "{payee}/a", amount = "{amount}" }}
 """
 RATE = "workload[0].per_usd={EUR=0.9}"
+
+
+def log(*rows, unqueued=()):
+    """Settings that replace the market's business with queued payments of whole euros, and with
+    ``unqueued`` transfers. A row is (time, payer, payee, euros), and perhaps a deadline."""
+    steps = []
+    for tx, own in (("PAYMENT_QUEUE", rows), ("TRANSFER", unqueued)):
+        for time, payer, payee, euros, *deadline in own:
+            body = f'source="{payer}/a",target="{payee}/a",amount="{euros}.00 EUR"'
+            body += "".join(f",deadline=2027-03-11T{each}" for each in deadline)
+            steps.append(f'{{at=2027-03-11T{time},from="{payer}",tx="{tx}",body={{{body}}}}}')
+    return [RATE, f"workload[1].steps=[{','.join(steps)}]"]

@@ -12,11 +12,12 @@ from chainsim.stress_testing.search.own_starts import (
     Start,
     Timing,
     beside_worst,
+    deadline_starts,
     first_choice,
     own_starts,
     spread,
 )
-from tests.unit.cli.stress_market import MARKET, RATE
+from tests.unit.cli.stress_market import MARKET, log
 
 pytestmark = pytest.mark.usefixtures("shared_runs")
 SECOND_US, HOUR_US = 1_000_000, 3_600_000_000
@@ -62,6 +63,19 @@ def test_only_the_targets_own_instructions_give_starts_and_those_of_a_second_sha
     ]
 
 
+def test_an_outage_ends_before_each_deadline_if_it_then_withholds_one_of_its_own_instructions():
+    instructions = [
+        Instruction("a", at(10.5), "EUR", 10, at(11), True),  # it would start before the opening
+        Instruction("a", at(12), "EUR", 10, at(13), True),
+        Instruction("b", at(12.5), "EUR", 30, at(13.5), True),
+        Instruction("b", at(15), "EUR", 99, at(15.5), True),  # the target sends nothing by then
+    ]
+    timing = Timing(chainsim.load(MARKET), at(16))
+    own = own_starts(instructions, {"a"}, timing, 2 * HOUR_US)
+    starts = deadline_starts(instructions, own, timing, 2 * HOUR_US)
+    assert [start[:2] for start in starts] == [(at(11, -10), 0.25), (at(11.5, -10), 0.75)]
+
+
 def test_too_many_starts_are_thinned_to_those_that_cross_each_share_of_the_value():
     assert spread(starts_with(1, 1, 1, 9, 1, 1, 1, 1), 4) == [0, 3, 4]
     assert spread(starts_with(0, 0, 0, 0, 0, 0), 3) == [0, 2, 4]
@@ -90,16 +104,6 @@ def test_only_a_wait_behind_an_absent_party_is_the_simulators_own():
     assert not explains("other", 16, halts=[(10, 14)])
     assert not explains("other", 100)  # as when the absent party has to open the day
     assert not Turns([Hold("other", 10, 16)], {}, Spans(), 6, 2).explain(11, 17)
-
-
-def log(*rows):
-    """Settings that replace the market's business with queued payments of whole euros."""
-    steps = []
-    for time, payer, payee, euros, *deadline in rows:
-        body = f'source="{payer}/a",target="{payee}/a",amount="{euros}.00 EUR"'
-        body += "".join(f",deadline=2027-03-11T{each}" for each in deadline)
-        steps.append(f'{{at=2027-03-11T{time},from="{payer}",tx="PAYMENT_QUEUE",body={{{body}}}}}')
-    return [RATE, f"workload[1].steps=[{','.join(steps)}]"]
 
 
 @pytest.mark.slow
