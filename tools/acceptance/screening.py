@@ -31,7 +31,7 @@ from scenarios.rng import Stream
 from tools.acceptance.command import Scale, Verdict
 from tools.journal import Journal, Step
 
-FIRST, MARKETS = 4_400, 20
+FIRST, MARKETS = 4_800, 20
 NETWORKS: Final = {
     "pbft": {"protocol": "pbft"},
     "qbft": {"protocol": "qbft"},
@@ -128,6 +128,7 @@ def stress_test(seed: int) -> tuple[dict[str, Any], dict[str, list[str]]]:
 def measure(seed: int) -> dict[str, Any]:
     """The screened and the full value of each row that is harmed in either run."""
     scenario, varied = stress_test(seed)
+    scenario["calendar"]["held_up_after"] = "1m"  # as the guide recommends
     screened = chainsim.vary(scenario, varied, screen=True).rows
     full_rows = chainsim.vary(scenario, varied).rows
     full = {row.point: row.money.impact("PKR").figure(FIGURE) for row in full_rows}
@@ -247,7 +248,7 @@ def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
             len(markets),
         ),
         ("harmful outages whose failed and late value is exact", 97, exact, harmed),
-        ("hold-ups that are exact", 0, exact_hold_ups, len(hold_ups)),
+        ("hold-ups that are exact", 98, exact_hold_ups, len(hold_ups)),
         ("outages of the busier markets that take the fast path", 0, paths["fast"], paths["rows"]),
         ("those that have the ordinary path's figures", 100, paths["identical"], paths["fast"]),
     )

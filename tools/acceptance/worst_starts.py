@@ -8,26 +8,36 @@ from __future__ import annotations
 import json
 import sys
 import tempfile
+from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
+from msgspec.structs import replace
+
 from chainsim.api import loading
 from chainsim.api.stress import Options, StressJob
 from chainsim.explore.sweep.executors import LOCAL
+from chainsim.planning.variation import Row
 from chainsim.stress_testing.findings.analysis import Analysis
-from chainsim.stress_testing.ranking import HELD_UP, Ranking
+from chainsim.stress_testing.outages.ranges import starts_us
+from chainsim.stress_testing.ranking import HELD_UP
+from chainsim.stress_testing.screening.rows import screened
+from chainsim.stress_testing.selection import by_target
 from scenarios.rng import Stream
 from tools.acceptance.command import Scale, Verdict
 from tools.journal import Journal, Step
 
-FIRST, MARKETS = 6_000, 20
+FIRST, MARKETS = 7_000, 20
 MINUTE_US: Final = 60_000_000
 CITIES: Final = ("north", "south", "west")
+ENTRY_NODE: Final = "v3"
+FAILED: Final = "value_failed"
+FIGURES: Final = (HELD_UP, FAILED)
 NEAR_PERCENT: Final = 95
 NEAR_HOLD_UP: Final = f"that reach {NEAR_PERCENT} % of their worst hold-up"
-NEAR_FAILURE: Final = f"markets that reach {NEAR_PERCENT} % of their largest failure"
+NEAR_FAILURE: Final = f"targets that reach {NEAR_PERCENT} % of their largest failure"
 
 
 def _millions(count: int) -> str:
@@ -55,7 +65,36 @@ def _workloads(rng: Stream, banks: list[str], seed: int) -> list[dict[str, Any]]
 
 
 def market(seed: int) -> dict[str, Any]:
-    """Five to seven banks with scarce cash. Every fourth market has a second day."""
+    """Five to seven banks with scarce cash. Every fourth market has a second day, and half have
+    standby sites or entry nodes."""
+    scenario = _plain_market(seed)
+    # This choice is independent of the remainders that decide the workloads and the second day.
+    if (seed + seed // 4) % 2:
+        _add_sites(scenario, Stream(seed, "worst starts: sites"))
+    return scenario
+
+
+def _banks(scenario: dict[str, Any]) -> list[dict[str, Any]]:
+    return [party for party in scenario["genesis"]["parties"] if party["role"] == "bank"]
+
+
+def _add_sites(scenario: dict[str, Any], rng: Stream) -> None:
+    """Give a market standby sites, entry nodes, or both."""
+    design = rng.pick(("standby", "entry nodes", "both"))
+    banks = _banks(scenario)
+    if design != "entry nodes":
+        # The validator's move ends the halt that the loss of the north causes.
+        for node in (scenario["validators"][0], *rng.sample(banks, 2)):
+            city = rng.pick([city for city in CITIES if city != node["city"]])
+            node["standby"] = {"city": city, "after": f"{rng.between(5, 45)}m"}
+    if design != "standby":
+        first, *others = rng.sample(banks, 3)
+        first["via"] = [ENTRY_NODE]
+        for bank in others:
+            bank["via"] = rng.pick(([ENTRY_NODE], [ENTRY_NODE, "v4"], ["sbp"]))
+
+
+def _plain_market(seed: int) -> dict[str, Any]:
     rng = Stream(seed, "worst starts")
     banks = [f"bank-{number}" for number in range(1, rng.between(6, 8))]
     cash = rng.pick((120, 250, 400))
@@ -94,23 +133,29 @@ class _Screened(Exception):
     """Ends a test before its full runs."""
 
 
-def screened(scenario: dict[str, Any], step_us: int) -> Ranking:
-    """The screened rows of a stress test with outages of an hour."""
-    rankings = []
+def _targets(scenario: dict[str, Any]) -> tuple[str, ...]:
+    """Screening every minute is slow, so only five targets are tested: two cities, the largest and
+    the smallest bank, and the entry node or else the second bank."""
+    banks = _banks(scenario)
+    fifth = ENTRY_NODE if any("via" in bank for bank in banks) else banks[1]["id"]
+    return "city:north", "city:south", banks[0]["id"], banks[-1]["id"], fifth
+
+
+def searched(scenario: dict[str, Any]) -> Analysis:
+    """A stress test with outages of an hour, up to its screened rows."""
+    analyses = []
 
     def stop(analysis: Analysis, _page: Path) -> None:
-        rankings.append(analysis.ranking)
+        analyses.append(analysis)
         raise _Screened
 
-    # Screening every minute is slow, so only the two largest banks and the smallest are tested.
-    banks = [party["id"] for party in scenario["genesis"]["parties"] if party["role"] == "bank"]
     options = Options(
         scenario="",
         overrides=(),
         varied=[],
-        targets=("city:north", "city:south", *banks[:2], banks[-1]),
+        targets=_targets(scenario),
         length_us=60 * MINUTE_US,
-        step_us=step_us,
+        step_us=120 * MINUTE_US,
         seeds=1,
         rank=HELD_UP,
         full=False,
@@ -118,74 +163,89 @@ def screened(scenario: dict[str, Any], step_us: int) -> Ranking:
     with tempfile.TemporaryDirectory() as folder, suppress(_Screened):
         job = StressJob(options, partial(loading.load, scenario), Path(folder), preview=stop)
         job.run(1, LOCAL, None, resume=False)
-    return rankings[0]
+    return analyses[0]
 
 
-def _worst(ranking: Ranking, figure: str, *, with_added: bool) -> dict[str, int]:
-    worst: dict[str, int] = {}
-    for row in ranking.rows:
-        outage = ranking.outage(row)
-        if with_added or not outage.is_added:
-            (target,) = outage.target
-            worst[target] = max(worst.get(target, 0), row.money.amount("PKR", figure) or 0)
-    return worst
+def _largest(rows: Sequence[Row]) -> dict[str, int]:
+    return {name: max(row.money.amount("PKR", name) or 0 for row in rows) for name in FIGURES}
 
 
-def measure(seed: int) -> dict[str, Any]:
-    """The share of each harmed target's worst hold-up that a default test finds, in per cent; also
-    that of the target which the test ranks first, and that of the largest failure."""
-    scenario = market(seed)
-    every_minute, test = screened(scenario, MINUTE_US), screened(scenario, 120 * MINUTE_US)
-    exact = _worst(every_minute, HELD_UP, with_added=False)
-    found = _worst(test, HELD_UP, with_added=True)
-    shares = {name: 100 * found[name] // value for name, value in exact.items() if value}
-    exact_failure = max(_worst(every_minute, "value_failed", with_added=False).values())
-    found_failure = max(_worst(test, "value_failed", with_added=True).values())
+def every_minute(seed: int) -> dict[str, Any]:
+    """Each target's largest figures among the outages from every minute of the opening hours."""
+    document = market(seed)
+    largest = {}
+    for target in _targets(document):
+        fault = {"kind": "crash", "node": target, "at": "0s", "for": "1h"}
+        scenario = loading.load(document | {"faults": [fault]}, ())
+        tasks = {}
+        for start_us in starts_us("every:1m", scenario):
+            moved = replace(scenario.faults[0], at=start_us)
+            tasks[start_us] = replace(scenario, faults=(moved,)), (str(start_us),)
+        largest[target] = _largest(list(screened(tasks).values()))
+    return largest
+
+
+def search(seed: int) -> dict[str, Any]:
+    """Each target's largest figures in a default test, in the order of that test."""
+    ranking = searched(market(seed)).ranking
+    found = {}
+    for rows in by_target(ranking, ranking.orders["PKR"]):
+        (target,) = ranking.outage(rows[0]).target
+        found[target] = _largest(rows) | {"is_beyond_budget": ranking.is_beyond_budget(rows[0])}
+    return found
+
+
+def shares_of(found: dict[str, Any], reference: dict[str, Any], figure: str) -> dict[str, int]:
+    """The share of the reference that the search finds for each harmed target, in per cent."""
     return {
-        "targets": shares,
-        "first": shares[max(found, key=found.__getitem__)],
-        "largest_failure": 100 * found_failure // exact_failure if exact_failure else None,
+        target: 100 * own[figure] // reference[target][figure]
+        for target, own in found.items()
+        if reference[target][figure]
     }
 
 
+def _seeds(scale: Scale) -> range:
+    return range(FIRST, FIRST + MARKETS)[: scale.sample]
+
+
 def steps(scale: Scale) -> list[Step]:
-    """One measurement for each market."""
-    seeds = range(FIRST, FIRST + MARKETS)[: scale.sample]
-    return [Step(f"market/{seed}", partial(measure, seed)) for seed in seeds]
+    """Two measurements for each market."""
+    return [
+        *(Step(f"minutes/{seed}", partial(every_minute, seed)) for seed in _seeds(scale)),
+        *(Step(f"search/{seed}", partial(search, seed)) for seed in _seeds(scale)),
+    ]
 
 
 def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
     """Count how often the search finds at least 95 % of what screening every minute finds: of each
-    target's worst hold-up, and of each market's largest failed value."""
-    markets = [journal[step.name] for step in steps(scale)]
-    targets = [share for result in markets for share in result["targets"].values()]
-    firsts = [result["first"] for result in markets]
+    target's worst hold-up, and of its largest failed value."""
+    hold_ups: list[int] = []
+    failures: list[int] = []
+    firsts = []
+    beyond_budget = 0
+    for seed in _seeds(scale):
+        found, reference = journal[f"search/{seed}"], journal[f"minutes/{seed}"]
+        held = list(shares_of(found, reference, HELD_UP).values())
+        hold_ups += held
+        firsts.append(held[0])
+        failures += shares_of(found, reference, FAILED).values()
+        beyond_budget += sum(own["is_beyond_budget"] for own in found.values())
     lines = []
-    for subject, shares, percent in (
-        ("targets", targets, 98),
-        ("first-ranked targets", firsts, 100),
+    for figure, shares, percent in (
+        (f"targets {NEAR_HOLD_UP}", hold_ups, 98),
+        (f"first-ranked targets {NEAR_HOLD_UP}", firsts, 100),
+        (NEAR_FAILURE, failures, 95),
     ):
         near = sum(share >= NEAR_PERCENT for share in shares)
-        lines.append(
-            Verdict(
-                f"{subject} {NEAR_HOLD_UP}",
-                f"{percent} %",
-                f"{near} of {len(shares)}",
-                100 * near >= percent * len(shares),
-            )
-        )
-    failures = [it["largest_failure"] for it in markets if it["largest_failure"] is not None]
-    near = sum(share >= NEAR_PERCENT for share in failures)
-    return [
-        *lines,
-        Verdict.without_target("lowest share of a target's worst hold-up", f"{min(targets)} %"),
-        Verdict.without_target(NEAR_FAILURE, f"{near} of {len(failures)}"),
-        Verdict.without_target(
-            "lowest share of a market's largest failure", f"{min(failures, default=100)} %"
-        ),
-    ]
+        is_met = 100 * near >= percent * len(shares)
+        lines.append(Verdict(figure, f"{percent} %", f"{near} of {len(shares)}", is_met))
+    for subject, shares in (("worst hold-up", hold_ups), ("largest failure", failures)):
+        lowest = f"{min(shares, default=100)} %"
+        lines.append(Verdict.without_target(f"lowest share of a target's {subject}", lowest))
+    return [*lines, Verdict.without_target("targets beyond the budget", str(beyond_budget))]
 
 
 if __name__ == "__main__":
     for number in range(*map(int, sys.argv[1:])):
-        print(number, json.dumps(measure(number)), flush=True)
+        results = search(number), every_minute(number)
+        print(number, json.dumps({name: shares_of(*results, name) for name in FIGURES}), flush=True)
