@@ -44,7 +44,8 @@ if TYPE_CHECKING:
     metavar="A,B,C",
     default="",
     help="What to take down: each party, city, validator or owner; pairs of the five most "
-    "critical institutions; or single targets by id or name.  [default: city,party]",
+    "critical institutions; or single targets by id or name.  "
+    "[default: cities, parties and entry nodes]",
 )
 @click.option("--full", is_flag=True, help="Simulate consensus in every outage, which is slower.")
 @options.overrides("Override a scenario value, such as calendar.extension=1h. Repeatable.")
@@ -99,8 +100,8 @@ def command(
 ) -> int:
     """Find the outages that hold up most money, and write a page on them.
 
-    Each city and party is taken down in turn, all through the opening hours. These outages replace
-    the scenario's own faults. The scenario needs assets and days of 24 hours.
+    Each city, party and entry node is taken down in turn, all through the opening hours. These
+    outages replace the scenario's own faults. The scenario needs assets and days of 24 hours.
     """
     from chainsim.api import variation_export
     from chainsim.api.stress import PAGE, RESUME, Options, StressJob

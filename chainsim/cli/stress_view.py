@@ -17,6 +17,7 @@ from chainsim.planning.variation import Row
 from chainsim.stress_testing.findings import opening
 from chainsim.stress_testing.findings.analysis import Analysis
 from chainsim.stress_testing.findings.notes import notes
+from chainsim.stress_testing.findings.statements import statements
 from chainsim.stress_testing.findings.verdicts import losses_without_outage
 from chainsim.stress_testing.findings.wording import Wording, wordings
 from chainsim.stress_testing.page.method import limits
@@ -37,11 +38,11 @@ def show_findings(
     else:
         console.print(first.title(), style="bold")
         console.print(f"{opening.without_outage(findings, first.money)}\n")
-    for statement in first.statements():
+    for statement in statements(first):
         head = f"{statement.heading}: {statement.amount}."
         # Below a verdict, the screen has no room for the reasons.
-        reason = "" if findings.remedies else statement.reason
-        words = " ".join(filter(None, (statement.outage, reason)))
+        reason = "" if findings.remedies and statement.outage else statement.reason
+        words = " ".join(filter(None, (statement.label, reason)))
         console.print(
             Text.assemble((head, "bold red" if statement.is_loss else "bold"), " ", words)
         )

@@ -72,9 +72,11 @@ def brief_cause(found: Cause) -> str:
     )
 
 
-def entry_failure(states: Mapping[str, str]) -> str:
+def entry_failure(states: Mapping[str, str], *, is_present: bool = False) -> str:
     """Describe failed entry nodes, given the state of each: ``entry node (v2) was down``."""
     noun, verb = ("nodes", "were") if len(states) > 1 else ("node", "was")
+    if is_present:
+        verb = "are" if len(states) > 1 else "is"
     how = " or ".join(dict.fromkeys(states.values()))
     return f"entry {noun} ({listed(first_few(states))}) {verb} {how}"
 

@@ -33,12 +33,15 @@ TIMES: Final = {
 """Nouns for the fields that are points in time, which a stored scenario writes as durations."""
 NOUNS: Final = {
     **TIMES,
+    "after": "delay",
     "for": "length",
     "from": "payer",
     "node": "target",
     "nodes": "target",
     "to": "payee",
+    "via": "entry nodes",
 }
+NO_STANDBY: Final = "no standby site"
 _SINGULARS: Final = {
     "accounts": "account",
     "bids": "bid",
@@ -53,13 +56,19 @@ _SINGULARS: Final = {
 """Nouns for the entries of arrays; any other array gives its own name to its entries."""
 
 
-def _field(path: str) -> str:
+def field_of(path: str) -> str:
+    """The last field of a path, without an index."""
     return path.rpartition(".")[2].partition("[")[0]
+
+
+def entry_noun(array: str) -> str:
+    """The noun for one entry of an array; empty if it has none."""
+    return _SINGULARS.get(array, "")
 
 
 def noun(path: str) -> str:
     """A word for the last field of a path: ``close`` for ``workload[2].closes``."""
-    field = _field(path)
+    field = field_of(path)
     return NOUNS.get(field, field.replace("_", " "))
 
 
@@ -114,20 +123,30 @@ class Settings:
                 fields = []
         return " of ".join(filter(None, (" ".join(map(noun, fields)), *owners)))
 
-    def change(self, path: str) -> str:
-        """The subject of a sentence on a new value: ``moving Alder's server``."""
+    def change(self, path: str, old: str, new: str) -> str:
+        """The subject of a sentence on a new value, given the phrases for both values:
+        ``moving Alder's server from North to West``."""
+        action = f"changing the {self.name(path)}"
         match parse_path(path):
             case "validators", int(index), "city":
                 ids = [seat["id"] for seat in named_tables(self._document, "validators")]
                 if index < len(ids):
-                    return f"moving {self.node(ids[index])}'s server"
+                    action = f"moving {self.node(ids[index])}'s server"
+            case *_, int(), "standby":
+                holder = self.name(path).removeprefix(f"{noun(path)} of ")
+                if new == NO_STANDBY:
+                    return f"removing the standby site of {holder}"
+                instead = "" if old == NO_STANDBY else f" instead of {old}"
+                return f"giving {holder} {new}{instead}"
+            case "clients", "via":
+                action = "changing the parties' entry nodes"
             case "cities", int():
-                return "moving a site of the ledger's servers"
+                action = "moving a site of the ledger's servers"
             case "genesis", "cash_scale":
-                return "changing the factor on the opening cash"
+                action = "changing the factor on the opening cash"
             case "calendar", "extension":
-                return "changing how long the market may stay open late"
-        return f"changing the {self.name(path)}"
+                action = "changing how long the market may stay open late"
+        return f"{action} from {old} to {new}"
 
     def entry(self, path: str) -> str:
         """Describes an entry of a top-level array: ``fault 1 (crash of Alder at 5 s for 2 s)``."""
@@ -146,7 +165,7 @@ class Settings:
 
     def is_clock_time(self, path: str) -> bool:
         """Whether a setting is shown as a date and a time of day."""
-        return _field(path) in TIMES and self._clock.is_real
+        return field_of(path) in TIMES and self._clock.is_real
 
     def _owner(self, array: str, index: int, entry: Raw) -> str:
         """An entry as the owner of a setting. The only workload of its kind needs no number."""
@@ -173,10 +192,10 @@ class Settings:
 
     def value(self, path: str, text: str) -> str:
         """A setting's value as people say it. Different values may be rounded alike."""
-        field, decimals = _field(path), self.units.decimals
+        field, decimals = field_of(path), self.units.decimals
         if field == "city" or path.startswith("cities[") or text.startswith("city:"):
             return city_name(text.removeprefix("city:"))
-        if field in ("node", "nodes"):
+        if field in ("node", "nodes", "via"):
             return self.node(text)
         if field == "haircut":
             return f"{text.rstrip(' %')} %"

@@ -29,6 +29,7 @@ from chainsim.stress_testing.findings.values import (
     Section,
 )
 from chainsim.stress_testing.outages.key_times import auction_times
+from chainsim.stress_testing.outages.targets import used_entry_nodes
 from chainsim.stress_testing.outages.variants import MINUTE_US, market_settings
 from chainsim.stress_testing.ranking import HELD_UP, MAX_ASSETS, Ranking
 from chainsim.stress_testing.selection import by_sample, by_setting, quoted, whole_minutes
@@ -47,6 +48,7 @@ class Analysis:
         self.scenarios: Final = scenarios
         self.scenario: Final = scenarios[ranking.rows[0].point]
         self.ranking: Final = ranking.with_names({seat.id for seat in seats(self.scenario)})
+        self._entry_nodes: Final = {(node,) for node in used_entry_nodes(self.scenario)}
         self._cases: Final = cases(self.ranking)
         self._clocks: Final[dict[Point, Clock]] = {}
         self._settings: Final = by_setting(ranking)
@@ -98,6 +100,7 @@ class Analysis:
                 when = f"{start:%a} {start.day} {start:%b} {when}"
         if self._scope.samples > 1:
             when = f"{when} ({self._sample(row)})"
+        story = row.money.story
         return Outage(
             target=self._target(row),
             is_city=self.ranking.outage(row).is_city,
@@ -114,6 +117,11 @@ class Analysis:
             halt_us=row.halt_us,
             is_pair=self.ranking.outage(row).is_pair,
             is_beyond_budget=self.ranking.is_beyond_budget(row),
+            is_brief=row.money.is_briefly_held_up(asset),
+            is_entry_node=self.ranking.outage(row).target in self._entry_nodes,
+            cut_off_by=story.cut_off_by if story else "",
+            has_moves=bool(story and story.moves),
+            move_ends_halt=bool(story and story.recovery.restored_by == "move"),
         )
 
     def _fault(self, row: Row) -> Fault | None:
@@ -168,6 +176,7 @@ class Analysis:
             hours=str(hours) if hours else None,
             has_real_days=self.clock(rows[0].point).is_real,
             pairs=pairs,
+            entry_nodes=len(self._entry_nodes.intersection(targets)),
             starts_tried=ranking.background.sketched,
             has_equal_seeds=ranking.background.has_equal_seeds,
             beyond_budget=tuple(dict.fromkeys(beyond_budget)),
@@ -198,7 +207,19 @@ class Analysis:
             targets=tuple(self.outage(row, asset) for row in worst_runs.values()),
             critical=critical,
             has_brief_hold_ups=any(row.money.is_briefly_held_up(asset) for row in self.rows),
+            failures=self._failures(list(filter(None, (own.failure, *order))), asset),
         )
+
+    def _failures(self, rows: Sequence[Row], asset: str) -> tuple[Outage, ...]:
+        """The largest failure of each target. Of equal ones, the first in ``rows`` is taken."""
+
+        def failed(row: Row) -> int:
+            return row.money.amount(asset, "value_failed") or 0
+
+        largest: dict[str, Row] = {}
+        for row in sorted(filter(failed, rows), key=failed, reverse=True):
+            largest.setdefault(self._target(row), row)
+        return tuple(self.outage(row, asset) for row in largest.values())
 
     def _optional(self, row: Row | None, asset: str) -> Outage | None:
         return self.outage(row, asset) if row else None

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
-from functools import partial
 from typing import Final, NamedTuple
 
 from chainsim.planning import setting_labels
 from chainsim.planning.variation import Point, Row
 from chainsim.results.story.names import city_name
+from chainsim.results.story.setting_values import distinct_words
 from chainsim.results.story.settings import Settings, noun
 from chainsim.stress_testing.outages.planned import DAY_PATH, path_of
 from chainsim.stress_testing.outages.ranges import START_PATH, TARGET_PATH
@@ -22,29 +22,36 @@ DATED: Final = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2} ")
 
 
 def labels(ranking: Ranking) -> dict[Point, tuple[str, ...]]:
-    """The labels of each combination's values as people write them, unless two would look alike."""
-    points = [row.point for row in ranking.rows]
-    usual = setting_labels.labels(points)
-    plain = [
-        tuple(map(partial(_label, ranking), *pair)) for pair in zip(points, usual, strict=True)
-    ]
-    return dict(zip(points, plain if len(set(plain)) == len(set(usual)) else usual, strict=True))
+    """The labels of each combination's values in words. Different values get different labels."""
+    points = list(dict.fromkeys(row.point for row in ranking.rows))
+    columns = []
+    for column in zip(*points, strict=True):
+        settings = list(dict.fromkeys(column))
+        label_of = dict(zip(settings, _labels_of(ranking, settings), strict=True))
+        columns.append([label_of[setting] for setting in column])
+    return {point: tuple(own[place] for own in columns) for place, point in enumerate(points)}
 
 
-def _label(ranking: Ranking, setting: str, usual: str) -> str:
-    path, _, text = setting.partition("=")
+def _labels_of(ranking: Ranking, settings: Sequence[str]) -> list[str]:
+    """The labels of the different values of one setting."""
+    path = path_of(settings[0])
+    texts = [setting.partition("=")[2] for setting in settings]
+    if path == "faults":
+        return [label for (label,) in setting_labels.labels([(own,) for own in settings])]
+    if not is_outage(path):
+        return distinct_words(ranking.settings, path, list(map(parse_value, texts)))
+    plain = [_outage_label(ranking, path, text) for text in texts]
+    return plain if len(set(plain)) == len(texts) else texts
+
+
+def _outage_label(ranking: Ranking, path: str, text: str) -> str:
     value = parse_value(text)
     if TARGET_PATH.fullmatch(path):
-        return " + ".join(
-            _target(ranking, str(it)) for it in (value if isinstance(value, list) else [value])
-        )
-    if isinstance(value, list) and value and all(isinstance(entry, dict) for entry in value):
-        # A whole list of validators or parties would fill several lines of a sentence.
-        ids = [str(entry["id"]) for entry in value if "id" in entry]
-        return f"[{', '.join(ids)}]" if len(ids) == len(value) else usual
-    if START_PATH.fullmatch(path) and not parse_moment(value):
-        return usual
-    return ranking.settings.value(path, value if isinstance(value, str) else usual)
+        selectors = value if isinstance(value, list) else [value]
+        return " + ".join(_target(ranking, str(selector)) for selector in selectors)
+    if not parse_moment(value):
+        return text
+    return ranking.settings.value(path, value if isinstance(value, str) else text)
 
 
 def _target(ranking: Ranking, selector: str) -> str:

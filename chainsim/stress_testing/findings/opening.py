@@ -21,8 +21,10 @@ def tested(findings: Findings) -> str:
     targets = []
     if scope.cities:
         targets.append("1 city" if scope.cities == 1 else f"{scope.cities:,} cities")
-    if scope.institutions:
-        targets.append(plural(scope.institutions, "institution"))
+    if institutions := scope.institutions - scope.entry_nodes:
+        targets.append(plural(institutions, "institution"))
+    if scope.entry_nodes:
+        targets.append(plural(scope.entry_nodes, "entry node"))
     if scope.pairs:
         targets.append(plural(scope.pairs, "pair"))
     who = listed(targets)

@@ -66,6 +66,8 @@ class Setting(msgspec.Struct, frozen=True, kw_only=True):
     """The verdicts on ``without_outage`` and on ``added`` alone."""
     dishonest_validators: int | None = None
     """The number of validators that can be dishonest without being able to fork the ledger."""
+    cuts_off_all: bool = False
+    """Whether in some halt the ledger worked, but no party could reach it."""
 
 
 class _Harms(NamedTuple):
@@ -116,6 +118,7 @@ def compare_settings(ranking: Ranking) -> list[Setting]:
             judgement=remedy.judge(settings[0].mean, mean) if settings else None,
             longest_halt_us=max(row.halt_us for row in rows),
             added=added,
+            cuts_off_all=any(row.money.story and row.money.story.cut_off_by for row in rows),
             dishonest_validators=ranking.background.dishonest.get(overrides),
         )
         if settings:
@@ -140,8 +143,7 @@ def _change(ranking: Ranking, first: Row, other: Row, remark: str = "") -> str:
         other.point, values[first.point], values[other.point], strict=True
     ):
         if setting in changed:
-            action = ranking.settings.change(path_of(setting))
-            phrases.append(f"{action} from {old}{remark} to {new}")
+            phrases.append(ranking.settings.change(path_of(setting), old + remark, new))
     return listed(phrases)
 
 

@@ -39,6 +39,15 @@ class Outage(msgspec.Struct, frozen=True, kw_only=True):
     is_pair: bool = False
     is_beyond_budget: bool = False
     """Whether the search left out starts of this target, whose worst harm may thus be larger."""
+    is_brief: bool = False
+    """Whether value is held up, but all of it for less than a minute."""
+    is_entry_node: bool = False
+    cut_off_by: str = ""
+    """The story's clause on the halt, if the ledger worked but no party could reach it."""
+    has_moves: bool = False
+    """Whether a server or a party resumed at a standby site; False unless confirmed."""
+    move_ends_halt: bool = False
+    """Whether such a move ended the longest halt."""
 
 
 class Quorum(msgspec.Struct, frozen=True):
@@ -103,6 +112,8 @@ class Section(msgspec.Struct, frozen=True, kw_only=True):
     """With several days or seeds, the worst target of each; None if nothing harms it."""
     has_brief_hold_ups: bool = False
     """Whether any outage holds up value only for less than a minute, and so gets no finding."""
+    failures: tuple[Outage, ...] = ()
+    """The largest failure of each target that has any, on whichever day; the largest first."""
 
 
 class Remedy(msgspec.Struct, frozen=True, kw_only=True):
@@ -145,6 +156,8 @@ class Scope(msgspec.Struct, frozen=True, kw_only=True):
     failure is a lower bound."""
     held_up_after_us: int | None = None
     """The scenario's ``calendar.held_up_after``, if it has one."""
+    entry_nodes: int = 0
+    """The number of the ``institutions`` that are entry nodes."""
 
 
 class Findings(msgspec.Struct, frozen=True, kw_only=True):

@@ -162,10 +162,11 @@ def _halts(before: Setting, after: Setting) -> Iterator[str]:
         "now": [name for name in after.halted_by if name not in before.halted_by],
         "still": [name for name in after.halted_by if name in before.halted_by],
     }
+    what = "all settlement" if before.cuts_off_all or after.cuts_off_all else "the ledger"
     for adverb, names in changes.items():
         if not names:
             continue
-        words = f"an outage of {' or '.join(first_few(names))} {adverb} stops the ledger"
+        words = f"an outage of {' or '.join(first_few(names))} {adverb} stops {what}"
         if adverb == "still" and abs(after.longest_halt_us - before.longest_halt_us) >= HALT_US:
             # A standby site shortens a halt without preventing it.
             old, new = map(long_duration, (before.longest_halt_us, after.longest_halt_us))

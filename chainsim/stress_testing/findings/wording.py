@@ -4,40 +4,21 @@ from __future__ import annotations
 
 from collections import ChainMap
 from collections.abc import Iterator
-from typing import Final, NamedTuple
+from typing import Final
 
 from msgspec.structs import replace
 
 from chainsim.planning.money import Money
 from chainsim.results.measured import FORMATS
-from chainsim.results.money.summary.row_wording import hours
 from chainsim.results.money.summary.values import HoldUp
-from chainsim.results.money.summary.wording import waits
-from chainsim.stress_testing.findings import reasons
 from chainsim.stress_testing.findings.analysis import Analysis
-from chainsim.stress_testing.findings.remedies import HALT_US
 from chainsim.stress_testing.findings.values import Findings, Outage, Remedy, Section
-from chainsim.stress_testing.outages.variants import MINUTE_US
 from chainsim.stress_testing.ranking import HELD_UP
 from chainsim.text.prose import first_few, listed, sentences
-from chainsim.text.quantities import long_duration, percent, plural
+from chainsim.text.quantities import long_duration, percent
 from scenarios.metrics import METRICS
 
-MAX_REASONS: Final = 2
-"""The number of ways of failing that the largest failure describes."""
 ESTIMATE: Final = "~"
-
-
-class Statement(NamedTuple):
-    """One finding in words. An empty finding has no ``outage``."""
-
-    heading: str
-    amount: str
-    outage: str
-    reason: str
-    context: str = ""
-    """Further sentences, for which only the page has room."""
-    is_loss: bool = False
 
 
 class Wording:
@@ -45,13 +26,13 @@ class Wording:
 
     def __init__(self, findings: Findings, section: Section, money: Money) -> None:
         """``money`` is that of any run, and formats the amounts."""
-        self._findings: Final = findings
+        self.findings: Final = findings
         self.section: Final = section
         self.money: Final = money
         self._metric: Final = METRICS[findings.ranked_by]
         self.figure_name: Final = self._metric.label or findings.ranked_by
         self._extreme: Final = "lowest" if self._metric.lower_is_worse else "highest"
-        self._no_outage: Final = "no tested outage" if findings.is_complete else "so far, no outage"
+        self.no_outage: Final = "no tested outage" if findings.is_complete else "so far, no outage"
 
     def amount(self, minor: int | None) -> str:
         return "unknown" if minor is None else self.money.spoken(minor, self.section.asset)
@@ -67,32 +48,32 @@ class Wording:
     def title(self) -> str:
         """The main finding, and the largest failure if there is one."""
         worst = self.section.worst
-        if self._findings.ranked_by == HELD_UP:
-            nothing = f"{self._no_outage} holds up any {self.section.asset}{self._shortest_wait()}"
+        if self.findings.ranked_by == HELD_UP:
+            nothing = f"{self.no_outage} holds up any {self.section.asset}{self.shortest_wait()}"
             return sentences(self._harms()) or sentences([nothing])
         if all(outage.value is None for outage in self.section.targets):
             return sentences([f"{self.figure_name} is unknown", *self._harms()])
         if worst is None:  # this alone would read as if no outage mattered
-            return sentences([f"{self._no_outage} causes any {self.figure_name}", *self._harms()])
-        if not self._findings.scope.moves_outage:
+            return sentences([f"{self.no_outage} causes any {self.figure_name}", *self._harms()])
+        if not self.findings.scope.moves_outage:
             return f"The {self._extreme} {self.figure_name} is {self.figure(worst)}."
         figure = f"{self.figure_name} is {self._extreme} in {self._outage_of(worst)}"
         return sentences([f"{figure}: {self.figure(worst)}"])
 
-    def _shortest_wait(self) -> str:
+    def shortest_wait(self) -> str:
         """The limit that a sentence needs if it denies any hold-up; empty if there is none."""
         if self.section.has_brief_hold_ups:
             return " for as long as a minute"
-        after_us = self._findings.scope.held_up_after_us
+        after_us = self.findings.scope.held_up_after_us
         return f" for more than {long_duration(after_us)}" if after_us else ""
 
-    def _largest_failure(self, outage: Outage) -> str:
+    def largest_failure(self, outage: Outage) -> str:
         """The amount of the largest failure, which a start beyond the budget may exceed."""
         amount = self.amount(outage.value_failed)
-        return f"at least {amount}" if self._findings.scope.beyond_budget else amount
+        return f"at least {amount}" if self.findings.scope.beyond_budget else amount
 
     def _outage_of(self, outage: Outage) -> str:
-        length_us = self._findings.scope.length_us
+        length_us = self.findings.scope.length_us
         length = f" that lasts {long_duration(length_us)}" if length_us else ""
         return f"an outage of {outage.target}{length}"
 
@@ -107,144 +88,16 @@ class Wording:
             subject = f"an outage of {failure.outage.target}"
             if largest and failure.outage.target == largest.target:
                 subject = "it" if failure.outage == largest else "at another time, it"
-            yield f"{subject} makes {self._largest_failure(failure.outage)} fail to settle"
+            yield f"{subject} makes {self.largest_failure(failure.outage)} fail to settle"
 
     def _share(self, held: HoldUp) -> str:
         amount = self.amount(held.value_held_up)
         if not held.value_held_up <= held.day_value <= 100 * held.value_held_up:
             return amount
-        day = "a" if self._findings.scope.days > 1 else "the"
-        unit = f" in {held.asset}" if len(self._findings.without_outage) > 1 else ""
+        day = "a" if self.findings.scope.days > 1 else "the"
+        unit = f" in {held.asset}" if len(self.findings.without_outage) > 1 else ""
         share = percent(held.value_held_up, held.day_value)
         return f"{amount}, {share} of {day} day's value{unit}"
-
-    def statements(self) -> Iterator[Statement]:
-        """Yield the findings, after the worst outage if another figure ranks the test."""
-        worst = self.section.worst
-        if worst and self._findings.ranked_by not in (HELD_UP, "value_failed"):
-            heading = f"Worst by {self.figure_name}"
-            yield Statement(
-                heading, self.figure(worst), _named(worst), sentences([reasons.stop(worst)])
-            )
-        if self._findings.without_outage:
-            yield self._hold_up()
-            yield self._failure()
-            if self._findings.scope.has_real_days:
-                yield from self._lateness()
-
-    def _empty(self, heading: str, predicate: str, *further: str) -> Statement:
-        return Statement(
-            heading, "none", "", sentences([f"{self._no_outage} {predicate}", *further])
-        )
-
-    def _hold_up(self) -> Statement:
-        heading = "Largest hold-up"
-        finding = self.section.hold_up
-        if finding is None or (held := finding.outage.hold_up) is None:
-            predicate = f"delays a settlement{self._shortest_wait()}"
-            return self._empty(heading, predicate, self._other_halts(None))
-        outage = finding.outage
-        reason = [reasons.of_hold_up(finding), self._wait(outage, held)]
-        if finding.equals:
-            reason.append(f"an outage of {' or '.join(first_few(finding.equals))} holds up as much")
-        context = [reasons.main_business(finding.setbacks)]
-        # A halt is never left to the page alone, however little it holds up.
-        has_others = any(name != outage.target for name in self._findings.halted_by)
-        (reason if has_others else context).append(self._other_halts(outage))
-        if (single := finding.institution) and single.hold_up:
-            amount = self.amount(single.hold_up.value_held_up)
-            # Pairs would otherwise push every single institution off the terminal's screen.
-            clauses = reason if outage.is_pair else context
-            clauses.append(f"among single institutions, {single.target} holds up most: {amount}")
-        amount = self.amount(held.value_held_up)
-        has_starts = self._findings.scope.starts > 1
-        named = _named(outage, ", the worst of the tested starts" if has_starts else "")
-        return Statement(heading, amount, named, sentences(reason), sentences(context))
-
-    def _wait(self, outage: Outage, held: HoldUp) -> str:
-        if held.never_settled == held.value_held_up:
-            return "none of this value settles"
-        wait = f"waits {waits(held)}"
-        if held.never_settled:
-            return f"{self.amount(held.never_settled)} never settles, and the rest {wait}"
-        if outage.value_failed:  # after the peak
-            return f"the money {wait}, and later {self.amount(outage.value_failed)} fails"
-        if outage.value_late:
-            return f"the money {wait}, and {self.amount(outage.value_late)} settles late"
-        return f"the money {wait}, and then all of it settles"
-
-    def _other_halts(self, told: Outage | None) -> str:
-        findings = self._findings
-        is_told = told is not None and told.halt_us >= HALT_US
-        names = [
-            name for name in findings.halted_by if not (told and is_told and name == told.target)
-        ]
-        if names:
-            stops = "also stops" if is_told else "stops"
-            length = long_duration(findings.longest_halt_us)
-            return (
-                f"an outage of {' or '.join(first_few(names))} {stops} the ledger, for up to "
-                f"{length}"
-            )
-        if not findings.is_complete:
-            return ""
-        if told and is_told:
-            return f"of the tested outages, only those of {told.target} stop the ledger"
-        return "no tested outage stops the ledger for as long as a minute"
-
-    def _failure(self) -> Statement:
-        heading = "Largest failure"
-        finding = self.section.failure
-        if finding is None:
-            return self._empty(heading, "makes a settlement fail")
-        reason = [reasons.stop(finding.outage)] if finding.outage.halt_us >= HALT_US else []
-        main = [
-            part
-            for part in finding.setbacks[:MAX_REASONS]
-            if 10 * part.value >= finding.setbacks[0].value
-        ]
-        for setback in main:
-            reason += reasons.of_failure(setback, self.money)
-        if rest := sum(setback.count for setback in finding.setbacks[len(main) :]):
-            reason.append(f"the rest is in {plural(rest, 'further settlement')}")
-        outages = plural(self._findings.scope.outages, "outage")
-        context = [f"something fails in {finding.failing_outages:,} of the {outages}"]
-        if finding.are_all_at_auctions:
-            context.append("each of these overlaps an auction's bidding or settlement")
-        amount = self._largest_failure(finding.outage)
-        return Statement(
-            heading, amount, _named(finding.outage), sentences(reason), sentences(context), True
-        )
-
-    def _lateness(self) -> Iterator[Statement]:
-        """Yield the latest finish, after the most value that is late if that is more."""
-        heading = "Latest finish"
-        close = "the close" if self._findings.scope.hours else "midnight"
-        finding = self.section.finish
-        if finding is None:
-            yield self._empty(heading, f"makes anything settle after {close}")
-            return
-        if (overrun := self.section.overrun) and overrun.value > finding.value:
-            yield Statement(
-                f"Most after {close}",
-                self.amount(overrun.value),
-                _named(overrun.outage),
-                f"It settles up to {hours(overrun.late_us // MINUTE_US)} late.",
-            )
-        end = finding.finish
-        time = f"{end:%H:%M}"
-        if finding.outage.start and finding.outage.start.date() != end.date():
-            time += f" on {end:%A} {end.day} {end:%B}"
-        reason = f"{self.amount(finding.value)} settles after {close}, by about {time}"
-        advice = ""
-        if finding.outlasts_close:
-            reason += ", because the outage ends too late"
-            if not self._findings.scope.starts_tried:  # a search tries the last instruction
-                advice = "a later start could finish later still"
-        length = hours(finding.late_us // MINUTE_US)
-        yield Statement(
-            heading, f"{length} late", _named(finding.outage), sentences([reason, advice])
-        )
 
     def worst_cases(self, remedy: Remedy) -> tuple[str, str]:
         """Phrases for a setting's largest hold-up and its largest failure."""
@@ -277,12 +130,16 @@ class Wording:
         def number(minor: int | None, outage: Outage) -> str:
             return marked(scale.number(minor) if minor else "0", outage)
 
-        has_own_figure = self._findings.ranked_by != HELD_UP
+        has_own_figure = self.findings.ranked_by != HELD_UP
         headings = [f"Amounts in {scale.label}" if held else "Target", "worst start"]
         if has_own_figure:
             headings.append(self._metric.heading or self.figure_name)
         if held:
             headings += ["held up", "average wait", "failed"]
+        # Only the page, which lists all targets, has room for a second outage of each.
+        failures = {} if limit else {outage.target: outage for outage in self.section.failures}
+        if held and failures:
+            headings.append("largest failure")
         lines = []
         for outage in outages:
             line = [outage.target, outage.when if outage.value or outage.value_failed else "-"]
@@ -297,6 +154,10 @@ class Wording:
                     wait,
                     number(outage.value_failed, outage),
                 ]
+                if largest := failures.get(outage.target):
+                    line.append(f"{number(largest.value_failed, largest)} ({largest.when})")
+                elif failures:
+                    line.append(number(0, outage))
             lines.append(line)
         return headings, lines
 
@@ -305,7 +166,7 @@ class Wording:
         return " ".join(filter(None, (self._agreement(), self._equal_seeds())))
 
     def _equal_seeds(self) -> str:
-        if not self._findings.scope.has_equal_seeds:
+        if not self.findings.scope.has_equal_seeds:
             return ""
         return (
             "All seeds replay the same business, so they count as one sample. To see whether the "
@@ -316,7 +177,7 @@ class Wording:
         samples: dict[str | None, list[str]] = {}
         for sample, target in self.section.critical.items():
             samples.setdefault(target, []).append(sample)
-        if not any(samples) or not self._findings.is_complete:
+        if not any(samples) or not self.findings.is_complete:
             return ""
         parts = [
             f"{target or 'none'} ({'; '.join(first_few(own))})" for target, own in samples.items()
@@ -349,8 +210,3 @@ def mean_wait(outage: Outage) -> str:
         return "never settles"
     wait = long_duration(held.mean_wait_us)
     return f"{wait}, or never" if held.never_settled else wait
-
-
-def _named(outage: Outage, remark: str = "") -> str:
-    words = f"{outage.target}, from {outage.when}{remark}" if outage.when else outage.target
-    return f"{words}." if outage.is_confirmed else f"{words} (an estimate)."

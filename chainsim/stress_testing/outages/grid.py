@@ -22,7 +22,12 @@ from chainsim.stress_testing.outages.key_times import (
 )
 from chainsim.stress_testing.outages.planned import CITY, DAY_PATH, PlannedOutage, Target
 from chainsim.stress_testing.outages.ranges import EVERY, open_periods, starts_us
-from chainsim.stress_testing.outages.targets import PAIRED, is_pairs, selectors_of
+from chainsim.stress_testing.outages.targets import (
+    PAIRED,
+    default_entry_nodes,
+    is_pairs,
+    selectors_of,
+)
 from chainsim.stress_testing.outages.variants import MINUTE_US, WITHOUT_FAULTS, Varied, business_of
 from chainsim.text.moments import clock_of
 from chainsim.text.quantities import long_duration
@@ -192,10 +197,14 @@ class OutageGrid:
         return fitting
 
     def _selectors(self, market: Scenario, words: Sequence[str]) -> list[str]:
-        if not words and not stated_cities(market):
-            self.notes.append("The scenario states no city, so only parties are tested.")
-            words = ["party"]
-        selectors = selectors_of(market, words or ("city", "party"))
+        if not words:
+            kinds = ["city", "party"]
+            if not stated_cities(market):
+                self.notes.append("The scenario states no city, so no city is tested.")
+                kinds = ["party"]
+            entry_nodes = default_entry_nodes(market, self._markets.values())
+            return [*selectors_of(market, kinds), *entry_nodes]
+        selectors = selectors_of(market, words)
         if any(is_pairs(market, word) for word in words):
             self.has_pairs = True
             # Only their own outages show which institutions are the most critical.

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from typing import Final
 
 from chainsim.exit_codes import Refused
@@ -14,7 +14,10 @@ from scenarios.errors import did_you_mean
 from scenarios.market.genesis_merge import merged
 from scenarios.market.party_names import distinct_names
 from scenarios.places.cities import node_cities, party_cities
+from scenarios.places.sites import entry_nodes
 from scenarios.plan.attackers import client_parties
+from scenarios.plan.clients import active_parties
+from scenarios.plan.submissions import plan_of
 from scenarios.schema import Scenario, ledger_nodes, light_observers
 from scenarios.units import UnitError
 from scenarios.validation.placement import occupied_cities
@@ -35,6 +38,24 @@ def selectors_of(market: Scenario, words: Sequence[str]) -> list[str]:
         elif not is_pairs(market, word):
             selectors.append(_named(market, word))
     return list(dict.fromkeys(selectors))
+
+
+def used_entry_nodes(market: Scenario) -> list[str]:
+    """The ids of the nodes through which a party with business sends."""
+    routes = entry_nodes(market)
+    if not (routes.default or routes.own):  # most markets have none, and planning takes time
+        return []
+    used = set[str]()
+    for party in active_parties(market, plan_of(market)):
+        used.update(routes.of(party))
+    return [node.id for node in ledger_nodes(market) if node.id in used]
+
+
+def default_entry_nodes(market: Scenario, rivals: Iterable[Scenario]) -> list[str]:
+    """The nodes of a market that are entry nodes under any of the compared settings. A validator's
+    outage can also do harm where no party sends through it, so each setting must face it."""
+    used = {node for rival in rivals for node in used_entry_nodes(rival)}
+    return [node.id for node in ledger_nodes(market) if node.id in used]
 
 
 def is_pairs(market: Scenario, word: str) -> bool:

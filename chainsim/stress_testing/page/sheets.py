@@ -19,10 +19,12 @@ from chainsim.results.story.wording import sentences_of
 from chainsim.stress_testing.findings import opening
 from chainsim.stress_testing.findings.analysis import Analysis
 from chainsim.stress_testing.findings.notes import notes
+from chainsim.stress_testing.findings.statements import Statement, statements
 from chainsim.stress_testing.findings.values import Outage
 from chainsim.stress_testing.findings.wording import Wording, wordings
 from chainsim.stress_testing.outages.variants import MINUTE_US
 from chainsim.stress_testing.page import method
+from chainsim.stress_testing.page.design import Design
 from chainsim.stress_testing.page.grid import Grid
 from chainsim.text.prose import sentences
 from chainsim.text.quantities import long_duration
@@ -36,6 +38,7 @@ class Sheet(NamedTuple):
     """The findings in one asset, with their curve and grid."""
 
     wording: Wording
+    statements: list[Statement]
     curve: Markup
     grid: Grid | None
 
@@ -70,6 +73,8 @@ def stress_page(
         notes=list(notes(ranking)),
         gaps=[*gaps, *method.assumed_cities(analysis)],
         auctions=method.auctions(analysis),
+        design=Design(analysis.scenario, ranking.settings),
+        sentences=sentences,
         basis=method.basis(analysis),
         cases=list(_cases(analysis)),
         recoveries=_recoveries(analysis.rows),
@@ -92,7 +97,8 @@ def _sheet(analysis: Analysis, wording: Wording) -> Sheet:
         curve = curve_figure(story.money, section.asset, clock, f"{outage.target} down{when}")
     lines = GRID_LINES_BELOW_REMEDIES if analysis.findings.remedies else GRID_LINES
     has_grid = section.worst and analysis.findings.scope.moves_outage
-    return Sheet(wording, curve, Grid(analysis, wording, lines) if has_grid else None)
+    grid = Grid(analysis, wording, lines) if has_grid else None
+    return Sheet(wording, list(statements(wording)), curve, grid)
 
 
 def _cases(analysis: Analysis) -> Iterator[Case]:

@@ -2,9 +2,11 @@
 
 import pytest
 
+from chainsim.results.story.setting_values import distinct_words
 from chainsim.results.story.settings import Settings
 from chainsim.text.moments import clock_of
 from scenarios.loader import load_text
+from scenarios.syntax.overrides import parse_value
 from tests.unit.cli.stress_market import MARKET
 
 DOCUMENT = {
@@ -42,3 +44,57 @@ DOCUMENT = {
 def test_a_setting_is_named_through_its_entries(path, text, name, value):
     settings = Settings(DOCUMENT, clock_of(load_text(MARKET, "market")))
     assert (settings.name(path), settings.value(path, text)) == (name, value)
+
+
+@pytest.mark.parametrize(
+    ("path", "phrases"),
+    [
+        (
+            "validators[0].standby",
+            {
+                "none": "no standby site",
+                '{after="5m",city="abu-dhabi"}': "a standby site in Abu Dhabi after 5 min",
+            },
+        ),
+        (
+            "validators[0].standby",
+            {
+                '{city="cali",after="3600s"}': "a standby site in Cali after 3600s",
+                '{city="cali",after="3601s"}': "a standby site in Cali after 3601s",
+            },
+        ),
+        (
+            "clients.via",
+            {
+                "[]": "direct access to all validators",
+                '["a","v2"]': "Alder then v2",
+                "nearest": "the nearest node",
+            },
+        ),
+        (
+            "validators",
+            {
+                '[{id="a",city="x"},{id="b"}]': "2 validators (Alder)",
+                '[{id="a",city="x",standby={city="y",after="1h"}},{id="b"}]': (
+                    "2 validators (Alder with a standby site in Y after 1 h)"
+                ),
+            },
+        ),
+        (
+            "validators",
+            {
+                '[{id="a"},{id="b"}]': "2 validators (variant 1)",
+                '[{id="b"},{id="a"}]': "2 validators (variant 2)",
+            },
+        ),
+        (
+            "network.latency",
+            {'{kind="constant",value="2s"}': "constant with value 2 s", "{}": "the defaults"},
+        ),
+        ("cities", {'["cali","cali","pasto"]': "Cali, Cali and Pasto"}),
+        ("workload[2].queue", {"false": "off", "true": "on"}),
+    ],
+)
+def test_tables_and_arrays_are_described_in_words_that_tell_them_apart(path, phrases):
+    values = list(map(parse_value, phrases))
+    assert distinct_words(Settings(DOCUMENT), path, values) == list(phrases.values())

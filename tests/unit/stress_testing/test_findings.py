@@ -87,7 +87,7 @@ def test_seeds_get_no_winner_and_are_one_sample_if_they_replay_the_same_business
 
 def test_a_target_that_holds_up_as_much_is_named(stress):
     _, sheet = stress(targets=["cedar", "city:west"])
-    assert re.search("An outage of (West|cedar) holds up as much", sheet)
+    assert re.search("an outage of (West|cedar) holds up as much", sheet)
 
 
 def test_a_market_without_hours_or_business_days_still_finishes_after_midnight(tmp_path):
@@ -119,9 +119,7 @@ def test_a_peak_that_the_grid_cuts_in_two_is_tested_whole_and_resumed(stress, op
     outage = section.hold_up.outage
     assert (outage.value, outage.when, outage.is_confirmed) == (3300_00, "11:49:59", True)
     assert "at 4 different times: 5 outages. A search tried 2 further starts" in sheet
-    assert re.search(
-        r"15:00 searched start.* ~?300.00 ~?3,000.00 ~?0 ~?0 3,300.00 \(11:49:59\)", sheet
-    )
+    assert re.search(r"15:00 worst start.* ~?300.00 ~?3,000.00 ~?0 ~?0 3,300.00 11:49:59", sheet)
     assert ("~300.00" in sheet) == ("~ marks an estimate" in sheet) == ("full" not in options)
     assert stress(*SPLIT_PEAK, every="2h", resume=True, **options) == (section, sheet)
 

@@ -173,5 +173,5 @@ def test_a_shorter_halt_and_a_list_of_validators_are_told_briefly():
     rows = [outage(four, "north", halt_us=2 * HOUR_US), outage(five, "north", halt_us=HOUR_US // 3)]
     first, second = compare_settings(Ranking("mean_delay", rows))
     verdict, reasons = verdict_on(second, first, rows[0].money)
-    assert "from [a, b, c, d] to [a, b, c, d, e] made no" in verdict
+    assert "from 4 validators to 5 validators (e in X) made no" in verdict
     assert "still stops the ledger, for up to 20 min instead of 2 h" in reasons
