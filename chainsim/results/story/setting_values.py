@@ -120,6 +120,7 @@ def _identity(entry: Raw) -> tuple[object, object]:
 
 def distinct_words(settings: Settings, path: str, values: Sequence[object]) -> list[str]:
     """A phrase for each of the different ``values`` of one setting. No two are equal."""
+    phrases: list[str] = []
     for is_exact in (False, True):
         wording = ValueWords(settings, is_exact=is_exact)
         phrases = [

@@ -171,7 +171,7 @@ def _failure(wording: Wording) -> Statement:
     if setbacks[1:]:
         summary = f"of this amount, {summary}"
 
-    details = []
+    details: list[str] = []
     main = [part for part in setbacks[:MAX_REASONS] if 10 * part.value >= setbacks[0].value]
     if setbacks[1:] or (main and reasons.has_many_parties(main[0])):
         for setback in main:
