@@ -47,9 +47,10 @@ def watching(scenario: Scenario) -> Iterator[Callable[[Progress], None]]:
     say, clock = known(scenario.consensus.protocol).say, clock_of(scenario)
     interval_ns = REDRAW_NS if output.animated() else LINE_NS
     shown_ns, messages = wall_clock.now_ns(), 0
+    counted_ns = shown_ns  # when the run had sent these messages
     if output.animated():
         shown_ns -= REDRAW_NS  # a bar is drawn at once
-    has_begun = is_interrupted = False
+    has_begun = is_interrupted = shows_baseline = False
 
     def on_sigint() -> None:
         nonlocal is_interrupted
@@ -60,17 +61,21 @@ def watching(scenario: Scenario) -> Iterator[Callable[[Progress], None]]:
     with _handling(SIGINT, on_sigint), display(scenario.duration) as (show, _):
 
         def watch(progress: Progress) -> None:
-            nonlocal shown_ns, messages, has_begun
+            nonlocal shown_ns, counted_ns, messages, has_begun, shows_baseline
             has_begun = True
             if is_interrupted:
                 raise Interrupted
-            passed_ns = wall_clock.now_ns() - shown_ns
-            if progress.messages < messages:  # the run without faults has begun
-                messages = 0
-            if passed_ns >= interval_ns:
-                rate = (progress.messages - messages) * 10**9 // passed_ns
-                shown_ns, messages = shown_ns + passed_ns, progress.messages
-                show(progress.now_us, say(_progress_text(progress, rate, clock)))
+            now_ns = wall_clock.now_ns()
+            if _is_of_baseline(progress) != shows_baseline:  # the counters are now another run's
+                shows_baseline = not shows_baseline
+                counted_ns, messages = now_ns, progress.messages
+            elif now_ns - shown_ns >= interval_ns:
+                sent = max(0, progress.messages - messages)
+                rate = sent * 10**9 // max(1, now_ns - counted_ns)
+                shown_ns = counted_ns = now_ns
+                messages = progress.messages
+                text = say(_progress_text(progress, rate, clock))
+                show(_completed(progress, scenario.duration), text)
 
         yield watch
 
@@ -90,7 +95,7 @@ def estimating(watch: Callable[[Progress], None], run: Simulation) -> Callable[[
             meaning = f" ({check.phrase})" if check.phrase else ""
             output.note(f"{violated} violated at {when}{meaning}")
         watch(replace(progress, violated=violated))
-        if not warning and (warning := forecast.warning()):
+        if not warning and (warning := forecast.warning(progress.baseline)):
             output.note(warning)
 
     return on_progress
@@ -219,13 +224,37 @@ def plain_lines(interval_ns: int) -> Show:
     return show
 
 
+def _is_of_baseline(progress: Progress) -> bool:
+    return progress.baseline is not None and progress.baseline.turn == "last"
+
+
+def _completed(progress: Progress, duration_us: int) -> int:
+    """The share of the run and its baseline that is simulated, on a scale up to ``duration_us``."""
+    baseline = progress.baseline
+    if baseline is None:
+        return progress.now_us
+    own_us = duration_us if _is_of_baseline(progress) else min(progress.now_us, duration_us)
+    done_us = own_us + min(baseline.now_us, duration_us) - baseline.from_us
+    return duration_us * done_us // (2 * duration_us - baseline.from_us)
+
+
 def _progress_text(progress: Progress, rate: int, clock: Clock) -> str:
-    tenths = progress.now_us // 100_000
-    time = clock.at(progress.now_us) if clock.first else f"{tenths // 10}.{tenths % 10} s"
-    simulated = " simulated" if progress.world == "simulated" else ""
+    time = _time_text(progress.now_us, clock)
+    if progress.world == "simulated":
+        time += " simulated"
+    baseline = progress.baseline
+    if _is_of_baseline(progress):
+        time = f"run without faults: {time}"
+    elif baseline is not None and baseline.now_us > baseline.from_us:
+        time += f" ({_time_text(baseline.now_us, clock)} without faults)"
     # It comes first, because a narrow terminal cuts off the end of the line.
     alarm = f"{progress.violated} violated; " if progress.violated else ""
     return (
-        f"{alarm}{time}{simulated}, height {progress.height}, "
+        f"{alarm}{time}, height {progress.height}, "
         f"view {progress.view}, {progress.messages:,} messages, {rate:,}/s"
     )
+
+
+def _time_text(at_us: int, clock: Clock) -> str:
+    tenths = at_us // 100_000
+    return clock.at(at_us) if clock.first else f"{tenths // 10}.{tenths % 10} s"

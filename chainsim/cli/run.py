@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -257,6 +258,7 @@ class Runner:
 
     def _recorded(self, loaded: Scenario) -> RunSummary:
         from chainsim.cli.progress import estimating, terminable, watching
+        from chainsim.runs.paired_run import run_paired, usable_cores
         from chainsim.runs.recorded import record, run_recorded
 
         out, level, live = self.out, self.level, self.live
@@ -281,7 +283,10 @@ class Runner:
         def progress(so_far: Progress) -> None:
             watches[0](so_far)
 
+        run = partial(run_paired, cores=usable_cores())  # before the progress bar starts a thread
         with terminable(), watching(loaded) as watch:
-            summary, played = record(loaded, out, level, progress, further=further, listen=listen)
+            summary, played = record(
+                loaded, out, level, progress, further=further, listen=listen, run=run
+            )
         played.simulation.discard()
         return summary

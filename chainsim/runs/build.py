@@ -28,7 +28,7 @@ from chainsim.runs.setup import MakeWorld, Setup
 from chainsim.simulation.dispatch.dispatcher import Dispatcher
 from chainsim.simulation.dispatch.steps import Step
 from chainsim.simulation.scheduler import gc_disabled
-from chainsim.simulation.status import Progress, awaits_election
+from chainsim.simulation.status import BaselineProgress, Progress, awaits_election
 from chainsim.simulation.swaps import code_is_unpatched
 from chainsim.simulation.world import World
 from chainsim.trace.recorder import Recorder
@@ -82,7 +82,10 @@ class Simulation(Setup):
         self.recorder: Final = recorder
         self.memo: Final = memo
         self.baseline_use: BaselineUse = "own"
-        self._given_baseline: Callable[[], Reference] | None = None
+        self.given_baseline: Callable[[], Reference | None] | None = None
+        """A function that supplies the baseline at the end. If it can't, a second run does."""
+        self.checks_determinism = True
+        """Whether the events of an external protocol may be repeated at the end, as a test."""
         self._has_settled_early = False
         """Whether ``run_before`` has reached the point at which ``run`` would have stopped."""
         self.world.add_faults(scenario.faults)
@@ -186,12 +189,15 @@ class Simulation(Setup):
         if at_us > 0 and not self._has_settled_early:
             self.world.run(at_us - 1, stop=is_over, progress=progress)
 
-    def adopt(self, scenario: Scenario, baseline: Callable[[], Reference] | None = None) -> None:
-        """Turns a run without faults into that of ``scenario``, which may add outages that have not
-        begun yet. ``baseline`` is called at the end, in place of a second run."""
-        assert not self.scenario.faults
+    def withdraw_faults(self) -> None:
+        """Takes the faults out of a run that has not started, until ``adopt`` adds them again."""
+        self._enable_shortcuts()  # they depend on the faults, and can't be enabled later
+        self.world.faults.withdraw()
+
+    def adopt(self, scenario: Scenario) -> None:
+        """Turns a run that has no faults into that of ``scenario``, whose faults must not have
+        begun yet."""
         self.scenario = scenario
-        self._given_baseline = baseline
         self.measurement.adopt(scenario)
         force_setattr(self.context, "faults", scenario.faults)  # every check holds this context
         self.world.add_faults(scenario.faults)
@@ -214,17 +220,21 @@ class Simulation(Setup):
             return self.settled() or has_failed()
 
         self._progress = progress
-        self.world.faults.expect_no_more()
-        if self.session is None:  # its instances share the child, so events must keep their order
-            self.world.enable_look_ahead()
-        else:
-            self.world.scheduler.chunk = EXTERNAL_CHUNK
+        self._enable_shortcuts()
         with gc_disabled():
             if not self._has_settled_early:
                 self.world.run(self.scenario.duration, stop=is_over, progress=progress)
             result = self.finish("interrupted") if has_failed() else self.conclude()
         self.release_child()
         return result
+
+    def _enable_shortcuts(self) -> None:
+        """Speeds up a run whose faults are all known, without changing its result."""
+        self.world.faults.expect_no_more()
+        if self.session is None:  # its instances share the child, so events must keep their order
+            self.world.enable_look_ahead()
+        else:
+            self.world.scheduler.chunk = EXTERNAL_CHUNK
 
     def settled(self) -> bool:
         """Whether all requests are final, all nodes have caught up, and neither a fault nor an
@@ -296,7 +306,7 @@ class Simulation(Setup):
         baseline = self._baseline() if ended != "interrupted" else None
         last = self._read()
         result = self.measurement.judge(ended, self._closing or last, last, baseline)
-        if self.session is not None and ended != "interrupted":
+        if self.session is not None and self.checks_determinism and ended != "interrupted":
             has_failed = any(not check.ok and check.kind != "coverage" for check in result.checks)
             is_violated = result.exit_code in (ExitCode.SAFETY, ExitCode.LIVENESS)
             warning = self.session.check_determinism(has_failed=has_failed, must_return=is_violated)
@@ -306,9 +316,10 @@ class Simulation(Setup):
     def _baseline(self) -> Reference | None:
         if self.scenario.expect.beside is None or self.baseline_use == "unread":
             return None
-        if self._given_baseline:
-            return self._given_baseline()
-        run = partial(run_undisturbed, progress=self._progress, memoise=self.memo is not None)
+        if self.given_baseline is not None and (given := self.given_baseline()) is not None:
+            return given
+        progress = self._progress and partial(_report_as_baseline, self._progress)
+        run = partial(run_undisturbed, progress=progress, memoise=self.memo is not None)
         if self.baseline_use == "shared":
             return reference_of(SHARED.result_of(undisturbed(self.scenario), run))
         return reference_of(run(undisturbed(self.scenario)))
@@ -341,6 +352,10 @@ def run_undisturbed(
     result = simulation.run(progress)
     simulation.discard()
     return result
+
+
+def _report_as_baseline(report: Callable[[Progress], None], progress: Progress) -> None:
+    report(replace(progress, baseline=BaselineProgress(0, progress.now_us, "last")))
 
 
 def _bounded_downtime(scenario: Scenario) -> Downtime | None:

@@ -10,7 +10,7 @@ from chainsim.runs.build import Simulation
 from chainsim.runs.idle_cost import FEWER_BLOCKS, LONG_US
 from chainsim.simulation.empty_sample import SAMPLES_BEFORE
 from chainsim.simulation.scheduler import FAULT
-from chainsim.simulation.status import Progress
+from chainsim.simulation.status import BaselineProgress, Progress
 from chainsim.text.quantities import long_duration, plural, seconds
 
 WINDOW_NS: Final = 3 * 10**9
@@ -53,9 +53,16 @@ class Forecast:
         """An upper bound on the blocks in a sample of empty blocks."""
         self._last = self._totals()
         self._start_ns: Final = self._last.wall_ns
+        self._branched_ns = self._start_ns
+        """The real time at which the run left the part that it shares with its baseline."""
 
-    def warning(self) -> str:
-        """The remaining time and its cause, if a window has ended and the run is long."""
+    def warning(self, baseline: BaselineProgress | None = None) -> str:
+        """The remaining time and its cause, if a window has ended and the run is long. The time
+        includes that of any ``baseline``."""
+        if baseline is not None and baseline.turn == "last":  # the observed run has ended
+            return ""
+        if baseline is not None and self._world.now_us < baseline.from_us:
+            self._branched_ns = wall_clock.now_ns()
         if wall_clock.now_ns() - self._last.wall_ns < WINDOW_NS:
             return ""
         before, now = self._last, self._totals()
@@ -69,14 +76,30 @@ class Forecast:
         left_ns = (
             self._under_load_ns(window, left) if has_load else self._idle_ns(window, intervals)
         )
+        # A parallel baseline has about as much left as the run, and so adds no time.
+        if left_ns and baseline is not None and baseline.turn == "later":
+            left_ns += self._baseline_ns(baseline.from_us, left_ns, left if has_load else 0)
         if left_ns < WINDOW_NS or now.wall_ns - self._start_ns + left_ns <= LONG_NS:
             return ""
         step_ns = LONG_NS if left_ns >= 2 * LONG_NS else LONG_NS // 12
         time = long_duration(round(left_ns / step_ns) * step_ns // 1000)
-        text = f"At this speed, the run needs about {time} more"
+        subject = "the run needs" if baseline is None else "the runs with and without faults need"
+        text = f"At this speed, {subject} about {time} more"
         if left and not (has_load or self._open.count):
             text += f", plus the time for {plural(left, 'transaction')}"
         return f"{text}. {self._cause(window, left, is_quiet=is_quiet)}".rstrip()
+
+    def _baseline_ns(self, from_us: int, left_ns: int, transactions: int) -> int:
+        """The time for a baseline that branches off at ``from_us``: as much as the run takes from
+        there. The run needs ``left_ns`` more, for ``transactions`` or, if 0, for idle time."""
+        now_us = self._world.now_us
+        if now_us >= from_us:
+            return self._last.wall_ns - self._branched_ns + left_ns
+        if transactions:
+            later = sum(step.at_us >= from_us for step in self._simulation.plan[: self._planned])
+            return left_ns * min(later, transactions) // transactions
+        end_us = self._end_us()
+        return left_ns * max(0, end_us - from_us) // max(1, end_us - now_us)
 
     def _totals(self) -> Totals:
         world, so_far = self._world, self._world.progress()

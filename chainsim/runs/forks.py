@@ -70,6 +70,11 @@ class Children:
                 if _has_exited(pid):
                     del self._ending_signals[pid]
 
+    def are_running(self) -> bool:
+        """Whether any child has not exited yet."""
+        self.reap()
+        return bool(self._ending_signals)
+
     def _become_child(self, parent: int) -> None:
         _parent.set(parent)
         self._ending_signals.clear()
@@ -161,6 +166,12 @@ def exit_if_orphaned(_progress: object = None) -> None:
     """Exit a child whose parent was killed. It can serve as a run's progress callback."""
     if os.getppid() != _parent.get():
         signal.raise_signal(signal.SIGTERM)
+
+
+def await_readable(source: Connection | socket) -> None:
+    """In a child, wait until ``source`` has data, or exit once the parent has been killed."""
+    while not wait([source], POLL_S):
+        exit_if_orphaned()
 
 
 def send_result(task: Callable[[], object], writer: Connection) -> None:

@@ -76,6 +76,9 @@ class Played(NamedTuple):
 Player = Callable[[Scenario, Callable[[], Recorder]], Played]
 """A function that runs a scenario. It calls its second argument for each new recorder it needs."""
 
+Run = Callable[[Simulation, Callable[[Progress], None] | None], RunResult]
+"""A function that runs a simulation to its end, and reports to a progress callback."""
+
 
 def run_recorded(
     scenario: Scenario,
@@ -105,11 +108,13 @@ def record(
     *,
     further: tuple[str, ...] = (),
     listen: Callable[[Simulation], None] | None = None,
+    run: Run | None = None,
 ) -> tuple[RunSummary, Played]:
     """Runs ``scenario`` and writes its run folder under ``runs``.
 
     ``player``, if given, drives the run. Otherwise ``listen`` may subscribe first, and the run goes
-    to its end with the optional checks in ``further``, reporting to ``progress``.
+    to its end with the optional checks in ``further``, reporting to ``progress``. ``run``, if
+    given, replaces ``Simulation.run``.
 
     Raises ``run_folder.Unwritable``, or ``RunFailed`` for any unexpected error. A run that is
     ``Abandoned`` leaves no folder.
@@ -146,7 +151,7 @@ def record(
                 collector.has_enough = lambda _at_us: bool(simulation.suite.violations())
                 if listen is not None:
                     listen(simulation)
-                result, wall_s = play(simulation, progress)
+                result, wall_s = play(simulation, progress, run=run)
                 played = Played(scenario, simulation, result)
             recorder.close()
             if played.result.exit_code:
@@ -188,6 +193,8 @@ def play(
     simulation: Simulation,
     progress: Callable[[Progress], None] | None = None,
     until_us: int | None = None,
+    *,
+    run: Run | None = None,
 ) -> tuple[RunResult, float]:
     """Runs a simulation; returns its result and the elapsed wall-clock seconds.
 
@@ -198,7 +205,7 @@ def play(
         if until_us is not None:
             simulation.world.run(until_us, progress=progress)
             raise Interrupted
-        result = simulation.run(progress)
+        result = simulation.run(progress) if run is None else run(simulation, progress)
     except Interrupted:
         result = simulation.finish("interrupted")
     return result, wall_clock.seconds_since(start_ns)

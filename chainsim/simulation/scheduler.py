@@ -127,6 +127,11 @@ class Scheduler:
             if self._latest_near is not None:
                 heappush(self.heap, self._latest_near)
 
+    def cancel(self, action: Action) -> None:
+        """Remove all events that would call ``action``."""
+        self.heap[:] = [entry for entry in self.heap if entry[3] != action]
+        heapify(self.heap)
+
     def next_barrier_us(self, now_us: int) -> int:
         """The next time at which a fault begins or ends, or the run may stop."""
         barriers = self._barriers

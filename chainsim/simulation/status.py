@@ -17,6 +17,19 @@ WorldKind = Literal["simulated", "processes"]
 """Where the nodes run: in a simulated world, or as processes of a machine."""
 
 
+BaselineTurn = Literal["parallel", "later", "last"]
+"""When a baseline is simulated: alongside its run, after its run, or now that its run has ended."""
+
+
+class BaselineProgress(msgspec.Struct, frozen=True):
+    """The progress of the run without faults, with which a run is compared."""
+
+    from_us: int
+    """The time before which it needs no simulation of its own."""
+    now_us: int
+    turn: BaselineTurn
+
+
 class Progress(msgspec.Struct, frozen=True):
     """A run's progress; ``height`` and ``view`` are the highest of any running validator."""
 
@@ -28,6 +41,8 @@ class Progress(msgspec.Struct, frozen=True):
     world: WorldKind = "simulated"
     violated: str = ""
     """The most severe check that has failed so far. The world leaves it empty."""
+    baseline: BaselineProgress | None = None
+    """The progress of the run without faults. If it is the last, the counters above are its own."""
 
 
 class MessageCounts(msgspec.Struct, frozen=True):

@@ -13,6 +13,7 @@ from chainsim.explore.sweep.executors import LOCAL
 from chainsim.explore.sweep.workers import workers
 from chainsim.planning.variation import Point, Row, measure
 from chainsim.runs.baseline import SHARED, undisturbed
+from chainsim.runs.branching import start_us
 from chainsim.runs.build import run_undisturbed
 from chainsim.runs.forks import Forks, exit_if_orphaned
 from chainsim.stress_testing.outages.grid import OutageGrid
@@ -26,7 +27,7 @@ from chainsim.stress_testing.screening.refusals import (
 )
 from chainsim.stress_testing.screening.rows import screened
 from chainsim.stress_testing.selection import leading_rows, longest_halts
-from chainsim.stress_testing.shared_run import SharedRun, can_branch, start_us
+from chainsim.stress_testing.shared_run import SharedRun, can_branch
 from scenarios.schema import Scenario
 
 Selection = Callable[[Ranking], Iterable[Row]]

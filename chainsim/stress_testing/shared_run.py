@@ -8,38 +8,33 @@ Each of these is a process. Just before a start, the run continues in a fork, an
 sleeps as a snapshot. So the run can begin before the worst outages are known. On request, a
 snapshot forks a branch, which adds an outage's faults and sends its row to the main process.
 
-The simulation never looks at future faults (``simulation.skipping``), so a branch equals a run that
-had them from the start. ``can_branch`` excludes faults that affect how a simulation is built.
+``runs.branching`` explains why a branch equals a run that had its faults from the start.
 """
 
 from __future__ import annotations
 
-import copyreg
-import os
-import pickle
 import socket
-import tempfile
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from functools import partial
 from math import ceil
-from mmap import mmap
-from multiprocessing.connection import Connection, Pipe, wait
-from types import MappingProxyType
+from multiprocessing.connection import Connection, Pipe
 from typing import Final
 
 from msgspec.structs import replace
 
 from chainsim.planning.variation import MeteredRun, Point, Row, measure
-from chainsim.results.reference import Reference, reference_of
-from chainsim.runs.baseline import undisturbed
-from chainsim.runs.build import run_undisturbed
-from chainsim.runs.forks import Children, Forks, exit_if_orphaned, send_result
+from chainsim.results.reference import Reference
+from chainsim.runs.branching import (
+    BaselineFile,
+    end_as_baseline,
+    has_usual_clients,
+    shares_beginning,
+    start_us,
+)
+from chainsim.runs.forks import Children, Forks, await_readable, exit_if_orphaned, send_result
 from chainsim.simulation.scheduler import gc_disabled
-from chainsim.stopping import POLL_S
 from chainsim.stress_testing.screening.refusals import obstacle_in
-from consensus.protocol import declaration_of
-from scenarios.plan.clients import active_parties
 from scenarios.schema import Scenario
 
 MAX_SNAPSHOTS: Final = 8
@@ -48,16 +43,10 @@ _INDEX_BYTES: Final = 4
 _ACKNOWLEDGEMENT: Final = b"A"
 
 
-def start_us(scenario: Scenario) -> int:
-    """The time before which the scenario's run equals that without faults."""
-    starts_us = (fault.begins_us() or 0 for fault in scenario.faults)
-    return min(scenario.duration, min(starts_us, default=0))
-
-
 def can_branch(scenario: Scenario) -> bool:
     """Whether a shared run gives exactly this scenario's run, and exactly its baseline."""
-    # The checks are built with the deadline, but a baseline has none.
-    return not obstacle_in(scenario) and scenario.expect.within is None
+    # The shared run is built before its faults are known, so it takes only plain outages.
+    return not obstacle_in(scenario) and shares_beginning(scenario)
 
 
 class SharedRun:
@@ -75,7 +64,7 @@ class SharedRun:
         self._forks: Final = forks
         first, _ = next(iter(tasks.values()))
         self._market: Final = _without_faults(first)
-        self._baseline: Final = _BaselineFile(undisturbed(first))
+        self._baseline: Final = BaselineFile(first.consensus.protocol)
         self._children: Final = Children()
         self._requests: Final[dict[int, socket.socket]] = {}
         """The main process's connection to each snapshot, by its start."""
@@ -137,8 +126,7 @@ class SharedRun:
         """Become the next snapshot, or finish the baseline after the last one."""
         simulation = run.simulation
         if not self._inboxes:
-            simulation.adopt(undisturbed(self._market))
-            self._baseline.write(reference_of(simulation.run(exit_if_orphaned)))
+            self._baseline.write(end_as_baseline(simulation, exit_if_orphaned))
             return
         at_us = min(self._inboxes)
         simulation.run_before(at_us, exit_if_orphaned)
@@ -155,7 +143,7 @@ class SharedRun:
     def _serve(self, run: MeteredRun, inbox: socket.socket) -> None:
         """Fork a branch for each request, until this process is ended."""
         while True:
-            _await(inbox)
+            await_readable(inbox)
             self._children.reap()
             index, (descriptor,), _, _ = socket.recv_fds(inbox, _INDEX_BYTES, 1)
             inbox.sendall(_ACKNOWLEDGEMENT)
@@ -167,58 +155,16 @@ class SharedRun:
 
     def _branch(self, run: MeteredRun, scenario: Scenario, point: Point) -> Row:
         simulation = run.simulation
-        # In a large market, a party that sends nothing has a client only if a fault names it.
-        clients = active_parties(scenario, simulation.plan)
-        has_same_nodes = clients == active_parties(self._market, simulation.plan)
+        has_same_nodes = has_usual_clients(scenario, simulation.plan)
         if not has_same_nodes or _without_faults(scenario) != self._market:
             return measure(scenario, point, progress=exit_if_orphaned)
-        simulation.adopt(scenario, self._baseline.read)
+        simulation.adopt(scenario)
+        simulation.given_baseline = self._await_baseline
         return run.row(point, simulation.run(exit_if_orphaned))
 
-
-class _BaselineFile:
-    """Passes the baseline to branches, which are forks of a time at which it didn't exist."""
-
-    def __init__(self, scenario: Scenario) -> None:
-        self._scenario: Final = scenario
-        self._file: Final = tempfile.TemporaryFile(prefix="chainsim-")  # noqa: SIM115 - see close
-        # No process takes the message out of this pipe, so that all of them see it.
-        self._written, self._announcer = Pipe(duplex=False)
-
-    def write(self, baseline: Reference) -> None:
-        protocol = self._scenario.consensus.protocol
-        pickler = pickle.Pickler(self._file)
-        pickler.dispatch_table = {
-            **copyreg.dispatch_table,
-            MappingProxyType: lambda mapping: (dict, (dict(mapping),)),
-            type(declaration_of(protocol)): lambda _declared: (declaration_of, (protocol,)),
-        }
-        try:
-            pickler.dump(baseline)
-            self._file.flush()
-        except (pickle.PicklingError, AttributeError, TypeError, OSError):
-            # The disk is full, or a user's protocol has values that can't leave their process.
-            os.ftruncate(self._file.fileno(), 0)
-        self._announcer.send(None)
-
-    def read(self) -> Reference:
-        """Wait for the baseline, and run it again if it couldn't be written."""
-        _await(self._written)
-        if not os.fstat(self._file.fileno()).st_size:
-            return reference_of(run_undisturbed(self._scenario, exit_if_orphaned))
-        # Forks share the file's position, so a read must not depend on it.
-        with mmap(self._file.fileno(), 0) as data:
-            baseline: Reference = pickle.loads(data)
-        return baseline
-
-    def close(self) -> None:
-        for each in (self._file, self._written, self._announcer):
-            each.close()
-
-
-def _await(source: Connection | socket.socket) -> None:
-    while not wait([source], POLL_S):
-        exit_if_orphaned()
+    def _await_baseline(self) -> Reference | None:
+        await_readable(self._baseline.written)
+        return self._baseline.read()
 
 
 def _without_faults(scenario: Scenario) -> Scenario:

@@ -220,6 +220,11 @@ class Recorder:
             finally:
                 self._raw.close()
 
+    def abandon_file(self) -> None:
+        """Stops writing, in a forked process that leaves the trace file to its parent."""
+        self._abandoned = self._file  # freeing the object would flush it into the shared file
+        self._file = None
+
     def _settle(self) -> None:
         """Hashes and writes the buffered records."""
         # One list is encoded in half the time of its items; the list's own header isn't hashed.

@@ -15,7 +15,7 @@ from chainsim.planning.variation import MeteredRun, measure
 from chainsim.results.agreed_chain import AgreedChain
 from chainsim.results.history import History
 from chainsim.runs.baseline import BESIDE, SHARED
-from chainsim.runs.forks import Children, Forks
+from chainsim.runs.forks import Children, Forks, await_readable
 from chainsim.stress_testing import shared_run
 from chainsim.stress_testing.shared_run import SharedRun, can_branch
 from tests.simulation.screened_day import DAY
@@ -68,9 +68,10 @@ def test_a_branch_has_the_digests_and_figures_of_a_run_from_the_start(monkeypatc
     tasks = tasks_of(faults, f"consensus.protocol={protocol}")
     monkeypatch.setattr(shared_run, "MAX_SNAPSHOTS", 3)
     monkeypatch.setattr(shared_run, "measure", None)
-    monkeypatch.setattr(shared_run, "run_undisturbed", None)
     monkeypatch.setattr("chainsim.results.fork.tree.AgreedChain", partial(AgreedChain, kept=1))
-    assert branched(tasks) == from_the_start(tasks)
+    expected = from_the_start(tasks)
+    monkeypatch.setattr("chainsim.runs.build.run_undisturbed", None)
+    assert branched(tasks) == expected
 
 
 @pytest.mark.slow
@@ -105,7 +106,7 @@ def test_no_process_is_left_after_one_is_killed(monkeypatch, victim):
             pids = {"branch": os.getpid(), "snapshot": os.getppid(), "main": main_pid}
             writer.send("killing")
             os.kill(pids[victim], signal.SIGKILL)
-            shared_run._await(never)
+            await_readable(never)
 
         never, _unused = Pipe()
         monkeypatch.setattr(SharedRun, "_branch", kill)

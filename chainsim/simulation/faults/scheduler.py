@@ -100,6 +100,14 @@ class FaultScheduler:
             for event in (STEPPED, *CUES):
                 self.awaited.setdefault(event, [])
 
+    def withdraw(self) -> None:
+        """Forget all faults, before the run starts. None of them may wait for an event."""
+        assert not self.awaited
+        self._world.scheduler.cancel(self._on_begin)
+        self._planned.clear()
+        self._duplicates.clear()
+        self.ahead = self._beginnings = 0
+
     def watch(self, events: Iterable[str], watcher: Watcher) -> None:
         """Let ``watcher`` add faults at these trigger events, until ``self.watcher`` is cleared.
 

@@ -11,6 +11,7 @@ from chainsim import wall_clock
 from chainsim.runs.build import build
 from chainsim.runs.forecast import WINDOW_NS, Forecast
 from chainsim.simulation import empty_sample, scheduler
+from chainsim.simulation.status import BaselineProgress
 from scenarios import loader
 
 pytestmark = pytest.mark.slow
@@ -26,7 +27,7 @@ workload = [{ kind = "transfers", rate = "1/s", start = "6000s", stop = "6002s" 
 STEADY = ("workload[0].start=0s", "workload[0].stop=600s")
 
 
-def warning(monkeypatch, until_s, *settings, samples_before=0):
+def warning(monkeypatch, until_s, *settings, samples_before=0, baseline=None):
     """The warning of a run whose first ``until_s`` of virtual time take one window."""
     monkeypatch.setattr("chainsim.runs.forecast.SAMPLES_BEFORE", samples_before)
     now = [0]
@@ -34,9 +35,9 @@ def warning(monkeypatch, until_s, *settings, samples_before=0):
     simulation = build(loader.load_text(LATE, overrides=settings))
     forecast = Forecast(simulation)
     simulation.world.run(until_s * 10**6)
-    assert not forecast.warning()
+    assert not forecast.warning(baseline)
     now[0] = WINDOW_NS
-    return forecast.warning()
+    return forecast.warning(baseline)
 
 
 def pause(length):
@@ -57,6 +58,16 @@ def test_long_run_names_its_time_and_cause(monkeypatch, until_s, settings, time,
     text = warning(monkeypatch, until_s, *settings)
     assert time in text
     assert cause in text
+
+
+@pytest.mark.parametrize(
+    ("from_s", "turn", "time"),
+    [(0, "parallel", "5 min"), (0, "later", "10 min"), (360, "later", "7 min")],
+)
+def test_estimate_adds_the_part_of_the_baseline_that_runs_later(monkeypatch, from_s, turn, time):
+    baseline = BaselineProgress(from_s * 10**6, from_s * 10**6, turn)
+    text = warning(monkeypatch, 6, *STEADY, baseline=baseline)
+    assert f"the runs with and without faults need about {time} more." in text
 
 
 def test_estimate_waits_for_the_sample_of_empty_blocks(monkeypatch):

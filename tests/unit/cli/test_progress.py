@@ -9,12 +9,12 @@ import pytest
 
 from chainsim import wall_clock
 from chainsim.cli import output
-from chainsim.cli.progress import LINE_NS, estimating, watching
+from chainsim.cli.progress import LINE_NS, _completed, estimating, watching
 from chainsim.cli.sweeping import watching_sweep
 from chainsim.exit_codes import Interrupted
 from chainsim.explore.sweep.runner import Sweep
 from chainsim.runs.build import build
-from chainsim.simulation.status import Progress
+from chainsim.simulation.status import BaselineProgress, Progress
 from scenarios import loader
 
 HERE = Progress(12_345_678, 45, 1, 38_120)
@@ -43,14 +43,33 @@ def test_progress_without_a_terminal_prints_one_line_per_interval(
     )
 
 
-def test_progress_message_rate_restarts_when_the_fault_free_baseline_run_begins(
+def test_progress_names_the_run_without_faults_and_counts_its_messages_anew(
     clock: list[int], capsys: pytest.CaptureFixture[str]
 ) -> None:
+    reports = [
+        Progress(
+            9_000_000, 45, 1, 38_120, baseline=BaselineProgress(4_000_000, 5_000_000, "parallel")
+        ),
+        Progress(6_000_000, 8, 0, 900, baseline=BaselineProgress(4_000_000, 6_000_000, "last")),
+        Progress(7_000_000, 9, 0, 1_500, baseline=BaselineProgress(4_000_000, 7_000_000, "last")),
+    ]
     with watching(loader.load("quick")) as show:
-        for progress in (HERE, Progress(1_000_000, 3, 0, 500)):
+        for progress in reports:
             clock[0] += LINE_NS
             show(progress)
-    assert capsys.readouterr().err.endswith(" 500 messages, 16/s\n")
+    assert capsys.readouterr().err.splitlines() == [
+        "9.0 s simulated (5.0 s without faults), height 45, view 1, 38,120 messages, 1,270/s",
+        "run without faults: 7.0 s simulated, height 9, view 0, 1,500 messages, 20/s",
+    ]
+
+
+@pytest.mark.parametrize(
+    ("now_us", "baseline_us", "turn", "completed"),
+    [(60, 60, "later", 42), (100, 60, "later", 71), (80, 80, "last", 85), (100, 100, "last", 100)],
+)
+def test_the_bar_covers_the_run_and_the_rest_of_its_baseline(now_us, baseline_us, turn, completed):
+    progress = Progress(now_us, 0, 0, 0, baseline=BaselineProgress(60, baseline_us, turn))
+    assert _completed(progress, 100) == completed
 
 
 def test_progress_uses_qbft_terms_for_a_qbft_run(

@@ -1,0 +1,116 @@
+"""Lets a run and its baseline share the time before the first fault.
+
+That time is simulated without faults (``Simulation.run_before``). Then the process forks: one copy
+gets the faults (``Simulation.adopt``), and the other ends as the baseline, which it passes on in a
+``BaselineFile``. A run that gets its faults on the way equals one that had them from the start
+(``simulation.skipping``). ``paired_run`` branches once, and a stress test once for each outage.
+"""
+
+from __future__ import annotations
+
+import copyreg
+import os
+import pickle
+import tempfile
+from collections.abc import Callable, Collection
+from mmap import mmap
+from multiprocessing.connection import Pipe
+from types import MappingProxyType
+from typing import Final
+
+from chainsim.results.reference import Reference, reference_of
+from chainsim.runs.baseline import undisturbed
+from chainsim.runs.build import Simulation
+from chainsim.simulation.status import Progress
+from consensus.external import command_of
+from consensus.protocol import declaration_of
+from scenarios.faults import Fault
+from scenarios.faults.client import ClientFault
+from scenarios.faults.clock import ClockFault
+from scenarios.faults.membership import CommitteeChange, ProactiveRecovery
+from scenarios.faults.primitives import Gate, Hold
+from scenarios.plan.clients import active_parties
+from scenarios.schema import Scenario
+from scenarios.workload.base import Submission
+
+
+def start_us(scenario: Scenario) -> int:
+    """The time before which the scenario's run equals that without faults."""
+    starts_us = (fault.begins_us() or 0 for fault in scenario.faults)
+    return min(scenario.duration, min(starts_us, default=0))
+
+
+def shares_beginning(scenario: Scenario) -> bool:
+    """Whether one simulation can serve both a run and its baseline until ``start_us``, provided
+    that they have the same clients."""
+    if command_of(scenario.consensus.protocol) is not None:  # a fork doesn't copy its process
+        return False
+    if scenario.expect.within is not None:  # the checks are built with it, but a baseline has none
+        return False
+    return not any(_matters_from_the_start(fault) for fault in scenario.faults)
+
+
+def _matters_from_the_start(fault: Fault) -> bool:
+    """Whether a fault changes how a run is built or followed, even before the fault begins."""
+    if fault.makes_hostile() or isinstance(fault, ClientFault):
+        return True  # checks and figures leave out Byzantine nodes for the whole run
+    if isinstance(fault, CommitteeChange | ProactiveRecovery):
+        return True  # these add transactions and keys to the plan
+    if isinstance(fault, ClockFault):
+        return True  # the checks allow for the clocks' errors, which may prolong a run
+    # The remaining ones count events or follow messages from time 0.
+    follows_messages = any(isinstance(action, Gate | Hold) for action in fault.primitives())
+    return follows_messages or fault.when is not None
+
+
+def has_usual_clients(scenario: Scenario, plan: Collection[Submission]) -> bool:
+    """Whether a run has the clients of its baseline. In a large market, a party that sends nothing
+    has a client only if a fault names it."""
+    return active_parties(scenario, plan) == active_parties(undisturbed(scenario), plan)
+
+
+def end_as_baseline(simulation: Simulation, progress: Callable[[Progress], None]) -> Reference:
+    """Run the rest of a simulation that has had no faults so far, and gets none."""
+    simulation.adopt(undisturbed(simulation.scenario))
+    return reference_of(simulation.run(progress))
+
+
+class BaselineFile:
+    """Passes a baseline to other processes. Create it before they are forked."""
+
+    def __init__(self, protocol: str) -> None:
+        self._protocol: Final = protocol
+        self._file: Final = tempfile.TemporaryFile(prefix="chainsim-")  # noqa: SIM115 - see close
+        # No process takes the message out of this pipe, so that all of them see it.
+        self.written, self._announcer = Pipe(duplex=False)
+        """``written`` becomes readable when ``write`` has ended."""
+
+    def write(self, baseline: Reference) -> None:
+        """Store the baseline if that is possible, and announce the end of the attempt."""
+        protocol = self._protocol
+        pickler = pickle.Pickler(self._file)
+        pickler.dispatch_table = {
+            **copyreg.dispatch_table,
+            MappingProxyType: lambda mapping: (dict, (dict(mapping),)),
+            type(declaration_of(protocol)): lambda _declared: (declaration_of, (protocol,)),
+        }
+        try:
+            pickler.dump(baseline)
+            self._file.flush()
+        except (pickle.PicklingError, AttributeError, TypeError, OSError):
+            # The disk is full, or a user's protocol has values that can't leave their process.
+            os.ftruncate(self._file.fileno(), 0)
+        self._announcer.send(None)
+
+    def read(self) -> Reference | None:
+        """The baseline; None if it has not been written, or couldn't be."""
+        if not self.written.poll() or not os.fstat(self._file.fileno()).st_size:
+            return None
+        # Forks share the file's position, so a read must not depend on it.
+        with mmap(self._file.fileno(), 0) as data:
+            baseline: Reference = pickle.loads(data)
+        return baseline
+
+    def close(self) -> None:
+        for each in (self._file, self.written, self._announcer):
+            each.close()

@@ -1,0 +1,174 @@
+"""Runs a scenario in this process, and its baseline in a fork.
+
+    time 0 ──────> first fault ──> the rest of the run ──> comparison
+                       └─────────> the rest of the baseline ───┘
+
+If the two can't share their beginning (``branching``), the fork simulates the baseline from time 0.
+With one core, it sleeps until the run has ended. The fork only saves time: if it fails for any
+reason, this process simulates the baseline itself, and so also meets any error in it.
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+import threading
+from collections.abc import Callable
+from contextlib import ExitStack, closing, redirect_stderr, redirect_stdout, suppress
+from functools import partial
+from mmap import mmap
+from multiprocessing.connection import Pipe
+from pathlib import Path
+from struct import Struct
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.results.reference import Reference
+from chainsim.results.run_result import RunResult
+from chainsim.runs.baseline import undisturbed
+from chainsim.runs.branching import (
+    BaselineFile,
+    end_as_baseline,
+    has_usual_clients,
+    shares_beginning,
+    start_us,
+)
+from chainsim.runs.build import Simulation, build
+from chainsim.runs.forks import Children, await_readable, exit_if_orphaned
+from chainsim.simulation.scheduler import gc_disabled
+from chainsim.simulation.status import BaselineProgress, BaselineTurn, Progress
+from chainsim.stopping import POLL_S
+from consensus.external import command_of
+
+_COUNTERS: Final = Struct("4q")
+"""The time, height, view and messages of the baseline, in memory that both processes share."""
+
+
+def usable_cores() -> int:
+    """The number of cores on which this process and its forks may run; 0 if it must not fork."""
+    # A fork has only the calling thread, and a user's protocol may depend on another one.
+    if not hasattr(os, "fork") or threading.active_count() > 1:
+        return 0
+    if hasattr(os, "sched_getaffinity"):
+        return len(os.sched_getaffinity(0))
+    return os.cpu_count() or 1
+
+
+def run_paired(
+    simulation: Simulation, progress: Callable[[Progress], None] | None, *, cores: int
+) -> RunResult:
+    """Like ``Simulation.run``, but ``progress`` also learns how far the baseline is.
+
+    ``cores`` comes from ``usable_cores``. No process outlives the call.
+    """
+    if simulation.scenario.expect.beside is None:
+        return simulation.run(progress)
+    # A collection would copy every page that the fork shares.
+    with gc_disabled(), ExitStack() as resources:
+        return _Pair(simulation, progress, cores, resources).run()
+
+
+def _branch_us(simulation: Simulation) -> int:
+    """The time at which the baseline can branch off; 0 if it needs a simulation of its own."""
+    scenario = simulation.scenario
+    if not shares_beginning(scenario) or not has_usual_clients(scenario, simulation.plan):
+        return 0
+    return start_us(scenario) if scenario.faults else scenario.duration
+
+
+class _Pair:
+    """A run and the fork that simulates its baseline; ``resources`` ends that fork."""
+
+    def __init__(
+        self,
+        simulation: Simulation,
+        progress: Callable[[Progress], None] | None,
+        cores: int,
+        resources: ExitStack,
+    ) -> None:
+        self._simulation: Final = simulation
+        self._progress: Final = progress
+        self._resources: Final = resources
+        self._children: Final = Children()
+        resources.callback(self._children.end_all)
+        # Two processes can't share the pipes to the programs of a protocol behind --exec.
+        may_fork = cores > 0 and command_of(simulation.scenario.consensus.protocol) is None
+        self._from_us = _branch_us(simulation) if may_fork else 0
+        self._turn: BaselineTurn = "parallel" if may_fork and cores > 1 else "later"
+        self._counters: Final = resources.enter_context(mmap(-1, _COUNTERS.size))
+
+    def run(self) -> RunResult:
+        simulation, threads = self._simulation, threading.active_count()
+        baseline = None
+        try:
+            if self._from_us:
+                simulation.withdraw_faults()
+                simulation.run_before(self._from_us, self._report)
+            saves_time = self._from_us > 0 or self._turn == "parallel"
+            # A user's protocol may have started a thread meanwhile.
+            if saves_time and threading.active_count() <= threads:
+                with suppress(OSError):  # there is no room for another process or file
+                    baseline = self._fork()
+        finally:  # an interrupted run reports its faults too
+            if self._from_us:
+                simulation.adopt(simulation.scenario)
+        simulation.given_baseline = baseline
+        if baseline is None:
+            self._from_us, self._turn = 0, "later"
+        return simulation.run(self._report)
+
+    def _fork(self) -> Callable[[], Reference | None]:
+        """Start the baseline's process, and return a function that waits for its result."""
+        protocol = self._simulation.scenario.consensus.protocol
+        file = self._resources.enter_context(closing(BaselineFile(protocol)))
+        alarm, waker = map(self._resources.enter_context, Pipe(duplex=False))
+
+        def in_fork() -> None:
+            if self._turn == "later":
+                await_readable(alarm)
+            file.write(self._simulate_baseline())
+
+        self._publish(self._simulation.world.progress())
+        self._children.fork(in_fork)
+        return partial(self._collect, file, partial(waker.send, None))
+
+    def _collect(self, file: BaselineFile, wake: Callable[[], None]) -> Reference | None:
+        """Wait for the baseline; None if its process has ended without one."""
+        wake()
+        self._turn = "last"
+        while not file.written.poll(POLL_S) and self._children.are_running():
+            self._report(Progress(*_COUNTERS.unpack(self._counters)))
+        self._children.end_all()  # frees its memory before this process needs more
+        return file.read()
+
+    def _report(self, progress: Progress) -> None:
+        """Pass on the progress of either run, together with the baseline's time."""
+        if progress.baseline is None:  # else this process is simulating the baseline itself
+            now_us = max(self._from_us, _COUNTERS.unpack(self._counters)[0])
+            baseline = BaselineProgress(self._from_us, now_us, self._turn)
+            progress = replace(progress, baseline=baseline)
+        if self._progress is not None:
+            self._progress(progress)
+
+    def _publish(self, progress: Progress) -> None:
+        counters = progress.now_us, progress.height, progress.view, progress.messages
+        _COUNTERS.pack_into(self._counters, 0, *counters)
+
+    def _simulate_baseline(self) -> Reference:
+        """Simulate the rest of the baseline, in the fork. The trace file and the terminal belong
+        to the main process."""
+        simulation = self._simulation
+        simulation.recorder.abandon_file()
+
+        def on_progress(progress: Progress) -> None:
+            exit_if_orphaned()
+            self._publish(progress)
+
+        with Path(os.devnull).open("r+") as null, redirect_stdout(null), redirect_stderr(null):
+            sys.stdin = null  # or a breakpoint in a user's protocol would wait unseen
+            if not self._from_us:
+                simulation = build(undisturbed(simulation.scenario), memoise=True)
+            # That check would start a further process, and the main process does it anyway.
+            simulation.checks_determinism = False
+            return end_as_baseline(simulation, on_progress)
