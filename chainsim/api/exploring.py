@@ -20,6 +20,7 @@ from chainsim.explore.generate.budget import explorable
 from chainsim.explore.sweep.failures import Group
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.journal import Journal, folder_of, namesakes
+from chainsim.explore.sweep.protocol_code import UNKNOWN
 from chainsim.explore.sweep.report import SweepReport, report
 from chainsim.explore.sweep.runner import Sweep, sweep
 from chainsim.explore.sweep.search import Search
@@ -53,10 +54,13 @@ def explore(
             job_for(_explorable(base, observer), plan, fixed_size="validators" in row)
             for row, base in bases
         ]
-        require_importable((job.base for job in jobs), plan.jobs)
+        scenarios = [job.base for job in jobs]
+        require_importable(scenarios, plan.jobs)
         done: list[tuple[Job, SweepReport, Sweep]] = []
         reserved_s = 0.0
-        with workers(plan.jobs, plan.where, twice=plan.twice, say=observer.note) as pool:
+        with workers(
+            plan.jobs, plan.where, twice=plan.twice, say=observer.note, scenarios=scenarios
+        ) as pool:
             for job, (row, _) in zip(jobs, bases, strict=True):
                 run = _search if job.goal else _sweep
                 share_s = (left_s() - reserved_s) / (len(jobs) - len(done))
@@ -120,7 +124,12 @@ def _sweep(
     first, last, out = plan.first, plan.last, plan.out
     title = ", ".join(f"{path}={value}" for path, value in row.items()) or job.base.name
     journal = Journal(folder_of(out, job), job, resume=plan.resume)
-    if plan.resume and (notice := _resumption_notice(journal, job, plan, title)):
+    if journal.code == UNKNOWN:
+        observer.note(
+            "The protocol has no file, or its file has changed since Python imported it. So this "
+            "sweep runs all seeds, and can't be resumed."
+        )
+    elif plan.resume and (notice := _resumption_notice(journal, job, plan, title)):
         observer.note(notice)
     limit_s, reserved_s = left_s(), 0.0
     with closing(journal), observer.watching_sweep(title, last - first) as show:

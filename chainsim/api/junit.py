@@ -135,6 +135,8 @@ def of_sweep(name: str, report: SweepReport) -> Suite:
         cases.append(Case("run", "error", _findings(report, "error")))
     elif report.interrupted:
         cases.append(Case("run", "error", report.lost or "the sweep was interrupted"))
+    elif report.nothing_decided:
+        cases.append(Case("run", "failure", "no run decided anything"))
     else:
         cases.append(Case("run", "passed" if report.runs else "failure", "no seed was run"))
     if undecided := report.undecided_seeds:

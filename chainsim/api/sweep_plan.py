@@ -21,7 +21,6 @@ from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.journal import as_begun
 from chainsim.explore.sweep.outcome import judges
 from chainsim.explore.sweep.strategies import DEFAULT, OFFERED, STRATEGIES, WORST
-from chainsim.external.commands import require_internal
 from chainsim.results.money.valuation import Valuation
 from chainsim.runs.baseline import is_comparison
 from chainsim.stress_testing.outages.variants import require_figure
@@ -70,8 +69,6 @@ def job_for(base: Scenario, plan: Plan, *, fixed_size: bool) -> Job:
         raise Refused(
             "this scenario lists the steps of one run; explore the scenario that it came from"
         )
-    if plan.where != LOCAL:
-        require_internal(base.consensus.protocol, "--executor")
     model, strategy = model_of(base), STRATEGIES[plan.strategy]
     job = Job(
         base=base,

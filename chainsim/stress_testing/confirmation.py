@@ -79,7 +79,8 @@ class ScreenedRuns(Runs):
                     while self._shared:
                         self._shared.popitem()[1].close()
         else:
-            with workers(jobs, where, say=self._say) as (executor, count):
+            scenarios = self._variants.scenarios.values()
+            with workers(jobs, where, say=self._say, scenarios=scenarios) as (executor, count):
                 screen_rows = partial(self._screen_on, executor, count)
                 self._test(screen_rows, partial(self._run_on, executor))
 

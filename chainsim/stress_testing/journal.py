@@ -12,8 +12,8 @@ import msgspec
 
 from chainsim import __version__
 from chainsim.exit_codes import writing
-from chainsim.explore.sweep.journal import program_digest
 from chainsim.explore.sweep.journal_file import NAME, JournalFile
+from chainsim.explore.sweep.protocol_code import UNKNOWN, running_digest
 from chainsim.planning.variation import Point, Row
 from chainsim.stress_testing.outages.planned import Target
 from chainsim.stress_testing.outages.variants import Variants
@@ -56,7 +56,10 @@ class Journal:
 
     def __init__(self, folder: Path, variants: Variants, *, resume: bool) -> None:
         """If ``folder`` has a test of other inputs, the journal takes a numbered one beside it."""
-        header = _Header(FORMAT, __version__, _digest(variants))
+        protocols = {scenario.consensus.protocol for scenario in variants.scenarios.values()}
+        code = {protocol: running_digest(protocol) for protocol in protocols}
+        resume = resume and UNKNOWN not in code.values()
+        header = _Header(FORMAT, __version__, _digest(variants, code))
         self._rows: Final[dict[tuple[Point, int, bool], Row]] = {}
         self._searches: Final[list[Searched]] = []
         with writing(folder):
@@ -122,13 +125,14 @@ def _own_folder(first: Path, header: _Header) -> Path:
     return next(folder for folder in chain([first], numbered) if not folder.exists())
 
 
-def _digest(variants: Variants) -> str:
-    """A hash of one scenario for each setting. A resolved scenario contains its data files."""
+def _digest(variants: Variants, code: dict[str, str]) -> str:
+    """A hash of one scenario for each setting. A resolved scenario contains its data files, and
+    ``code`` has the digest of each protocol."""
     markets = {}
     for point, outage in variants.outages.items():
         markets[outage.settings] = variants.scenarios[point]
     digest = sha256()
     for scenario in markets.values():
         digest.update(resolved_toml(scenario).encode())
-        digest.update(program_digest(scenario.consensus.protocol).encode())
+        digest.update(code[scenario.consensus.protocol].encode())
     return digest.hexdigest()

@@ -161,7 +161,8 @@ class Runs:
                     for index in self._restore(market, is_screened=False):
                         self._save(index, measure(*self._tasks[index], progress=self._report))
         else:
-            with workers(jobs, where, say=self._say) as (executor, _):
+            scenarios = self._variants.scenarios.values()
+            with workers(jobs, where, say=self._say, scenarios=scenarios) as (executor, _):
                 for indexes in self._rounds():
                     for_workers = [index for own in self._by_market(indexes) for index in own]
                     self._run_on(executor, self._restore(for_workers, is_screened=False))

@@ -1,7 +1,7 @@
 """Sweeps on several machines, with a dask.distributed cluster as the executor.
 
 The scheduler of the cluster hands chunks to workers, and again to others if a worker dies.
-``cluster_workers`` says which workers may take part.
+``cluster_code`` says which workers may take part.
 """
 
 from __future__ import annotations
@@ -12,7 +12,8 @@ from concurrent.futures import Executor
 from contextlib import contextmanager, suppress
 from typing import Any, Final
 
-from chainsim.explore.sweep.cluster_workers import ClusterWorkers, admitted, start_line
+from chainsim.explore.sweep.cluster_code import Code, admitted, fingerprint, joint_fingerprint
+from chainsim.explore.sweep.cluster_workers import ClusterWorkers, start_line
 
 PREFIX: Final = "dask:"
 CONNECT_S: Final = 10
@@ -24,10 +25,13 @@ class NoCluster(Exception):
 
 
 @contextmanager
-def dask_executor(address: str, say: Callable[[str], None]) -> Iterator[tuple[Executor, int]]:
+def dask_executor(
+    address: str, say: Callable[[str], None], protocols: tuple[str, ...] = ()
+) -> Iterator[tuple[Executor, int]]:
     """Connect to the dask scheduler at ``address``; yield an executor and its worker count.
 
-    ``say`` reports rejected workers. Raises ``NoCluster``.
+    ``say`` reports rejected workers. ``protocols`` names the user's protocols that will run.
+    Raises ``NoCluster``.
     """
     try:
         import distributed
@@ -36,23 +40,26 @@ def dask_executor(address: str, say: Callable[[str], None]) -> Iterator[tuple[Ex
             'dask.distributed isn\'t installed: in a clone, run pip install ".[cluster]"'
         ) from None
     _silence()
+    code = Code(fingerprint(), protocols, joint_fingerprint(protocols))
     try:
         connect: Any = distributed.Client
         client = connect(address, timeout=CONNECT_S, set_as_default=False)
     except (OSError, ValueError) as error:  # TimeoutError is an OSError
         raise NoCluster(f"no scheduler answers at {address}: {_first_line(error)}") from None
     try:
-        workers = _first_workers(client, address, say)
-        with ClusterWorkers(client, address, workers, say) as executor:
+        workers = _first_workers(client, address, code, say)
+        with ClusterWorkers(client, address, workers, code, say) as executor:
             yield executor, len(workers)
     finally:
         with suppress(OSError):  # the scheduler may be gone
             client.close(timeout=CLOSE_S)
 
 
-def _first_workers(client: Any, address: str, say: Callable[[str], None]) -> frozenset[str]:
+def _first_workers(
+    client: Any, address: str, code: Code, say: Callable[[str], None]
+) -> frozenset[str]:
     try:
-        workers, refused = admitted(client, client.nthreads())
+        workers, refused = admitted(client, client.nthreads(), code)
     except OSError as error:
         raise NoCluster(f"the scheduler at {address} is gone: {_first_line(error)}") from None
     if not workers and not refused:

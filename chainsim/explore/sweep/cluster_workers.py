@@ -6,24 +6,16 @@ all workers or the scheduler are lost, pending chunks fail with ``BrokenExecutor
 
 from __future__ import annotations
 
-import traceback
 from collections.abc import Callable, Mapping
 from concurrent.futures import BrokenExecutor, Executor, Future
-from functools import cache
-from hashlib import sha256
-from pathlib import Path
 from threading import Event, RLock, Thread
 from typing import Any, Final
 
 import msgspec
 
 from chainsim import wall_clock
-from chainsim.stopping import cancellable
+from chainsim.explore.sweep.cluster_code import Code, admitted, call_verified
 
-PACKAGES: Final = ("chainsim", "consensus", "nodes", "scenarios")
-SUFFIXES: Final = (".py", ".csv", ".toml", ".json")
-"""The kinds of file that can affect a run. A checkout has others that a wheel lacks."""
-_ROOT: Final = Path(__file__).resolve().parents[3]
 POLL_S: Final = 1.0
 """The interval between polls of the worker list."""
 WORKER_WAIT_S: Final = 15.0
@@ -37,35 +29,6 @@ def start_line(address: str) -> str:
     return f"start workers with: dask worker {address} --nthreads 1"
 
 
-def admitted(client: Any, threads: Mapping[str, int]) -> tuple[frozenset[str], dict[str, str]]:
-    """Return the dask workers with one thread and identical code, and why each other is refused."""
-    # A mutant patches all threads of a process, and threads don't speed up Python.
-    refused = {worker: "has more than one thread" for worker, n in threads.items() if n > 1}
-    asked = [worker for worker in threads if worker not in refused]
-    fingerprints = client.run(fingerprint, workers=asked, on_error="return") if asked else {}
-    for worker, code in fingerprints.items():
-        if isinstance(code, OSError):
-            continue  # gone again
-        if isinstance(code, Exception):
-            refused[worker] = f"can't import chainsim ({type(code).__name__}: {code})"
-        elif code != fingerprint():
-            refused[worker] = "has another version of chainsim: its runs would differ"
-    good = (worker for worker, code in fingerprints.items() if code == fingerprint())
-    return frozenset(good), refused
-
-
-@cache
-def fingerprint(root: Path = _ROOT) -> str:
-    """SHA-256 of chainsim's source and data files, to check that workers compute the same runs."""
-    digest = sha256()
-    for package in PACKAGES:
-        for path in sorted((root / package).rglob("*")):
-            if path.suffix in SUFFIXES and not path.name.startswith(".") and path.is_file():
-                digest.update(path.relative_to(root).as_posix().encode())
-                digest.update(sha256(path.read_bytes()).digest())
-    return digest.hexdigest()
-
-
 class _Call(msgspec.Struct):
     """A call that is pending on the cluster."""
 
@@ -77,13 +40,19 @@ class _Call(msgspec.Struct):
 
 
 class ClusterWorkers(Executor):
-    """An executor on those dask workers that have one thread and the same chainsim code."""
+    """An executor on those dask workers that have one thread and the same code."""
 
     def __init__(
-        self, client: Any, address: str, workers: frozenset[str], say: Callable[[str], None]
+        self,
+        client: Any,
+        address: str,
+        workers: frozenset[str],
+        code: Code,
+        say: Callable[[str], None],
     ) -> None:
         self._client: Final = client
         self._address: Final = address
+        self._code: Final = code
         self._say: Final = say
         self._executor: Final = client.get_executor(pure=False)  # results need no caching
         self._workers = workers
@@ -116,7 +85,7 @@ class ClusterWorkers(Executor):
 
     def _dispatch(self, future: Future[Any], arguments: tuple[Any, ...]) -> None:
         try:
-            remote = self._executor.submit(_checked, fingerprint(), *arguments,
+            remote = self._executor.submit(call_verified, self._code, *arguments,
                                           workers=sorted(self._workers))  # fmt: skip
         except Exception as error:  # dask raises various types on a lost connection
             raise BrokenExecutor(self._fail_all(self._no_scheduler())) from error
@@ -184,7 +153,7 @@ class ClusterWorkers(Executor):
     def _update_workers(self, remote: Mapping[str, int]) -> None:
         known = self._workers | self._refused
         late = {worker: threads for worker, threads in remote.items() if worker not in known}
-        more, refused = admitted(self._client, late)
+        more, refused = admitted(self._client, late, self._code)
         for worker, why in refused.items():
             self._say(f"Worker {worker} came late and gets no seeds: it {why}.")
         self._refused = (self._refused | refused.keys()) & remote.keys()
@@ -197,20 +166,3 @@ class ClusterWorkers(Executor):
                 before = self._calls[future]
                 self._dispatch(future, before.arguments)
                 before.remote.cancel()
-
-
-def _checked(code: str, fn: Callable[..., Any], *args: Any) -> tuple[Any, Exception | None]:
-    """On a worker, verify the code fingerprint, call ``fn`` and return (result, exception)."""
-    from distributed import get_worker
-
-    if fingerprint() != code:
-        raise RuntimeError("a worker was started again with another version of chainsim")
-    # Dask only marks a running task when its future is cancelled or its client has gone.
-    worker = get_worker()
-    task = worker.state.tasks[worker.get_current_task()]
-    try:
-        with cancellable(lambda: task.state == "cancelled"):
-            return fn(*args), None
-    except Exception as error:
-        error.add_note(traceback.format_exc())  # tracebacks are not pickled
-        return None, error

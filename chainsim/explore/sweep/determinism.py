@@ -34,7 +34,8 @@ class Twice(Executor):
         job, *rest = args
         assert isinstance(job, Job)
         once = msgspec.structs.replace(job, digests=True)
-        again = msgspec.structs.replace(once, backwards=True, stop_on_failure=False, further=())
+        # The repeat has the same checks, because a seed's runs end with the first that fails one.
+        again = msgspec.structs.replace(once, backwards=True, stop_on_failure=False)
         # Submit the repeat first, because the first executor may block (``Here``).
         second = self._second.submit(fn, again, *rest, **kwargs)
         return _Both(self._first.submit(fn, once, *rest, **kwargs), second)

@@ -42,16 +42,22 @@ class Processes(Workers):
 
 @contextmanager
 def opened(
-    where: str, jobs: int, *, twice: bool = False, say: Callable[[str], None] = print
+    where: str,
+    jobs: int,
+    *,
+    twice: bool = False,
+    say: Callable[[str], None] = print,
+    protocols: tuple[str, ...] = (),
 ) -> Iterator[tuple[Executor, int]]:
     """Open the executor ``local`` or ``dask:ADDRESS``, and yield it with its worker count.
 
-    ``twice`` repeats each chunk and compares digests. ``say`` reports rejected workers. Raises
-    ``NoCluster``.
+    ``twice`` repeats each chunk and compares digests. ``say`` reports rejected workers, such as
+    those with another version of the user's ``protocols``. Raises ``NoCluster``.
     """
     with ExitStack() as stack:
         if where.startswith(PREFIX):
-            executor, workers = stack.enter_context(dask_executor(where[len(PREFIX) :], say))
+            cluster = dask_executor(where[len(PREFIX) :], say, protocols)
+            executor, workers = stack.enter_context(cluster)
             yield (Twice(executor, executor) if twice else executor), workers
             return
         if where != LOCAL:

@@ -5,11 +5,7 @@ A sweep that starts again uses no saved result, but keeps them until a new one c
 
 from __future__ import annotations
 
-import shlex
-import shutil
-from contextlib import suppress
 from hashlib import sha256
-from inspect import getmodule
 from pathlib import Path
 from typing import Final, Literal
 
@@ -21,9 +17,8 @@ from chainsim.explore.generate.model import FaultModel, former_sizes
 from chainsim.explore.sweep.chunks import CHUNK, Chunk
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.journal_file import NAME, JournalFile
+from chainsim.explore.sweep.protocol_code import UNKNOWN, program_digest, running_digest
 from chainsim.explore.sweep.strategies import STRATEGIES
-from consensus.external import command_of
-from consensus.protocol import PROTOCOLS, find_protocol
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
 
@@ -57,23 +52,8 @@ class Header(msgspec.Struct, frozen=True, kw_only=True):
     """The ``program_digest`` of the protocol; empty in the journals of releases up to 0.4.0."""
     schema: int = 0
     """The schema of the base, which ``job`` leaves out; 0 in the journals up to 0.6.0."""
-
-
-def program_digest(protocol: str) -> str:
-    """A digest of the code of a user's protocol: of its Python module, or of the files that its
-    command names. Empty for a built-in protocol."""
-    if protocol in PROTOCOLS:
-        return ""
-    if (command := command_of(protocol)) is not None:
-        program, *arguments = shlex.split(command)
-        files = [shutil.which(program), *arguments]
-    else:
-        files = [getattr(getmodule(find_protocol(protocol)), "__file__", None)]
-    digest = sha256()
-    for path in map(Path, filter(None, files)):
-        with suppress(OSError):  # most arguments are no files
-            digest.update(path.read_bytes() if path.is_file() else b"")
-    return digest.hexdigest()
+    code: str = ""
+    """The ``running_digest`` of the protocol; empty in the journals up to 0.9.0."""
 
 
 def base_text(base: Scenario) -> str:
@@ -112,13 +92,15 @@ class Journal:
 
     def __init__(self, folder: Path, job: Job, *, resume: bool) -> None:
         self.path: Final = folder / NAME
-        program = program_digest(job.base.consensus.protocol)
+        self.code: Final = running_digest(job.base.consensus.protocol)
+        """The digest of the user's protocol; empty for a built-in one."""
         self._header: Final = Header(
             version=__version__,
             job=job_digest(job),
             chunk=CHUNK,
-            program=program,
+            program=program_digest(job.base.consensus.protocol),
             schema=job.base.schema,
+            code=self.code,
         )
         self.is_new: Final = not self.path.exists()
         self.changed: Literal["", "program", "schema"] = ""
@@ -174,13 +156,20 @@ class Journal:
         self._done.clear()
         self._file.restart(self._header)
 
+    def _has_same_code(self, saved: Header) -> bool:
+        if self.code == UNKNOWN:
+            return False
+        if saved.code:
+            return saved.code == self.code
+        return saved.program in ("", self._header.program)  # an earlier release recorded no more
+
     def _read(self, header: Header | None) -> None:
         if header is None:
             raise WrongJournal(f"{self.path} isn't the journal of a sweep")
         self.version = header.version
         if (header.job, header.chunk) != (self._header.job, self._header.chunk):
             raise WrongJournal(f"{self.path} belongs to another sweep: scenario or settings differ")
-        if header.program not in ("", self._header.program):
+        if not self._has_same_code(header):
             self.changed = "program"
         elif header.schema and header.schema != self._header.schema:
             self.changed = "schema"

@@ -9,8 +9,9 @@ from typing import Final
 
 import msgspec
 
-from chainsim.checks import SPECIFICATION, CheckResult
+from chainsim.checks import SPECIFICATION, Check, CheckResult
 from chainsim.checks.base import Stall
+from chainsim.checks.safety.agreement import Agreement
 from chainsim.checks.safety.claims import Claims
 from chainsim.explore.sweep.coverage import Coverage
 from chainsim.explore.sweep.effect import Effect, effect_of
@@ -87,7 +88,8 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
 
     seed: int
     digest: str = ""
-    """The digest of the milestone trace; empty if the run raised an exception."""
+    """The digest of the milestone trace, or of those of all the seed's runs; empty if its only run
+    raised an exception."""
     found: tuple[Found, ...]
     """Unexpected violations, in check order, with a miss of ``expect.within`` last."""
     kinds: tuple[str, ...] = ()
@@ -101,7 +103,7 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
     undecided: bool = False
     """Whether the run reached its cap on messages with requests open and no liveness verdict."""
     unjudged: tuple[str, ...] = ()
-    """The ``PROPERTY_KINDS`` of which no check reached a verdict."""
+    """The ``PROPERTY_KINDS`` of which no check reached a verdict; see ``_unjudged``."""
     ledger_runs: int = 0
     """The number of runs on a ledger alone that belong to the seed."""
     transactions: int = 0
@@ -209,14 +211,15 @@ def run_scenario(
         is_misread = isinstance(error, ForeignDigest)  # the checks took the digest for a fork
         before = () if simulation is None or is_misread else simulation.suite.so_far()
         if isinstance(error, NoProgress):
-            return outcome(found=unexpected(scenario, before), undecided=True)
+            assert simulation is not None
+            unjudged = _unjudged(scenario, _judged_so_far(simulation))
+            return outcome(found=unexpected(scenario, before), undecided=True, unjudged=unjudged)
         return outcome(found=(broken(error), *unexpected(scenario, before)))
     simulation.discard()
     found = unexpected(scenario, result.checks)
     if result.nondeterminism:
         warning = f"; warning: {result.nondeterminism}"
         found = tuple(msgspec.structs.replace(it, detail=it.detail + warning) for it in found)
-    judged = {check.kind for check in result.checks if check.judged}
     return outcome(
         digest=result.digest,
         found=found,
@@ -224,7 +227,7 @@ def run_scenario(
         deliveries=sum(result.messages.delivered.values()),
         coverage=coverage.seen(result),
         undecided=is_undecided(result),
-        unjudged=tuple(kind for kind in property_kinds(scenario) if kind not in judged),
+        unjudged=_unjudged(scenario, (check for check in result.checks if check.judged)),
         effect=effect_of(result, metric) if metric else None,
     )
 
@@ -243,8 +246,22 @@ def outcome_of_steps(finished: Finished) -> Outcome:
         height=len(kernel.log),
         deliveries=kernel.deliveries,
         coverage=tuple(f"claim:{rule}" for check in checks for rule in check.claim_rules),
-        unjudged=("liveness",) if any(it.judged for it in checks) else ("safety", "liveness"),
+        unjudged=_unjudged(kernel.scenario, (check for check in checks if check.judged)),
     )
+
+
+def _unjudged(scenario: Scenario, judged: Iterable[Check | CheckResult]) -> tuple[str, ...]:
+    """The kinds of property that the ``judged`` checks leave untested. Safety needs a decision,
+    because a protocol that does nothing also passes the checks of its elections and claims."""
+    tested = {it.kind for it in judged if it.kind != "safety" or it.name == Agreement.name}
+    return tuple(kind for kind in property_kinds(scenario) if kind not in tested)
+
+
+def _judged_so_far(simulation: Simulation) -> Iterator[Check]:
+    """The checks with a verdict on a run that was given up. Liveness has one only at the end."""
+    for check in simulation.suite.checks:
+        if check.kind != "liveness" and not check.unjudged():
+            yield check
 
 
 def in_sweep(outcome: Outcome, seed: int, scenario: Scenario) -> Outcome:

@@ -3,14 +3,18 @@
 from __future__ import annotations
 
 import os
+import sys
 import threading
 from collections.abc import Callable
 from concurrent.futures import Executor, Future, ProcessPoolExecutor
+from importlib.machinery import ModuleSpec
 from multiprocessing import get_context, parent_process
-from typing import Any
+from typing import Any, Final
 
 from chainsim.external.commands import allowed, call_allowing
 from chainsim.stopping import Abandoned, sigint_blocked
+
+_MAIN_LOCK: Final = threading.Lock()
 
 
 class Here(Executor):
@@ -53,6 +57,24 @@ class Workers(ProcessPoolExecutor):
             results._writer.close()  # noqa: SLF001 - or the manager may wait for a torn result
             if manager is not None:
                 manager.join()
+
+
+class WithoutMain(Executor):
+    """Keeps the processes that a pool spawns from executing the user's script again."""
+
+    def __init__(self, pool: Executor) -> None:
+        self._pool: Final = pool
+
+    def submit(self, fn: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future[Any]:
+        # Pools spawn on submit, and multiprocessing skips a main module that is named "__main__".
+        with _MAIN_LOCK:
+            main = sys.modules["__main__"]
+            before = getattr(main, "__spec__", None)
+            main.__spec__ = ModuleSpec("__main__", None)
+            try:
+                return self._pool.submit(fn, *args, **kwargs)
+            finally:
+                main.__spec__ = before
 
 
 def _end_with_parent() -> None:

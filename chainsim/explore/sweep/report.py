@@ -116,6 +116,8 @@ class SweepReport(msgspec.Struct, frozen=True, kw_only=True):
     """The number of runs of the protocol alone."""
     schedule_events: int = 0
     """The number of handlers that ran in them."""
+    nothing_decided: bool = False
+    """Whether no run decided anything and none failed, so that the sweep has tested nothing."""
 
     @property
     def title(self) -> str:
@@ -163,6 +165,7 @@ def report(job: Job, first_seed: int, varied: dict[str, str], found: Sweep) -> S
         opaque=declared(job.base).opaque,
         unjudged_by_kind=dict(sorted(found.unjudged.items())),
         ledger_runs=found.ledger_runs,
+        nothing_decided=found.nothing_decided,
         schedules=found.schedules,
         schedule_events=found.schedule_events,
         aimed_runs=found.aimed_runs,
@@ -177,9 +180,9 @@ def report(job: Job, first_seed: int, varied: dict[str, str], found: Sweep) -> S
 
 
 def exit_code(found: Sweep) -> ExitCode:
-    """Return the exit code for a sweep's most severe result; 0 if seeds ran and none failed."""
+    """Return the exit code for a sweep's most severe result; 0 if runs decided and none failed."""
     kinds = found.findings.kinds
-    codes = [] if found.runs else [ExitCode.EXPECTATION]
+    codes = [] if found.runs and not found.nothing_decided else [ExitCode.EXPECTATION]
     if kinds.get("error"):
         codes.append(ExitCode.INTERNAL)
     if kinds.get("safety") or kinds.get("money"):
@@ -204,7 +207,8 @@ def render(
     for number, one in enumerate(reports):
         remarks = (one.late, one.not_judged, one.undecided_seeds, one.excluded_features)
         is_cut = one.lost or one.interrupted_seeds or one.seeds_left
-        if len(reports) == 1 or one.groups or is_cut or one.worst or any(remarks):
+        has_findings = one.groups or one.worst or one.nothing_decided
+        if len(reports) == 1 or has_findings or is_cut or any(remarks):
             parts.append(_sweep(one, program, flags[number] if flags else ""))
         else:
             parts.append(Text(one.title))
@@ -384,6 +388,9 @@ def _verdict(one: SweepReport) -> Text:
         return Text(f"{head}interrupted; {nothing} so far", style="yellow")
     if not one.runs:
         return Text(f"{head}the time was up before a seed finished", style="bold yellow")
+    if one.nothing_decided:
+        idle = f"no honest validator decided anything in {plural(one.runs, 'run')}"
+        return Text(f"{head}{idle}, so safety is not tested", style="bold yellow")
     head += f"{nothing} in {one.runs:,} runs"
     if undecided := len(one.undecided_seeds):
         return Text(

@@ -127,6 +127,11 @@ class Sweep:
         return sha256("\n".join(self._digests.values()).encode()).hexdigest()
 
     @property
+    def nothing_decided(self) -> bool:
+        """Whether seeds ran without a failure, but none had a decision whose safety to judge."""
+        return self.runs > 0 and not self.failures and self.unjudged["safety"] == self.runs
+
+    @property
     def states(self) -> int:
         """The number of different protocol states, if the strategy collects them."""
         return len(self._states)

@@ -20,7 +20,7 @@ import msgspec
 from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.generate.strategies.schedules import STAGE, continued, schedule
 from chainsim.explore.sweep.feedback import Feedback
-from chainsim.explore.sweep.outcome import Outcome, run_scenario
+from chainsim.explore.sweep.outcome import PROPERTY_KINDS, Outcome, run_scenario
 from chainsim.simulation.faults.stages import Cues
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import FaultChanged, Persisted, Reached, Signed
@@ -155,10 +155,12 @@ def search_stages(
     its last. Digest and coverage are those of all its runs. Raises ``CantDraw``."""
     digest, coverage, toml = sha256(), set[str](), ""
     runs = deliveries = 0
+    unjudged: tuple[str, ...] = PROPERTY_KINDS
     for scenario, outcome in searched(base, model, seed, further):
         runs, deliveries = runs + 1, deliveries + outcome.deliveries
         digest.update(outcome.digest.encode())
         coverage.update(outcome.coverage)
+        unjudged = tuple(kind for kind in unjudged if kind in outcome.unjudged)
         if outcome.found or outcome.undecided:
             toml = resolved_toml(scenario)
         if toml or deliveries > MAX_DELIVERIES[declared(base).fault_model]:
@@ -169,6 +171,7 @@ def search_stages(
         scenario=toml,
         digest=digest.hexdigest(),
         coverage=tuple(sorted(coverage)),
+        unjudged=unjudged,
         stage_runs=runs,
     )
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import partial
+from hashlib import sha256
 from typing import Any, Final
 
 import msgspec
@@ -111,8 +112,12 @@ def _run(job: Job, name: str, seed: int) -> Outcome:
 
 def _joined(outcome: Outcome, extra: Outcome) -> Outcome:
     """Merge the outcome of an ``extra`` run into a seed's. A failure overrides an undecided run."""
+    # A ledger alone has no consensus, so it says nothing about the safety of a run on a network.
+    untested = (*extra.unjudged, "safety") if extra.ledger_only else extra.unjudged
     totals = replace(
         outcome,
+        digest=sha256(f"{outcome.digest} {extra.digest}".encode()).hexdigest(),
+        unjudged=tuple(kind for kind in outcome.unjudged if kind in untested),
         coverage=tuple(sorted({*outcome.coverage, *extra.coverage})),
         strategies=tuple(sorted({*outcome.strategies, *extra.strategies})),
         ledger_runs=outcome.ledger_runs + extra.ledger_runs,

@@ -2,35 +2,50 @@
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Callable, Iterable, Iterator
-from concurrent.futures import Executor, Future
+from concurrent.futures import Executor
 from contextlib import contextmanager
-from importlib.machinery import ModuleSpec
-from threading import Lock
-from typing import Any, Final
 
 from chainsim.exit_codes import Refused
 from chainsim.explore.sweep.cluster import NoCluster
 from chainsim.explore.sweep.executors import LOCAL, opened
+from chainsim.explore.sweep.pools import WithoutMain
+from consensus.external import command_of
+from consensus.protocol import PROTOCOLS
 from scenarios.schema import Scenario
-
-_MAIN_LOCK: Final = Lock()
 
 
 @contextmanager
 def workers(
-    jobs: int, where: str = LOCAL, *, twice: bool = False, say: Callable[[str], None] = print
+    jobs: int,
+    where: str = LOCAL,
+    *,
+    twice: bool = False,
+    say: Callable[[str], None] = print,
+    scenarios: Iterable[Scenario] = (),
 ) -> Iterator[tuple[Executor, int]]:
-    """Opens an executor, and yields it with its number of workers. Raises ``Refused``."""
+    """Opens an executor, and yields it with its number of workers. A cluster's workers must have
+    the protocols of ``scenarios``. Raises ``Refused``."""
     if where != LOCAL and jobs > 1:
         raise Refused("--jobs applies only to local workers; leave it out on a cluster")
+    protocols = () if where == LOCAL else _users_protocols(scenarios)
     try:
-        with opened(where, jobs, twice=twice, say=say) as (executor, count):
+        with opened(where, jobs, twice=twice, say=say, protocols=protocols) as (executor, count):
             spawns = where == LOCAL and (jobs > 1 or twice)
-            yield (_WithoutMain(executor) if spawns else executor), count
+            yield (WithoutMain(executor) if spawns else executor), count
     except NoCluster as error:
         raise Refused(f"--executor: {error}") from None
+
+
+def _users_protocols(scenarios: Iterable[Scenario]) -> tuple[str, ...]:
+    """The protocols that are not built in. Raises ``Refused`` if a cluster can't run one."""
+    names = {scenario.consensus.protocol for scenario in scenarios}.difference(PROTOCOLS)
+    for name in names:
+        if command_of(name) is not None:
+            raise Refused("--executor doesn't work with an external protocol; use --jobs")
+        if name.startswith("__main__:"):
+            raise Refused(f"a cluster can't import {name}: move the protocol into a module")
+    return tuple(sorted(names))
 
 
 def require_importable(scenarios: Iterable[Scenario], jobs: int) -> None:
@@ -41,21 +56,3 @@ def require_importable(scenarios: Iterable[Scenario], jobs: int) -> None:
                 f"worker processes can't import {scenario.consensus.protocol}: move the protocol "
                 "into a module, or use jobs=1"
             )
-
-
-class _WithoutMain(Executor):
-    """Keeps the processes that a pool spawns from executing the user's script again."""
-
-    def __init__(self, pool: Executor) -> None:
-        self._pool: Final = pool
-
-    def submit(self, fn: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future[Any]:
-        # Pools spawn on submit, and multiprocessing skips a main module that is named "__main__".
-        with _MAIN_LOCK:
-            main = sys.modules["__main__"]
-            before = getattr(main, "__spec__", None)
-            main.__spec__ = ModuleSpec("__main__", None)
-            try:
-                return self._pool.submit(fn, *args, **kwargs)
-            finally:
-                main.__spec__ = before

@@ -147,5 +147,5 @@ def test_sweep_in_which_nothing_happens_passes_no_property(chainsim, small):
         "explore", small, "--seeds", "2", "--kinds", "slow", "--set", "workload=[]", *JUNIT
     )
     [cases] = reported().values()
-    assert "not judged in any run" in done.stdout
+    assert (done.returncode, "not judged in any run" in done.stdout) == (1, True)
     assert {cases[kind] for kind in ("safety", "money", "liveness")} == {"skipped"}

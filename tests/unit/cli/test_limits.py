@@ -10,7 +10,7 @@ import pytest
 import xlwt
 from xlsxwriter import Workbook
 
-from chainsim.explore.sweep.cluster_workers import fingerprint
+from chainsim.explore.sweep.cluster_code import fingerprint
 from chainsim.runs import memory
 from scenarios.files.sheets import MAX_SHEETS, FileError, sheets
 from tests.unit.cli.conftest import SMALL, Chainsim

@@ -9,6 +9,7 @@ import subprocess
 import sys
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager
+from importlib import invalidate_caches
 from io import StringIO
 from pathlib import Path
 from threading import Event
@@ -21,7 +22,7 @@ from chainsim import wall_clock
 from chainsim.explore.sweep import cluster_workers
 from chainsim.explore.sweep.chunks import CHUNK
 from chainsim.explore.sweep.cluster import NoCluster
-from chainsim.explore.sweep.cluster_workers import PACKAGES
+from chainsim.explore.sweep.cluster_code import PACKAGES
 from chainsim.explore.sweep.executors import opened
 from chainsim.explore.sweep.journal import NAME
 from chainsim.explore.sweep.pools import Here
@@ -53,11 +54,14 @@ class Cluster(NamedTuple):
 
 
 @contextmanager
-def started(*command: str, folder: Path, root: Path = ROOT) -> Iterator[Process]:
-    """Start a process with the packages in ``root``, and kill it on exit."""
+def started(
+    *command: str, folder: Path, root: Path = ROOT, modules: Path | None = None
+) -> Iterator[Process]:
+    """Start a process with the packages in ``root`` and ``modules``, and kill it on exit."""
+    path = f"{root}:{modules}" if modules else str(root)
     with (folder / "log").open("ab") as log:
         process = subprocess.Popen(
-            [sys.executable, "-m", *command], cwd=root, env=environment(PYTHONPATH=str(root)),
+            [sys.executable, "-m", *command], cwd=root, env=environment(PYTHONPATH=path),
             stdout=log, stderr=log,
         )  # fmt: skip
     try:
@@ -68,7 +72,9 @@ def started(*command: str, folder: Path, root: Path = ROOT) -> Iterator[Process]
 
 
 @contextmanager
-def cluster(folder: Path, threads: str = "1", workers: int = 2) -> Iterator[Cluster]:
+def cluster(
+    folder: Path, threads: str = "1", workers: int = 2, modules: Path | None = None
+) -> Iterator[Cluster]:
     file = folder / "scheduler.json"
     file.unlink(missing_ok=True)
     with ExitStack() as stack:
@@ -76,7 +82,9 @@ def cluster(folder: Path, threads: str = "1", workers: int = 2) -> Iterator[Clus
             started("distributed.cli.dask_scheduler", "--host", "tcp://127.0.0.1", "--port", "0",
                     "--no-show", *_quiet(folder), folder=folder)
         )  # fmt: skip
-        several = [stack.enter_context(a_worker(folder, threads)) for _ in range(workers)]
+        several = [
+            stack.enter_context(a_worker(folder, threads, modules=modules)) for _ in range(workers)
+        ]
         wait_for(lambda: file.exists() and file.stat().st_size > 0)
         wait_for(lambda: registered(folder) >= workers)
         address = str(json.loads(file.read_text())["address"])
@@ -84,11 +92,11 @@ def cluster(folder: Path, threads: str = "1", workers: int = 2) -> Iterator[Clus
 
 
 def a_worker(
-    folder: Path, threads: str = "1", root: Path = ROOT
+    folder: Path, threads: str = "1", root: Path = ROOT, modules: Path | None = None
 ) -> AbstractContextManager[Process]:
     where = ("--host", "127.0.0.1", "--local-directory", str(folder))
     worker = ("distributed.cli.dask_worker", "--nthreads", threads, "--no-nanny", *where)
-    return started(*worker, *_quiet(folder), folder=folder, root=root)
+    return started(*worker, *_quiet(folder), folder=folder, root=root, modules=modules)
 
 
 def _quiet(folder: Path) -> tuple[str, ...]:
@@ -240,6 +248,50 @@ def test_a_killed_scheduler_exits_70_without_a_traceback(base: Path) -> None:
     assert f"Aborted: the scheduler at {address} is gone. Finished seeds are kept" in told
     assert process.returncode == 70
     assert all(line.startswith("quick-base: ") for line in complaints.splitlines()), complaints
+
+
+NODE = """
+from chainsim.examples.paxos import Paxos
+
+class Base(Paxos):
+    pass
+"""
+ENDLESS = "def on_submit(self, token):\n        while True: pass"
+
+
+@pytest.mark.slow
+def test_a_worker_runs_the_current_code_of_a_node_or_is_refused(
+    chainsim: Chainsim, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    here, there = tmp_path / "here", tmp_path / "there"
+    monkeypatch.setenv("CHAINSIM_EXEC_TIMEOUT", "0.5")
+    monkeypatch.syspath_prepend(here)
+
+    def install(folder: Path, base: str) -> None:
+        folder.mkdir(exist_ok=True)
+        (folder / "far_node.py").write_text("from far_base import Base\nclass Own(Base): pass")
+        (folder / "far_base.py").write_text(base)
+        for name in ("far_node", "far_base"):
+            sys.modules.pop(name, None)
+        invalidate_caches()
+
+    own = ("--set", "consensus.protocol=far_node:Own", "--strategy", "aimed", "--seeds", "2")
+    asked = ("explore", "explore-protocol", *own, "--no-shrink", "--json")
+    install(here, NODE)
+    install(there, NODE)
+    with cluster(tmp_path, workers=1, modules=there) as (address, *_):
+        far = (*asked, "--executor", f"dask:{address}")
+        local, remote = (json.loads(chainsim(*it).stdout)["sweeps"][0] for it in (asked, far))
+        assert (remote["exit_code"], remote["digest"]) == (0, local["digest"])
+
+        install(here, NODE.replace("pass", ENDLESS))
+        refused = chainsim(*far)
+        assert refused.returncode == 2
+        assert "another version of the module far_base" in " ".join(refused.stderr.split())
+
+        install(there, NODE.replace("pass", ENDLESS))
+        [group] = json.loads(chainsim(*far).stdout)["sweeps"][0]["groups"]
+        assert (group["check"], group["category"]) == ("child-failure", "hang")
 
 
 @pytest.mark.slow

@@ -1,0 +1,130 @@
+"""Makes sure that a cluster worker runs the same code as this process: chainsim and protocols."""
+
+from __future__ import annotations
+
+import traceback
+from collections.abc import Callable, Mapping
+from concurrent.futures import BrokenExecutor
+from functools import cache
+from hashlib import sha256
+from pathlib import Path
+from typing import Any, Final, NamedTuple
+
+from chainsim.exit_codes import Interrupted
+from chainsim.explore.sweep.cluster_process import in_new_process, in_process_for
+from chainsim.explore.sweep.protocol_code import UNKNOWN, Fingerprint, fingerprint_of
+from chainsim.stopping import Abandoned, cancellable
+from consensus.errors import ConfigurationError
+
+PACKAGES: Final = ("chainsim", "consensus", "nodes", "scenarios")
+SUFFIXES: Final = (".py", ".csv", ".toml", ".json")
+"""The kinds of file that can affect a run. A checkout has others that a wheel lacks."""
+_ROOT: Final = Path(__file__).resolve().parents[3]
+
+
+class Code(NamedTuple):
+    """The code that a sweep needs on each worker."""
+
+    chainsim: str
+    """The result of ``fingerprint``."""
+    protocols: tuple[str, ...]
+    """The names of the user's protocols."""
+    modules: Fingerprint
+    """The ``joint_fingerprint`` of these protocols."""
+
+
+@cache
+def fingerprint(root: Path = _ROOT) -> str:
+    """SHA-256 of chainsim's source and data files, to check that workers compute the same runs."""
+    digest = sha256()
+    for package in PACKAGES:
+        for path in sorted((root / package).rglob("*")):
+            if path.suffix in SUFFIXES and not path.name.startswith(".") and path.is_file():
+                digest.update(path.relative_to(root).as_posix().encode())
+                digest.update(sha256(path.read_bytes()).digest())
+    return digest.hexdigest()
+
+
+def joint_fingerprint(protocols: tuple[str, ...]) -> Fingerprint:
+    """The fingerprint of all protocols of a sweep. Raises ``ConfigurationError``."""
+    joint: Fingerprint = {}
+    for protocol in protocols:
+        joint |= fingerprint_of(protocol)
+    return joint
+
+
+def admitted(
+    client: Any, threads: Mapping[str, int], code: Code
+) -> tuple[frozenset[str], dict[str, str]]:
+    """Return the dask workers with one thread and identical code, and why each other is refused."""
+    # A mutant patches all threads of a process, and threads don't speed up Python.
+    refused = {worker: "has more than one thread" for worker, n in threads.items() if n > 1}
+    asked = [worker for worker in threads if worker not in refused]
+    answers = client.run(_objection, code, workers=asked, on_error="return") if asked else {}
+    good = []
+    for worker, answer in answers.items():
+        if isinstance(answer, OSError):
+            continue  # gone again
+        if isinstance(answer, Exception):
+            error = f"{type(answer).__name__}: {answer}"
+            refused[worker] = f"can't import this version of chainsim ({error})"
+        elif answer:
+            refused[worker] = answer
+        else:
+            good.append(worker)
+    return frozenset(good), refused
+
+
+def _objection(code: Code) -> str:
+    """On a worker, say why it can't run ``code``; empty if it can."""
+    if code.protocols and fingerprint() == code.chainsim:
+        objection: str = in_new_process(_difference, code)
+        return objection
+    return _difference(code)
+
+
+def _difference(code: Code) -> str:
+    """Say how the code that this process runs differs from ``code``; empty if it doesn't."""
+    if fingerprint() != code.chainsim:
+        return "has another version of chainsim: its runs would differ"
+    try:
+        own = _fingerprint_at_import(code.protocols)
+    except ConfigurationError as error:
+        return f"{error} (put the module on the worker's PYTHONPATH)"
+    for name in sorted(own | code.modules):
+        if own.get(name) == UNKNOWN:
+            return f"can't compare the module {name}, which has no readable file"
+        if own.get(name) != code.modules.get(name):
+            return f"has another version of the module {name}: its runs would differ"
+    return ""
+
+
+@cache
+def _fingerprint_at_import(protocols: tuple[str, ...]) -> Fingerprint:
+    """A process keeps running what it has imported, whatever becomes of the files."""
+    return joint_fingerprint(protocols)
+
+
+def call_verified(code: Code, fn: Callable[..., Any], *args: Any) -> tuple[Any, Exception | None]:
+    """On a worker, verify its code, call ``fn`` and return (result, exception)."""
+    from distributed import get_worker
+
+    # Dask only marks a running task when its future is cancelled or its client has gone.
+    worker = get_worker()
+    task = worker.state.tasks[worker.get_current_task()]
+    try:
+        with cancellable(lambda: task.state == "cancelled"):
+            if code.protocols:
+                return in_process_for(code, worker.executors, _call, code, fn, *args), None
+            return _call(code, fn, *args), None
+    except Abandoned:
+        return None, Interrupted()
+    except Exception as error:
+        error.add_note(traceback.format_exc())  # tracebacks are not pickled
+        return None, error
+
+
+def _call(code: Code, fn: Callable[..., Any], *args: Any) -> Any:
+    if difference := _difference(code):
+        raise BrokenExecutor(f"a worker has changed during the sweep, and now {difference}")
+    return fn(*args)

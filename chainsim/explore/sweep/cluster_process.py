@@ -1,0 +1,61 @@
+"""Runs a user's protocol for a cluster worker, in a process of its own.
+
+A worker outlives many sweeps, and Python would keep running the module that it imported first. So
+the worker never imports a user's protocol, and starts a new process whenever the code differs. That
+process also runs the seeds in its main thread, where an endless handler can be ended.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from concurrent.futures import BrokenExecutor, Executor, wait
+from multiprocessing import current_process
+from typing import Any, Final
+
+from chainsim.explore.sweep.pools import WithoutMain, Workers
+from chainsim.stopping import POLL_S, checkpoint
+
+NAME: Final = "chainsim"
+"""The key of the process among a worker's executors, which dask shuts down with the worker."""
+
+
+class _Process(Workers):
+    """One process, for one version of the code."""
+
+    def __init__(self, code: object = None) -> None:
+        # Dask's workers are daemons, which may have no children lest these outlive them. This
+        # child ends with its parent by itself.
+        current_process().daemon = False
+        super().__init__(1)
+        self.code: Final = code
+
+
+def in_new_process(fn: Callable[..., Any], *args: Any) -> Any:
+    """Call a function in a process that has imported nothing yet."""
+    with _Process() as process:
+        return WithoutMain(process).submit(fn, *args).result()
+
+
+def in_process_for(
+    code: object, executors: dict[str, Executor], fn: Callable[..., Any], *args: Any
+) -> Any:
+    """Call a function in the process for ``code``, which is kept among a worker's ``executors``."""
+    process = executors.get(NAME)
+    if not isinstance(process, _Process) or process.code != code:
+        _end(executors)
+        process = executors[NAME] = _Process(code)
+    try:
+        future = WithoutMain(process).submit(fn, *args)
+        while not wait([future], POLL_S).done:
+            checkpoint()
+    except BaseException:  # the call was cancelled, and only the end of its process stops it
+        _end(executors)
+        raise
+    if isinstance(future.exception(), BrokenExecutor):  # it has died, or imported other code
+        _end(executors)
+    return future.result()
+
+
+def _end(executors: dict[str, Executor]) -> None:
+    if (process := executors.pop(NAME, None)) is not None:
+        process.__exit__(None, None, None)  # unlike shutdown(), this ends a busy process too
