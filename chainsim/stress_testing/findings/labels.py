@@ -121,7 +121,7 @@ def cases(ranking: Ranking) -> dict[Point, Case]:
             remedy=" and ".join(f"the {name} to {values[n]}" for n, name in remedies.items()),
             remedy_value=" and ".join(
                 # Among several settings, a value alone would not show which it belongs to.
-                f"{name} {values[n]}" if len(remedies) > 1 else values[n]
+                f"{name} ({values[n]})" if len(remedies) > 1 else values[n]
                 for n, name in remedies.items()
             ),
             day=", ".join(values[place] for place in days),

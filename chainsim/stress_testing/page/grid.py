@@ -52,10 +52,11 @@ class Grid:
         self.shows_waits: Final = ranking.figure == HELD_UP
         self.shows_failures: Final = bool(self._failures)
         worst = section.targets[0]
-        self.day = ""
-        """The name of the worst day, if the test has several."""
+        self.day = self.weekday = ""
+        """The long and the short name of the worst day, if the test has several."""
         if scope.days > 1 and worst.start:
             self.day = f"{worst.start:%A} {worst.start.day} {worst.start:%B}"
+            self.weekday = f"{worst.start:%a}"
         self.scope: Final = " on any day" if self.day or section.critical else ""
         """The end of the headings whose columns cover more than the worst day."""
         runs = [(row, analysis.outage(row, section.asset)) for row in analysis.rows]
@@ -145,11 +146,9 @@ class Grid:
         if self._metric.unit == "money":
             words += f", in {self._scale.label}"
         words += ", by start of the outage"
-        if self._wording.section.critical:
-            words += ", in the worst sample"
-        elif self.day:
-            words += " on that day"
         words += "."
+        if self._wording.section.critical:
+            words += " The single starts are those of the worst sample."
         if self.shows_failures and self._metric.unit != "money":
             words += f" Failures are in {self._scale.label}."
         if width > 1:

@@ -153,4 +153,12 @@ def test_the_grid_has_the_failure_of_the_title_second_although_it_is_on_another_
     assert "An outage of south makes 50.00 COP fail" in text_of(sheet)
     lines = [text_of(line) for line in re.findall('<tr><th scope="row">.*?</tr>', sheet, re.DOTALL)]
     assert [line.split()[0] for line in lines] == ["north", "south", "east"]
-    assert re.search(r"never settles 50.00 Thu 11 Mar [0-9:]+$", lines[1])
+    assert re.search(r"never settles 50.00 Thu 11 Mar [0-9:]+( ~?0)+$", lines[1])
+
+
+@pytest.mark.slow
+def test_a_failure_names_the_entry_node_that_kept_the_payer_from_sending(stress):
+    body = '{source="north/cash",target="west/cash",amount="9.00 COP",deadline=2027-03-10T10:30:00}'
+    step = f'{{at=2027-03-10T10:11:00,from="north",tx="PAYMENT_QUEUE",body={body}}}'
+    sheet, _ = stress(VIA, f'workload=[{{kind="script",steps=[{step}]}}]', targets=["v2"])
+    assert "north could not send while the entry node (v2) was down" in text_of(sheet)
