@@ -6,7 +6,8 @@ run fails at the same event on every machine.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections import Counter
+from collections.abc import Iterable, Sized
 from typing import Final
 
 from msgspec import Raw
@@ -24,6 +25,8 @@ MAX_RECORDS: Final = 500_000
 MAX_TIMERS: Final = 200_000
 MAX_IN_FLIGHT: Final = 200_000
 """The messages of all nodes together, since a storm involves them all."""
+MAX_EVENTS_AT_ONCE: Final = 10_000
+"""The events that a node causes for itself at one instant. With more, time would never advance."""
 CENSUS_PARTS: Final = 16
 """The messages in flight are counted whenever a node has sent this part of a limit."""
 
@@ -38,15 +41,10 @@ def in_mib(size_bytes: int) -> str:
     return f"{size_bytes >> 20} MiB"
 
 
-def too_many_timers() -> str:
-    """The text of ``Oversized`` for a node that exceeds ``MAX_TIMERS``."""
-    return f"has more than {MAX_TIMERS:,} running timers. Cancel old ones"
-
-
 class Usage:
     """The disk and timers of one running node."""
 
-    def __init__(self, disk: tuple[Raw, ...]) -> None:
+    def __init__(self, disk: tuple[Sized, ...]) -> None:
         self.timers: Final[set[str]] = set()
         """The names of the running timers. The owner removes those that expire."""
         self._records = len(disk)
@@ -57,7 +55,7 @@ class Usage:
         if type(effect) is wire.SetTimer:
             self.timers.add(effect.name)
             if len(self.timers) > MAX_TIMERS:
-                raise Oversized(too_many_timers())
+                raise Oversized(f"has more than {MAX_TIMERS:,} running timers. Cancel old ones")
         elif type(effect) is wire.Cancel:
             self.timers.discard(effect.name)
         elif type(effect) is wire.Write:
@@ -81,21 +79,24 @@ class Traffic:
         self._messages = 0
         self._bytes = 0
 
-    def is_census_due(self, sent_bytes: int) -> bool:
-        """Count a sent message, and return whether it is time for ``excess``."""
-        self._messages += 1
+    def is_census_due(self, messages: int, sent_bytes: int) -> bool:
+        """Count sent messages, and return whether it is time for ``excess``."""
+        self._messages += messages
         self._bytes += sent_bytes
         return (
             self._messages * CENSUS_PARTS > MAX_IN_FLIGHT
             or self._bytes * CENSUS_PARTS > MAX_TOTAL_BYTES
         )
 
-    def excess(self, node: str, sizes: Mapping[str, list[int]]) -> str:
-        """Given the sizes of each sender's messages in flight, describe the exceeded limit as for
+    def excess(self, node: str, in_flight: Iterable[tuple[str, int]]) -> str:
+        """Given the sender and size of each message in flight, describe the exceeded limit as for
         ``Oversized``. Empty unless ``node`` has the largest share, as another may be Byzantine."""
         self._messages = self._bytes = 0
-        counts = {sender: len(sent) for sender, sent in sizes.items()}
-        volumes = {sender: sum(sent) for sender, sent in sizes.items()}
+        counts: Counter[str] = Counter()
+        volumes: Counter[str] = Counter()
+        for sender, size_bytes in in_flight:
+            counts[sender] += 1
+            volumes[sender] += size_bytes
         for shares, limit, text in (
             (counts, MAX_IN_FLIGHT, f"{MAX_IN_FLIGHT:,}"),
             (volumes, MAX_TOTAL_BYTES, f"{in_mib(MAX_TOTAL_BYTES)} of"),

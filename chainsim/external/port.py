@@ -31,6 +31,8 @@ RECENT_MESSAGES: Final = 64
 RECENT_MESSAGE_BYTES: Final = 1 << 18
 """Larger messages are not kept."""
 _EFFECT: Final = msgspec.json.Decoder(wire.Effect)
+_SYNC: Final = wire.Sync()
+_SYNC_LINE: Final = wire.ENCODER.encode(_SYNC)
 
 
 class Port:
@@ -57,6 +59,8 @@ class Port:
         self._ready: list[Any] = []
         self._held: Final[deque[list[Any]]] = deque()
         """For each running sync, the effects that wait for it."""
+        self._held_sizes: Final[deque[int]] = deque()
+        self._held_bytes = 0
         self.needs_sync = False
         self._actions = 0
         self._unfinished_bytes = 0
@@ -68,16 +72,20 @@ class Port:
         line = validated(effect)
         if type(effect) is not wire.Send:
             self.usage.add(effect)
-        self._unfinished_bytes += len(line)
-        # A sync or panic must pass, because it ends the handler that has exceeded the limit.
-        is_excess = self._unfinished_bytes > limits.MAX_TOTAL_BYTES
-        if is_excess and not isinstance(effect, wire.Sync | wire.Panic):
+        # A panic must pass, because it ends the handler that has exceeded the limit.
+        size_bytes = 0 if type(effect) is wire.Panic else len(line)
+        self.enqueue(self.action_of(effect, line), size_bytes, wait)
+
+    def action_of(self, _effect: wire.Effect, line: bytes) -> Any:
+        """The form in which the host takes an effect."""
+        return line
+
+    def enqueue(self, action: Any, size_bytes: int, wait: bool) -> None:
+        """Put a valid action in its place among the others."""
+        self._unfinished_bytes += size_bytes
+        if self._unfinished_bytes > limits.MAX_TOTAL_BYTES and size_bytes:
             limit = limits.in_mib(limits.MAX_TOTAL_BYTES)
             raise Oversized(f"sends and stores more than {limit} at once. Look for a loop")
-        self.enqueue(line, wait)
-
-    def enqueue(self, action: Any, wait: bool) -> None:
-        """Put a valid action in its place among the others."""
         if not self.is_handling:
             raise RuntimeError(f"the node {self.boot.id} can act only inside its own handlers")
         self._actions += 1
@@ -87,6 +95,8 @@ class Port:
             self._sync()
         if wait and self._held:
             self._held[-1].append(action)
+            self._held_sizes[-1] += size_bytes
+            self._held_bytes += size_bytes
             self.deferred += 1
         else:
             self._ready.append(action)
@@ -94,6 +104,7 @@ class Port:
     def on_synced(self) -> None:
         """Release the effects that waited for the oldest sync."""
         self._ready += self._held.popleft()
+        self._held_bytes -= self._held_sizes.popleft()
 
     def take_effects(self) -> list[Any]:
         """End the handling of an event, and return the actions that need not wait."""
@@ -101,19 +112,19 @@ class Port:
             self._sync()
         ready, self._ready = self._ready, []
         self._actions = 0
+        self._unfinished_bytes = self._held_bytes
         self.is_handling = False
         return ready
 
     def take_answer(self) -> bytes:
         """Like ``take_effects``, but return the effects as a line."""
-        lines = self.take_effects()
-        self._unfinished_bytes -= sum(map(len, lines))
-        return b"[%b]" % b",".join(lines)
+        return b"[%b]" % b",".join(self.take_effects())
 
     def _sync(self) -> None:
         self.needs_sync = False
-        self.emit(wire.Sync())
+        self.enqueue(self.action_of(_SYNC, _SYNC_LINE), 0, False)
         self._held.append([])
+        self._held_sizes.append(0)
 
     def prepared(
         self,
@@ -125,7 +136,7 @@ class Port:
     ) -> wire.Send:
         """Encode and label a message once for all its receivers."""
         document = self.codec.encode(message, "message")
-        data = _json(document, "message")
+        data = json_of(document, "message")
         if mutable is not None or len(data) > RECENT_MESSAGE_BYTES:
             send = self._labelled(data, document, mutable)
         elif data in self._recent:
@@ -169,7 +180,7 @@ class Port:
         return tuple(receivers)
 
     def store(self, record: object, *, replace: bool) -> None:
-        data = Raw(_json(self.codec.encode(record, "record"), "record"))
+        data = Raw(json_of(self.codec.encode(record, "record"), "record"))
         self.emit(wire.Replace((data,)) if replace else wire.Write(data))
         self.needs_sync = True
 
@@ -227,7 +238,8 @@ def _refuse_huge_text(effect: wire.Effect) -> None:
             raise ValueError("invalid argument: a name may have at most 256 characters")
 
 
-def _json(document: Any, place: str) -> bytes:
+def json_of(document: Any, place: str) -> bytes:
+    """Write a result of ``Codec.encode`` as JSON. Raises ``Oversized``."""
     data = wire.ENCODER.encode(document)
     if len(data) > limits.MAX_VALUE_BYTES:  # the codec has only seen its least size
         raise too_large(place)

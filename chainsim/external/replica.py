@@ -1,63 +1,41 @@
 """A replica that translates between its validator and one node instance in the child.
 
-The decision at index n becomes block n; a no-op becomes an empty block. Each decision is announced
-as a ``committed`` milestone, a repeated one too, so the agreement check compares them all. The
-milestone's cause is the protocol's own digest of the block, if it gave one.
+The decision at index n becomes block n; a no-op becomes an empty block. ``rules.py`` judges what
+the instance reports.
 """
 
 from __future__ import annotations
 
 from collections import deque
-from typing import Final, cast
+from collections.abc import Iterator
+from functools import partial
+from typing import Final
 
-from msgspec import DecodeError, Raw, json
+from msgspec import Raw
 
-from chainsim.external import limits, wire
+from chainsim.external import wire
 from chainsim.external.node import Node
+from chainsim.external.rules import COMMITTED, NodeRules, SharedRun
 from chainsim.external.session import Session
 from chainsim.text.foreign import harmless
 from consensus import effects as do
 from consensus import events
-from consensus.claims import Rule, Scope
 from consensus.common.submitter import Submitter
-from consensus.declaration import LEADER_ELECTED
-from consensus.errors import InvalidClaim
-from consensus.external import INVALID_DECISION, LOOPBACK, PARENT, DiskRecord, Packet
+from consensus.external import LOOPBACK, DiskRecord, Packet, token_of
 from consensus.messages import NULL_BATCH, Batch, Request
 from consensus.opaque import Decision
 from consensus.protocol import Environment
-from consensus.types import NodeId, Sequence
+from consensus.types import NodeId, Sequence, View
 
 TIMER: Final = "protocol"
 """The last part of the keys of the protocol's own timers."""
 SYNCED: Final = "synced"
-MAX_TIMERS_AT_ONCE: Final = 10_000
-"""More timer events at one instant mean that virtual time will never advance."""
 RECENT_PACKETS: Final = 16
 """The number of received packets that are kept for the dashboard."""
 SIGNATURE: Final = do.Compute(signatures=1)
 VERIFICATION: Final = do.Compute(verifications=1)
 
 Effects = list[do.Effect]
-
-
-def checked_claim(claim: wire.Claim, *, is_measured: bool) -> do.Claim:
-    """Decode a claim. Raises ``InvalidClaim``. A ``Node``'s claim ``is_measured`` by its port,
-    without the names of its classes."""
-    if len(claim.value) > wire.MAX_CLAIM_BYTES and not is_measured:
-        limit = f"{wire.MAX_CLAIM_BYTES:,} bytes"
-        raise InvalidClaim(f"its value has more than {limit}. Claim a hash of it")
-    try:
-        value = json.decode(claim.value)
-    except (DecodeError, ValueError, RecursionError) as error:
-        raise InvalidClaim(str(error)) from None
-    rule, scope = cast(Rule, claim.rule), cast(Scope, claim.scope)
-    return do.Claim(claim.key, value, rule, scope, waits_for_disk=False, by=claim.by)
-
-
-def escaped(digest: str | None) -> str:
-    """A protocol's own digest of a block, in a form that is safe to print; empty if it has none."""
-    return (digest or "").encode("unicode_escape").decode()
 
 
 class ExternalReplica:
@@ -71,17 +49,14 @@ class ExternalReplica:
         self._env: Final = environment
         self.committee: Final = environment.committee
         self._keys: Final = {it: self.committee.public_key(it) for it in self.committee.ids}
-        self.view = 0
-        """The term of ``elected_leader``."""
-        self.elected_leader: NodeId = ""
-        """The last leader that the instance named."""
+        run = SharedRun(
+            self.committee.ids, session.log, session.digest_of, self._in_flight, session.fail
+        )
+        self._rules: Final = NodeRules(run, environment.id, is_byzantine=False)  # until it boots
         self.executed: Sequence = 0
-        self.halted = ""
         self._instance = 0
         self._signs = False
         """Whether packets cost signatures; a crash-tolerant protocol relies on its connections."""
-        self._named: wire.Leader | None = None
-        self._decided: Sequence = 0
         self._executing: Final[deque[Batch]] = deque()
         self._postponed: Effects = []
         """The effects after the last decision of an answer. The validator carries out those of
@@ -93,13 +68,21 @@ class ExternalReplica:
         self._last_sync = 0
         self._loopback: Final[deque[Raw]] = deque()
         self._received: Final[deque[Packet]] = deque(maxlen=RECENT_PACKETS)
-        self._usage: limits.Usage | None = None
-        """None for a ``Node``, whose port counts at once, so that an error has a traceback."""
-        self._traffic: Final = limits.Traffic()
-        self._is_census_due = False
-        self._instant = (0, 0)
-        """The time of the last timer event, and the number of such events at that time."""
         self._submitter: Final = Submitter(environment, self._submit)
+
+    @property
+    def view(self) -> View:
+        """The term of ``elected_leader``."""
+        return self._rules.term
+
+    @property
+    def elected_leader(self) -> NodeId:
+        """The last leader that the instance named."""
+        return self._rules.elected
+
+    @property
+    def halted(self) -> str:
+        return self._rules.halted
 
     @property
     def node(self) -> Node | None:
@@ -158,15 +141,13 @@ class ExternalReplica:
         self._signs = greeting.fault_model == "byzantine"
         if greeting.progress_us:  # its bound has no allowance for a late retry
             self._submitter.max_retry_gap = 1
-        if "leader" not in greeting.features:
-            self._submitter.follow(env.id)
         self._instance, seed = self._session.new_instance(env.id)
-        is_hostile = env.id in self._session.hostile
+        is_hostile = self._rules.is_byzantine = env.id in self._session.hostile
         if is_hostile:
             self._submitter.offset_us = self._instance
         if "mempool" in greeting.features:  # twins must have different tokens
             self._submitter.undecided = {} if is_hostile else self._session.undecided
-        self.executed = self._decided = event.blocks[-1].sequence if event.blocks else 0
+        self.executed = event.blocks[-1].sequence if event.blocks else 0
         boot = wire.Boot(
             instance=self._instance,
             now_us=event.now_us,
@@ -174,11 +155,13 @@ class ExternalReplica:
             peers=self.committee.ids,
             seed=seed,
             timeout_us=env.parameters.view_change_timeout_us,
-            decided=self._decided,
+            decided=self.executed,
             disk=tuple(Raw(record.data) for record in event.log),
         )
-        if self._session.host is None:
-            self._usage = limits.Usage(boot.disk)
+        host = self._session.host
+        refuse_sends = None if host is None else partial(host.refuse_sends, self._instance)
+        self._rules.begin(boot, greeting, refuse_sends)
+        self._submitter.follow(self._rules.leader)
         return self._ask(boot)
 
     def _receive(self, now_us: int, packet: Packet) -> Effects:
@@ -193,13 +176,9 @@ class ExternalReplica:
         return effects
 
     def _timer(self, now_us: int, key: do.TimerKey) -> Effects:
-        at_us, count = self._instant
-        self._instant = now_us, count + 1 if at_us == now_us else 1
-        if count > MAX_TIMERS_AT_ONCE:
-            return self._fail("livelock", f"had {MAX_TIMERS_AT_ONCE:,} events in no virtual time")
+        self._rules.count_own_event(now_us)
         if key[-1] == TIMER:
-            if self._usage is not None:
-                self._usage.timers.discard(key[0])
+            self._rules.count_expiry(key[0])
             return self._ask(wire.Timer(self._instance, now_us, key[0]))
         effects: Effects = []
         if key[0] == SYNCED:
@@ -219,48 +198,30 @@ class ExternalReplica:
 
     def _ask(self, event: wire.Event) -> Effects:
         effects: Effects = []
-        for effect in () if self.halted else self._session.ask(event):
+        rules = self._rules
+        sends = sent_bytes = 0
+        for effect in () if rules.halted else self._session.ask(event):
             if type(effect) is wire.Send:
                 effects += self._send(effect)
-                self._is_census_due = self._traffic.is_census_due(len(effect.data))
-            elif self._usage is None or self._is_within(self._usage, effect):
-                effects += self._translate(event.now_us, effect)
-            if self.halted:
+                sends += 1
+                sent_bytes += len(effect.data)
+            else:
+                rules.count(effect)
+                if not rules.halted:
+                    effects += self._translate(event.now_us, effect)
+            if rules.halted:
                 break
-        if self._is_census_due:
-            self._limit_traffic()
+        if sends:
+            rules.count_sends(sends, sent_bytes)
         self._session.check_invariant(self._env.id, event)
         return effects
 
-    def _is_within(self, usage: limits.Usage, effect: wire.Effect) -> bool:
-        """Count an effect of a child process, and fail if it exceeds a limit."""
-        try:
-            usage.add(effect)
-        except limits.Oversized as error:
-            self._fail("oversized", str(error))
-            return False
-        return True
-
-    def _limit_traffic(self) -> None:
-        """Fail if the node is to blame for too many messages in flight."""
-        session, node = self._session, self._env.id
-        self._is_census_due = False
-        sizes = {node: [len(data) for data in self._loopback]}
-        for message in session.take_census():
+    def _in_flight(self) -> Iterator[tuple[str, int]]:
+        for data in self._loopback:
+            yield self._env.id, len(data)
+        for message in self._session.take_census():
             if isinstance(message, Packet):
-                sizes.setdefault(message.sender, []).append(len(message.data))
-        excess = self._traffic.excess(node, sizes)
-        if excess and session.host is not None and node not in session.hostile:
-            session.host.refuse_sends(self._instance, excess)
-        elif excess:
-            self._fail("oversized", excess)
-
-    def _fail(self, kind: str, what: str) -> Effects:
-        """Fail the run for a protocol error; if the validator is Byzantine, only silence it."""
-        if self._env.id not in self._session.hostile:
-            self._session.child.fail(kind, f"at node {self._env.id} {harmless(what)}")
-        self.halted = harmless(what)
-        return []
+                yield message.sender, len(message.data)
 
     # Effects
 
@@ -273,22 +234,14 @@ class ExternalReplica:
             effects = self._write(do.Persist("log", DiskRecord(bytes(effect.data))))
         elif type(effect) is wire.Sync:
             effects = self._sync(effect)
-        elif type(effect) is wire.Leader:
-            effects = self._leader(effect)
-        elif type(effect) is wire.Decide:
-            effects = self._decide(effect)
         elif type(effect) is wire.Cancel:
             effects = [do.CancelTimer((effect.name, TIMER))]
         elif type(effect) is wire.Replace:
             effects = self._write(do.Compact(tuple(DiskRecord(bytes(it)) for it in effect.records)))
-        elif type(effect) is wire.Snapshot:
-            effects = self._snapshot(effect)
         elif type(effect) is wire.Note:
             effects = self._session.note(self._env.id, now_us, self.view, harmless(effect.text))
-        elif type(effect) is wire.Claim and self._env.id not in self._session.hostile:
-            effects = self._claim(effect)
-        elif type(effect) is wire.Panic:
-            effects = self._fail("panic", f"panicked: {effect.text[:2000]}")
+        else:
+            effects = self._report(effect)
         return effects
 
     def _send(self, send: wire.Send) -> Effects:
@@ -296,8 +249,8 @@ class ExternalReplica:
         if to == env.id and not (send.mutable and to in session.altering):
             self._loopback.append(send.data.copy())
             return [do.SetTimer(LOOPBACK, 0)]
-        if to not in self._keys:
-            return self._fail("misuse", f'sent to "{to}", which is not one of its peers')
+        if not self._rules.may_send_to(to):
+            return []
         view = self.view if send.term is None else send.term
         size = 0
         for token in send.tokens:
@@ -312,18 +265,12 @@ class ExternalReplica:
         if send.mutable:
             packet.__dict__["mutable"] = send.mutable
             if missing := session.missing_fields(packet):
-                return self._fail("misuse", f'declared "{missing}" mutable, but its data lacks it')
+                self._rules.fail("misuse", f'declared "{missing}" mutable, but its data lacks it')
+                return []
             if env.id in session.altering:
                 packet.__dict__["rivals"] = session.rivals_in(packet)
                 packet.__dict__["ranges"] = session.child.greeting.ranges
         return [do.Send(to, packet), SIGNATURE]
-
-    def _claim(self, claim: wire.Claim) -> Effects:
-        """Validate a node's claim and emit it at once; the child itself awaits its disk writes."""
-        try:
-            return [checked_claim(claim, is_measured=self._session.host is not None)]
-        except InvalidClaim as error:
-            return self._fail("misuse", f'made an invalid claim about "{claim.key}": {error}')
 
     def _write(self, write: do.Persist | do.Compact) -> Effects:
         self._unsynced.append(write)
@@ -335,52 +282,24 @@ class ExternalReplica:
         self._syncs.append((self._last_sync, sync.id))
         return [*writes, do.AwaitSync((SYNCED, str(self._last_sync)), 0)]
 
-    def _decide(self, decide: wire.Decide) -> Effects:
-        index, session = decide.index, self._session
-        if index > self._decided + 1:
-            gap = f"decided index {index}, but its ledger ends at {self._decided}"
-            return self._fail("misuse", f"{gap}. Decide no-ops too, or report a snapshot")
-        batch = NULL_BATCH if decide.token is None else session.batches.get(decide.token)
+    def _report(self, effect: wire.Effect) -> Effects:
+        """Apply the rules to a report, and pass each new decision to the ledger."""
+        rules = self._rules
+        decided = rules.decided
+        leader_changes = rules.leader_changes
         effects: Effects = []
-        if batch is None:
-            cause = f'decided the token "{harmless(decide.token or "")}", which was never submitted'
-            effects.append(do.Milestone(INVALID_DECISION, self.view, index, cause=cause))
-            batch = NULL_BATCH
-        if self._env.id not in session.hostile:
-            session.log.setdefault(index, batch)
-        if decide.parent:
-            effects.append(do.Milestone(PARENT, self.view, index, cause=escaped(decide.parent)))
-        return effects + self._commit(index, batch, escaped(decide.digest))
-
-    def _snapshot(self, snapshot: wire.Snapshot) -> Effects:
-        effects: Effects = []
-        while self._decided < snapshot.index:
-            index = self._decided + 1
-            if index not in self._session.log:
-                cause = f"adopted a snapshot with index {index}, which no honest node has decided"
-                self.halted = cause
-                return [*effects, do.Milestone(INVALID_DECISION, self.view, index, cause=cause)]
-            effects += self._commit(index, self._session.log[index])
+        for fact in rules.report(effect):
+            effects.append(fact)
+            if type(fact) is do.Milestone and fact.event == COMMITTED and fact.sequence > decided:
+                effects.append(self._deliver(fact))
+        if rules.leader_changes != leader_changes:
+            self._submitter.follow(rules.leader)
         return effects
 
-    def _commit(self, index: Sequence, batch: Batch, own_digest: str = "") -> Effects:
-        committed = do.Milestone("committed", self.view, index, batch.digest, own_digest)
-        if index <= self._decided:
-            return [committed]
-        self._decided = index
+    def _deliver(self, committed: do.Milestone) -> do.Deliver:
+        batch = NULL_BATCH
+        if committed.digest != NULL_BATCH.digest:
+            batch = self._session.batches[token_of(committed.digest)]
         self._executing.append(batch)
-        decision = Decision(0, self.view, index, batch.digest)
-        return [committed, do.Deliver(index, self.view, batch, decision)]
-
-    def _leader(self, named: wire.Leader) -> Effects:
-        if named.id is not None and named.id not in self.committee:
-            return self._fail("misuse", f'named the leader "{named.id}", which is not a peer')
-        if named == self._named:
-            return []
-        self._named = named
-        if self._session.host is not None or "leader" in self._session.child.greeting.features:
-            self._submitter.follow(named.id)
-        if named.id is None:
-            return []
-        self.view, self.elected_leader = named.term, named.id
-        return [do.Milestone(LEADER_ELECTED, named.term)] if named.id == self._env.id else []
+        decision = Decision(0, self.view, committed.sequence, batch.digest)
+        return do.Deliver(committed.sequence, self.view, batch, decision)

@@ -6,7 +6,7 @@ import weakref
 from collections import Counter
 from collections.abc import Callable, Iterable
 from contextlib import closing
-from typing import Final
+from typing import Final, NoReturn
 
 from chainsim.external import commands, determinism, wire
 from chainsim.external.child import Child, ChildFailure, difference
@@ -64,8 +64,8 @@ class Session:
         """The size in bytes of each token's requests."""
         self.undecided: Final[dict[Digest, Batch]] = {}
         """With the feature ``mempool``: the honest nodes' batch for each waiting request."""
-        self.log: Final[dict[Sequence, Batch]] = {}
-        """The first decision at each index, for nodes that catch up by snapshot."""
+        self.log: Final[dict[Sequence, str | None]] = {}
+        """The token of the first honest decision at each index."""
         self.exchanges: list[Exchange] | None = None
         """The exchanges that an observer has yet to take; None without an observer."""
         self._boots: Final[Counter[NodeId]] = Counter()
@@ -105,6 +105,15 @@ class Session:
         self.batches[token] = batch
         self.sizes[token] = sum(request.wire_size for request in batch.requests)
         return token
+
+    def digest_of(self, token: str) -> Digest | None:
+        """The digest of a token's batch; None if the token was never submitted."""
+        batch = self.batches.get(token)
+        return None if batch is None else batch.digest
+
+    def fail(self, kind: str, what: str, node: NodeId) -> NoReturn:
+        """End the run, because the protocol did ``what`` in its last handler."""
+        self.child.fail(kind, f"at node {node} {what}")
 
     def rivals_in(self, packet: Packet) -> dict[str, str]:
         """For each token in a packet, that of the sender's own batch of the same requests."""

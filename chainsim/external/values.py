@@ -271,7 +271,7 @@ def _source_of_collection(mark: str, items: Collection[Any]) -> str:
 
 
 def _built(kind: Any, fields: dict[str, Any]) -> Any:
-    if issubclass(kind, tuple) or not dataclasses.is_dataclass(kind):
+    if not _is_dataclass(kind):
         return kind(**fields)
     # The class may have an __init__ with other parameters than its fields.
     value: Any = object.__new__(kind)  # type: ignore[arg-type]
@@ -282,6 +282,11 @@ def _built(kind: Any, fields: dict[str, Any]) -> Any:
     if finish is not None and finish.__code__.co_argcount == 1:  # an InitVar is not sent
         finish()
     return value
+
+
+@cache
+def _is_dataclass(kind: Any) -> bool:
+    return dataclasses.is_dataclass(kind) and not issubclass(kind, tuple)
 
 
 @cache

@@ -11,15 +11,11 @@ from chainsim.checks.safety.claims import Claims
 from chainsim.checks.safety.elections import OneLeader
 from chainsim.checks.safety.invariant import Invariant
 from chainsim.checks.safety.validity import Validity
-from chainsim.external import wire
-from chainsim.external.replica import escaped
-from chainsim.text.foreign import harmless
 from chainsim.trace.records import Claimed, InvariantTested, Reached, Record
 from consensus.crypto import FastScheme
 from consensus.declaration import LEADER_ELECTED
-from consensus.effects import Claim
-from consensus.external import INVALID_DECISION, PARENT
-from consensus.messages import NULL_DIGEST
+from consensus.effects import Claim, Milestone
+from consensus.external import INVALID_DECISION
 from consensus.protocol import Parameters
 from consensus.types import Committee, Member
 from scenarios.schema import Scenario, declared
@@ -73,29 +69,20 @@ class Judge:
         self.height = 0
         """The index that the violation concerns; 0 if there is none."""
         self.decisions: Final[list[tuple[int, str, int, str | None, str | None]]] = []
+        """The time, node, index, token and block of each honest decision of a valid token."""
 
-    def decided(self, at_us: int, node: str, term: int, decide: wire.Decide) -> None:
-        """Take the decision of a submitted token, or of none."""
-        self.decisions.append((at_us, node, decide.index, decide.token, decide.digest))
-        digest = NULL_DIGEST if decide.token is None else bytes.fromhex(decide.token)
-        if decide.parent:
-            parent = Reached(at_us, node, PARENT, term, decide.index, b"", escaped(decide.parent))
-            self._pass(self._agreement, parent)
-        record = Reached(
-            at_us, node, "committed", term, decide.index, digest, escaped(decide.digest)
-        )
-        self._pass(self._agreement, record)
-
-    def invented(self, at_us: int, node: str, term: int, index: int, what: str) -> None:
-        """Take a decision that nothing was submitted for."""
-        record = Reached(at_us, node, INVALID_DECISION, term, index, b"", harmless(what))
-        self._pass(self._validity, record)
-
-    def elected(self, at_us: int, node: str, term: int) -> None:
-        self._pass(self._leaders, Reached(at_us, node, LEADER_ELECTED, term, 0, b""))
-
-    def claimed(self, at_us: int, node: str, claim: Claim) -> None:
-        self._pass(self._claims, Claimed(at_us, node, claim))
+    def take(self, at_us: int, node: str, fact: Milestone | Claim) -> None:
+        """Take a fact that the rules have derived from a node's report."""
+        if isinstance(fact, Claim):
+            self._pass(self._claims, Claimed(at_us, node, fact))
+            return
+        record = Reached(at_us, node, fact.event, fact.view, fact.sequence, fact.digest, fact.cause)
+        if fact.event == LEADER_ELECTED:
+            self._pass(self._leaders, record)
+        elif fact.event == INVALID_DECISION:
+            self._pass(self._validity, record)
+        else:
+            self._pass(self._agreement, record)
 
     def tested_invariant(self, at_us: int, node: str, violation: str) -> None:
         self._pass(self._invariant, InvariantTested(at_us, node, violation))

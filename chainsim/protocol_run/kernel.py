@@ -16,7 +16,6 @@ from __future__ import annotations
 from collections import deque
 from functools import lru_cache
 from hashlib import sha256
-from typing import Final
 
 from chainsim.external import wire
 from chainsim.protocol_run import journal as log
@@ -26,9 +25,6 @@ from chainsim.protocol_run.messages import Message
 from chainsim.protocol_run.process import Process
 from consensus.encoding import digest_of
 from scenarios import schedule_spec as steps
-
-MAX_EVENTS: Final = 200_000
-"""The events after which a run ends, whatever its steps ask for."""
 
 
 @lru_cache(maxsize=1024)
@@ -50,16 +46,19 @@ class Kernel(Cluster):
     def deliver(self, process: Process, message: Message, crash_after: int | None = None) -> bool:
         if process.instance is None or process.id not in message.to:
             return False
+        stream = None
         if process.is_byzantine:
             if not message.is_lie:
                 self.known[process.id][message] = None
         elif self.is_ordered and message.id not in self.byzantine:
-            stream = process.links.get(message.id, ())
-            if message not in stream:
+            stream = process.links.get(message.id)
+            if stream is None or message not in stream:
                 return False
-            while (earlier := process.links[message.id].popleft()) is not message:
-                self._receive(process, earlier, None)
         self.taken.append((steps.Deliver, self.now_us, process, message, crash_after))
+        while stream is not None and (earlier := stream.popleft()) is not message:
+            self._receive(process, earlier, None)
+            if process.halted or self.judge.has_failed or self.is_spent:
+                return True
         self._receive(process, message, crash_after)
         return True
 
@@ -72,15 +71,16 @@ class Kernel(Cluster):
         is_alone = True
         # An earlier timer may cancel or postpone this one, which then doesn't expire.
         while timers.get(name) == due:
-            first = min(timers, key=timers.__getitem__)
-            self.now_us = max(self.now_us, timers.pop(first)[0])
+            first, due_us = process.take_first_timer()
+            self.now_us = max(self.now_us, due_us)
+            process.count_own_event(self.now_us)
             assert process.instance is not None
             if self.journal is not None:
                 self.journal.append((process, log.Expired(first, is_alone and first == name)))
             is_alone = False
             effects = process.instance.timer(self.now_us, first)
             self._handle(process, effects, crash_after if first == name else None)
-            if self.judge.has_failed or self.events > MAX_EVENTS:
+            if self.judge.has_failed or self.is_spent:
                 break
         return True
 
@@ -145,6 +145,7 @@ class Kernel(Cluster):
         if self.journal is not None:
             self.journal.append((process, log.Received(message)))
         self.deliveries += 1
+        message.in_flight -= 1
         self._handle(process, process.instance.receive(self.now_us, message), crash_after)
 
     def _boot(self, process: Process, crash_after: int | None) -> None:
@@ -153,8 +154,6 @@ class Kernel(Cluster):
             self._disconnect(process, peer)
         process.boots += 1
         self._instances += 1
-        process.decided = process.disk.decided
-        process.leader = None if "leader" in self.program.greeting.features else process.id
         process.instance = self.program.new_instance()
         seed = digest_of("instance", str(self.scenario.seed), process.name, process.boots)
         boot = wire.Boot(
@@ -164,10 +163,11 @@ class Kernel(Cluster):
             peers=self.ids,
             seed=int.from_bytes(seed[:4], "big"),
             timeout_us=self.scenario.consensus.view_change_timeout,
-            decided=process.decided,
+            decided=process.disk.decided,
             disk=tuple(process.disk.records),
         )
         self._note(process, log.Booted(boot))
+        process.begin(boot, self.program.greeting, process.instance.refuse_sends)
         self._handle(process, process.instance.boot(boot), crash_after)
         for peer in peers if self.is_ordered else ():
             self._connect(process, peer)

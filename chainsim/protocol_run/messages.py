@@ -18,6 +18,7 @@ class Message:
     __slots__ = (
         "at_us",
         "id",
+        "in_flight",
         "index",
         "is_labelled",
         "is_lie",
@@ -42,7 +43,7 @@ class Message:
         self, payload: Any, kind: str, index: int, round_: int, mutable: Mutable | None
     ) -> None:
         self.payload: Final = payload
-        """The content, in a form that only the ``Program`` reads."""
+        """The content, in a form that only the ``Program`` reads. Its length is its size."""
         self.kind: Final = kind
         self.index: Final = index
         self.round = round_
@@ -53,6 +54,8 @@ class Message:
         """The fields that a Byzantine sender may forge, as the protocol listed them."""
         self.to: tuple[str, ...] = ()
         self.is_lie = False
+        self.in_flight = 0
+        """The number of its copies, less those that have arrived."""
 
 
 UNLABELLED: Final = -1

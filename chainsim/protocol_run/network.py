@@ -19,8 +19,6 @@ LATENCY_BITS: Final = 6
 """A message takes 1 to 2 ** this many units of time."""
 UNITS_PER_TIMEOUT: Final = 640
 """The units of time in one time-out, chosen so that the longest latency is a tenth of it."""
-MAX_ACTIONS: Final = 200_000
-"""The messages and timers after which a run ends, so that a storm of them fills no memory."""
 
 Action = Callable[[Process, Any], object]
 
@@ -87,7 +85,7 @@ class Network:
             while self._messages_routed < len(sent):
                 self._messages_routed += 1
                 self.route(sent[self._messages_routed - 1])
-            if not queue or kernel.events >= self.max_events or self._serial > MAX_ACTIONS:
+            if not queue or kernel.events >= self.max_events or kernel.is_spent:
                 return
             at_us, _, action, process, argument = heappop(queue)
             if at_us > kernel.now_us:

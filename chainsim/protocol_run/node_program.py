@@ -21,13 +21,15 @@ from chainsim.external.port import INDEX_FIELDS, TERM_FIELDS, Port, number_in, v
 from chainsim.external.values import MARK, Codec, fields_of
 from chainsim.protocol_run.messages import UNLABELLED, Message
 from chainsim.protocol_run.program import Effects
-from chainsim.protocol_run.sharing import Encoded, packed, unpacked
+from chainsim.protocol_run.sharing import Packed, packed, unpacked
 from consensus.external import Path
 from nodes.byzantine.signed_parts import Layout
 
+_NO_DATA: Final = msgspec.Raw(b"0")
+
 
 class NodeProgram:
-    """Implements ``Program``. Payloads and records are results of ``packed``."""
+    """Implements ``Program``. Payloads and records are ``Packed``."""
 
     def __init__(self, protocol: str) -> None:
         self._host: Final = Host(protocol)
@@ -51,12 +53,12 @@ class NodeProgram:
         self._host.error = None  # that of a Byzantine node
         self._host.fail(kind, f"at node {node} {what}")
 
-    def document(self, payload: Any) -> Any:
-        if type(payload) is Encoded:
-            return payload.document
-        return self._host.codec.encode(payload, "message")
+    def document(self, payload: Packed) -> Any:
+        if payload.is_document:
+            return payload.value
+        return self._host.codec.encode(payload.value, "message")
 
-    def payload(self, data: bytes) -> Any:
+    def payload(self, data: bytes) -> Packed:
         codec = self._host.codec
         return packed(codec.decode(msgspec.json.decode(data)), codec, "message")
 
@@ -79,9 +81,11 @@ class NodeInstance:
     def __init__(self, host: Host) -> None:
         self._host: Final = host
 
+    def refuse_sends(self, congestion: str) -> None:
+        self._port.congestion = congestion
+
     def boot(self, boot: wire.Boot) -> Effects:
-        host = self._host
-        self._port = ObjectPort(msgspec.structs.replace(boot, disk=()), host.greeting, host.codec)
+        self._port = ObjectPort(boot, self._host.greeting, self._host.codec)
         return self._call(boot.now_us, self._start, boot.disk)
 
     def _start(self, disk: Iterable[Any]) -> None:
@@ -90,18 +94,19 @@ class NodeInstance:
 
     def receive(self, now_us: int, message: Message) -> Effects:
         # This repeats ``_call``, because nine of ten events are messages.
-        port, payload = self._port, message.payload
+        port = self._port
+        payload = message.payload
         port.now_us = now_us
         port.is_handling = True
         try:
-            if type(payload) is Encoded:
-                payload = port.codec.decode(payload.document)
-            self.node.on_message(message.id, payload)
+            value = port.codec.decode(payload.value) if payload.is_document else payload.value
+            self.node.on_message(message.id, value)
         except HANDLER_ERRORS as error:
             return self._panic(error)
         return port.take_effects()
 
     def timer(self, now_us: int, name: str) -> Effects:
+        self._port.usage.timers.discard(name)
         return self._call(now_us, self.node.on_timer, name)
 
     def submit(self, now_us: int, token: str) -> Effects:
@@ -145,10 +150,8 @@ class NodeInstance:
 class ObjectPort(Port):
     """A port whose effects stay objects, and whose broadcasts stay single actions."""
 
-    def emit(self, effect: wire.Effect, *, wait: bool = False) -> None:
-        if type(effect) is not wire.Sync:
-            validated(effect)
-        self.enqueue(effect, wait)
+    def action_of(self, effect: wire.Effect, _line: bytes) -> wire.Effect:
+        return effect
 
     def prepared(
         self,
@@ -160,6 +163,8 @@ class ObjectPort(Port):
     ) -> Any:
         payload = packed(message, self.codec, "message")
         kind, own_term, own_index = self._labels(message, payload)
+        if term is not None or index is not None:
+            validated(wire.Send("", _NO_DATA, term, 0 if index is None else index))
         term = own_term if term is None else term
         index = own_index if index is None else index
         if mutable is not None and not isinstance(mutable, str | Mapping):
@@ -167,13 +172,14 @@ class ObjectPort(Port):
         round_ = term if _is_count(term) else UNLABELLED
         return Message(payload, kind, index if _is_count(index) else 0, round_, mutable)
 
-    def _labels(self, message: Any, payload: Any) -> tuple[str, Any, Any]:
+    def _labels(self, message: Any, payload: Packed) -> tuple[str, Any, Any]:
         """A message's kind, and the values of its fields for the round and the index."""
         message_class: type = type(message)
         kind, round_field, index_field = _label_fields(message_class)
         if kind is None:  # plain data
-            is_encoded = type(payload) is Encoded
-            document = payload.document if is_encoded else self.codec.encode(message, "message")
+            document = payload.value
+            if not payload.is_document:
+                document = self.codec.encode(message, "message")
             numbers = number_in(document, TERM_FIELDS), number_in(document, INDEX_FIELDS)
             return kind_of(document) or "", *numbers
         index = getattr(message, index_field) if index_field else None
@@ -191,13 +197,17 @@ class ObjectPort(Port):
         return kind, None, index
 
     def send(self, to: str | Iterable[str], message: Any, *, wait: bool) -> None:
+        if self.congestion:
+            raise Oversized(self.congestion)
         message.to = self.receivers(to)
         if message.to:
-            self.enqueue(message, wait)
+            self.enqueue(message, message.payload.size_bytes * len(message.to), wait)
 
     def store(self, record: object, *, replace: bool) -> None:
-        data = packed(record, self.codec, "record")
-        self.enqueue(wire.Replace((data,)) if replace else wire.Write(data), False)
+        data: Any = packed(record, self.codec, "record")
+        write = wire.Replace((data,)) if replace else wire.Write(data)
+        self.usage.add(write)
+        self.enqueue(write, data.size_bytes, False)
         self.needs_sync = True
 
 

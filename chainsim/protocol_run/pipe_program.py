@@ -57,6 +57,8 @@ class PipeProgram:
 class PipeInstance:
     """Implements ``Instance``."""
 
+    refuse_sends: Final = None
+
     def __init__(self, child: Child) -> None:
         self._child: Final = child
         self._number = 0

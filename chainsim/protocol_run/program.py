@@ -19,6 +19,10 @@ Effects = Sequence[wire.Effect | Message]
 class Instance(Protocol):
     """One start of a node. Each handler returns the node's effects."""
 
+    @property
+    def refuse_sends(self) -> Callable[[str], None] | None:
+        """The argument of this name for ``NodeRules.begin``."""
+
     def boot(self, boot: wire.Boot) -> Effects: ...
     def receive(self, now_us: int, message: Message) -> Effects: ...
     def timer(self, now_us: int, name: str) -> Effects: ...

@@ -8,7 +8,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.protocol_run.cluster import Taken
-from chainsim.protocol_run.kernel import MAX_EVENTS, Kernel
+from chainsim.protocol_run.kernel import Kernel
 from chainsim.protocol_run.lies import Change, Lies
 from chainsim.protocol_run.messages import Message
 from chainsim.protocol_run.network import Network
@@ -121,7 +121,7 @@ class Replay:
         # arrives before it was sent, so some real order of the steps has these times.
         clocks = dict.fromkeys(kernel.processes, 0)
         for place, step in enumerate(steps):
-            if kernel.judge.has_failed or kernel.events > MAX_EVENTS:
+            if kernel.judge.has_failed or kernel.is_spent:
                 return
             tells_peers = kernel.is_ordered and isinstance(step, spec.Reboot | spec.Reset)
             nodes = list(clocks) if tells_peers else [step.node]

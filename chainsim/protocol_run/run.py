@@ -54,6 +54,7 @@ def run_steps(scenario: Scenario, *, recovers: bool = True, is_told: bool = Fals
                 if kernel.journal and not kernel.judge.has_failed:
                     del kernel.journal[told:]
     except PROTOCOL_ERRORS as error:
+        kernel.drop_records()
         return Finished(kernel, error, tuple(replay.skipped))
     unknown = () if kernel.judge.has_failed else replay.unknown_names(scenario.schedule.steps)
     return Finished(kernel, None, tuple(replay.skipped), has_decided, unknown)

@@ -12,57 +12,88 @@ from functools import cache
 from operator import attrgetter
 from typing import Any, Final
 
+import msgspec
+
+from chainsim.external import limits
+from chainsim.external.port import json_of
 from chainsim.external.values import Codec, fields_of
 
-_SCALARS: Final = frozenset((int, str, bool, float, bytes, type(None)))
-_last_immutable: Final[dict[type, Any]] = {}
-"""The last part of each type that proved immutable. Nodes put one certificate into many values."""
+PART_BYTES: Final = 12
+"""The usual JSON size of a field's name, its punctuation and a small number."""
+ESTIMATE_ERROR: Final = 64
+"""A value is measured exactly if this many times its estimated size would exceed the limit. Escapes
+make a text at most six times as long, which leaves room for very long names of fields."""
+
+_last_immutable: Final[dict[type, tuple[Any, int]]] = {}
+"""The last part of each type that proved immutable, and its size. Nodes put one certificate into
+many values."""
 
 
-class Encoded:
-    """A mutable value as a JSON document, from which each reader builds its own copy."""
+class Packed(msgspec.Struct, frozen=True):
+    """A message or record in a form that its owner can't change."""
 
-    __slots__ = ("document",)
+    value: Any
+    size_bytes: int
+    """The size as JSON; an estimate if the value is small and immutable."""
+    is_document: bool
+    """Whether ``value`` is a JSON document, from which each reader builds its own copy."""
 
-    def __init__(self, document: Any) -> None:
-        self.document: Final = document
+    def __len__(self) -> int:
+        """The size in bytes, as the JSON text of a child process has it."""
+        return self.size_bytes
 
 
-def packed(value: Any, codec: Codec, place: str) -> Any:
-    """Return ``value`` in a form that its owner can't change. Raises as ``Codec.encode`` does."""
+def packed(value: Any, codec: Codec, place: str) -> Packed:
+    """Protect ``value`` against changes. Raises ``TypeError`` and ``Oversized``."""
+    kind: type = type(value)
+    read = _reader_of(kind)
     try:
-        if is_immutable(value):
-            return value
+        parts = (value,) if read is None else read(value)
+        estimate = _immutable_size(parts, limits.MAX_VALUE_BYTES // ESTIMATE_ERROR)
     except RecursionError:
-        pass  # the codec explains it
-    return Encoded(codec.encode(value, place))
+        estimate = None  # the codec explains it
+    if estimate is not None:
+        return Packed(value, estimate, False)
+    document = codec.encode(value, place)
+    return Packed(document, len(json_of(document, place)), True)
 
 
-def unpacked(value: Any, codec: Codec) -> Any:
+def unpacked(value: Packed, codec: Codec) -> Any:
     """Return the value that ``packed`` was given, or a copy of it."""
-    return codec.decode(value.document) if type(value) is Encoded else value
+    return codec.decode(value.value) if value.is_document else value.value
 
 
-def is_immutable(value: Any) -> bool:
-    """Whether neither ``value`` nor any of its parts can change."""
-    own_kind: type = type(value)
-    read = _reader_of(own_kind)
-    if read is None:
-        return False
-    for part in read(value):
-        kind = type(part)
-        if kind in _SCALARS or part is _last_immutable.get(kind):
-            continue
-        if not is_immutable(part):
-            return False
-        _last_immutable[kind] = part
-    return True
+def _immutable_size(parts: Iterable[Any], max_bytes: int) -> int | None:
+    """Estimate the JSON size of some values. None if one can change, or if they are too large."""
+    size = 0
+    for part in parts:
+        kind: type = type(part)
+        size += PART_BYTES
+        if kind is int:
+            size += part.bit_length() >> 2
+        elif kind is str:
+            size += len(part)
+        elif kind is bytes:
+            size += 2 * len(part)
+        elif part is not None and kind is not bool:
+            last = _last_immutable.get(kind)
+            if last is None or last[0] is not part:
+                read = _reader_of(kind)
+                # The room shrinks, since parts that a value shares could make the walk endless.
+                own = None if read is None else _immutable_size(read(part), max_bytes - size)
+                if own is None:
+                    return None
+                last = _last_immutable[kind] = part, own
+            size += last[1]
+            if size > max_bytes:
+                return None
+    return size if size <= max_bytes else None
 
 
 @cache
 def _reader_of(kind: Any) -> Callable[[Any], Iterable[Any]] | None:
     """A function that lists the parts of a value of an immutable type; None for other types."""
-    if kind in _SCALARS or issubclass(kind, Enum):
+    if kind is float or issubclass(kind, Enum):
         return lambda _value: ()
     names = fields_of(kind)
     if kind in (tuple, frozenset) or (issubclass(kind, tuple) and names is not None):

@@ -10,6 +10,7 @@ from chainsim.explore.generate.model import FaultModel, resized
 from chainsim.explore.protocol.adversary import Adversary
 from chainsim.explore.protocol.moves import allowed_moves, draw_moves
 from chainsim.protocol_run.kernel import Kernel
+from chainsim.protocol_run.replay import Recovery
 from chainsim.protocol_run.run import PROTOCOL_ERRORS, Finished
 from consensus.types import max_byzantine
 from scenarios.rng import Stream
@@ -42,6 +43,10 @@ class Schedule:
             with kernel.program.running(lambda: kernel.events):
                 kernel.start()
                 Adversary(kernel, self.moves, self._allowed, self._stream).run()
+                # A runaway node reaches its limit only in a run that is as long as a full run.
+                if kernel.work > kernel.events and not kernel.judge.has_failed:
+                    Recovery(kernel).decides()
         except PROTOCOL_ERRORS as error:
+            kernel.drop_records()
             return Finished(kernel, error)
         return Finished(kernel)

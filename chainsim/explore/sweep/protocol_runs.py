@@ -37,8 +37,6 @@ PIPE_EVENTS: Final = 2_500
 """The limit on a seed's events for a protocol behind the pipe, where each event costs more."""
 SETUP_EVENTS: Final = 50
 """The events that count for the start of a schedule, so that an idle protocol ends its seed too."""
-ACTIONS_PER_EVENT: Final = 20
-"""The number of sent messages and started timers that cost as much as one event."""
 
 
 def protocol_base(base: Scenario, model: FaultModel, seed: int) -> Scenario:
@@ -69,7 +67,7 @@ def run_schedules(job: Job, seed: int, base: Scenario) -> Outcome:
         events += finished.kernel.events
         unjudged = tuple(kind for kind in unjudged if kind in outcome.unjudged)
         deliveries += outcome.deliveries
-        cost += SETUP_EVENTS + _cost(finished.kernel)
+        cost += SETUP_EVENTS + finished.kernel.work
         if outcome.found or cost >= budget:
             break
     return replace(
@@ -82,11 +80,6 @@ def run_schedules(job: Job, seed: int, base: Scenario) -> Outcome:
         schedules=number,
         schedule_events=events,
     )
-
-
-def _cost(kernel: Kernel) -> int:
-    """The events of a schedule, or their equivalent if a few handlers did very much."""
-    return max(kernel.events, (len(kernel.sent) + kernel.timers_set) // ACTIONS_PER_EVENT)
 
 
 def _faults_seen(kernel: Kernel) -> set[str]:

@@ -134,7 +134,7 @@ def test_failing_child_is_reported_with_event_and_stderr(
 
 
 def test_timers_that_stop_virtual_time_are_a_livelock(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("chainsim.external.replica.MAX_TIMERS_AT_ONCE", 50)
+    monkeypatch.setattr("chainsim.external.limits.MAX_EVENTS_AT_ONCE", 50)
     assert run_scenario(scenario("spin")).worst.category == "livelock"
 
 

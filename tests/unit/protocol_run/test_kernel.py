@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 import pytest
 
-from chainsim.external import ChildFailure, limits
+from chainsim.external import ChildFailure
 from tests.unit.protocol_run.bench import Ordered, Ping, Recorder, Signing, act, node, started
 
 
@@ -149,24 +149,12 @@ def test_a_protocol_without_a_mempool_never_gets_a_token_twice():
         assert not kernel.submit(kernel.processes["n2"], 1)
 
 
-@pytest.mark.parametrize(
-    ("script", "violated"),
-    [
-        (lambda self: self.decide(1, self.token), ["agreement"]),
-        (lambda self: self.decide(1, None, block=self.id), ["agreement"]),
-        (lambda self: self.decide(1, None), []),
-        (lambda self: self.decide(1, "0" * 16), ["validity"]),
-        (lambda self: self.adopt_snapshot(1), ["validity"]),
-        (lambda self: self.claim("vote", self.id, scope="cluster"), ["claims"]),
-        (lambda self: self.set_leader(1, self.id), ["one-leader-per-term"]),
-    ],
-)
-@pytest.mark.parametrize("byzantine", [(), ("n1", "n2")])
-def test_checks_judge_honest_nodes_only(script, violated, byzantine):
-    with started(Signing, byzantine) as kernel:
-        act(kernel, "n1", script)
-        act(kernel, "n2", script)
-        assert failures(kernel) == ([] if byzantine else violated)
+def test_an_ordered_link_delivers_nothing_after_the_message_that_halts_its_receiver(monkeypatch):
+    monkeypatch.setattr(Ordered, "on_message", lambda self, *_: self.adopt_snapshot(1))
+    with started(Ordered) as kernel:
+        _, second = act(kernel, "n1", lambda self: [self.send("n2", Ping(it)) for it in (1, 2)])
+        assert kernel.deliver(kernel.processes["n2"], second)
+        assert (failures(kernel), kernel.deliveries, len(kernel.taken)) == (["validity"], 1, 2)
 
 
 def test_a_snapshot_takes_the_decisions_of_others():
@@ -214,16 +202,19 @@ def test_state_in_the_class_is_refused():
 
 
 @pytest.mark.parametrize(
-    ("limit", "pile_up", "error"),
+    ("limit", "busy"),
     [
-        ("MAX_TIMERS", lambda self: [self.set_timer(name, 5) for name in "abc"], "running timers"),
-        ("MAX_RECORDS", lambda self: [self.store(name) for name in "abc"], "2 records"),
+        ("MAX_ACTIONS", lambda self: [self.note(number) for number in range(60)]),
+        ("MAX_KEPT_BYTES", lambda self: self.send("n2", "x" * 45)),
     ],
 )
-def test_a_node_that_piles_up_timers_or_records_is_refused(monkeypatch, limit, pile_up, error):
-    monkeypatch.setattr(limits, limit, 2)
-    with pytest.raises(ChildFailure, match=error), started(Recorder) as kernel:
-        act(kernel, "n1", pile_up)
+def test_a_run_is_spent_by_work_that_breaks_no_limit_of_a_node(monkeypatch, limit, busy):
+    monkeypatch.setattr(f"chainsim.protocol_run.cluster.{limit}", 100)
+    with started(Recorder) as kernel:
+        act(kernel, "n1", busy)
+        assert not kernel.is_spent
+        act(kernel, "n1", busy)
+        assert kernel.is_spent
 
 
 @pytest.mark.slow

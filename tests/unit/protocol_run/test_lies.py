@@ -52,7 +52,9 @@ def test_a_lie_joins_a_new_proposal_with_an_old_certificate_once_the_liar_has_re
     [new] = act(kernel, "n1", propose(5))
     assert told(kernel, new, ("votes", old)) is None
     kernel.deliver(kernel.processes["n1"], old)
-    assert told(kernel, new, ("votes", old)) == Proposal(5, new.payload.token, old.payload.votes)
+    assert told(kernel, new, ("votes", old)) == Proposal(
+        5, new.payload.value.token, old.payload.value.votes
+    )
 
 
 def test_a_node_cannot_lie_in_the_name_of_another(kernel):
@@ -66,8 +68,8 @@ def test_a_field_that_is_not_mutable_keeps_its_value(kernel):
     [true] = act(kernel, "n1", propose(5, mutable=["token"]))
     assert told(kernel, true, ("round", "next")) is None
     false = told(kernel, true, ("round", "next"), ("token", "new-token"))
-    assert (false.round, false.votes) == (5, true.payload.votes)
-    assert false.token in kernel.tokens - {true.payload.token}
+    assert (false.round, false.votes) == (5, true.payload.value.votes)
+    assert false.token in kernel.tokens - {true.payload.value.token}
 
 
 def test_a_mutable_field_inside_another_nodes_vote_cannot_change(kernel):
@@ -80,7 +82,7 @@ def test_a_mutable_field_inside_another_nodes_vote_cannot_change(kernel):
 def test_a_false_certificate_repeats_the_liars_own_vote_for_its_false_token(kernel):
     [true] = act(kernel, "n1", propose(5))
     false = told(kernel, true, ("token", "new-token"), ("votes", "own-repeated"))
-    assert false.token != true.payload.token
+    assert false.token != true.payload.value.token
     assert false.votes == (Vote(4, false.token, "n1"),) * 3
 
 
