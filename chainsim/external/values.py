@@ -274,7 +274,7 @@ def _built(kind: Any, fields: dict[str, Any]) -> Any:
     if not _is_dataclass(kind):
         return kind(**fields)
     # The class may have an __init__ with other parameters than its fields.
-    value: Any = object.__new__(kind)  # type: ignore[arg-type]
+    value: Any = object.__new__(kind)
     for name, field in fields.items():
         object.__setattr__(value, name, field)
     # A receiver derives ids and validates fields itself, as a real parser would.
@@ -286,7 +286,7 @@ def _built(kind: Any, fields: dict[str, Any]) -> Any:
 
 @cache
 def _is_dataclass(kind: Any) -> bool:
-    return dataclasses.is_dataclass(kind) and not issubclass(kind, tuple)
+    return not issubclass(kind, tuple) and dataclasses.is_dataclass(kind)
 
 
 @cache
