@@ -12,7 +12,7 @@ import msgspec
 
 from chainsim import __version__
 from chainsim.api.findings import Observer, Saver, keep_regression
-from chainsim.api.loading import load
+from chainsim.api.loading import for_full_runs, load
 from chainsim.api.sweep_plan import Plan, job_for
 from chainsim.api.worst_attacks import worst_of
 from chainsim.exit_codes import ExitCode, decisive
@@ -81,6 +81,7 @@ def _shrinking_time_s(so_far: Sweep, plan: Plan, limit_s: float) -> float:
 
 
 def _explorable(loaded: Scenario, observer: Observer) -> Scenario:
+    loaded = for_full_runs(loaded, lambda text: observer.note(f"note: {text}"))
     base = explorable(loaded)
     if base is not loaded:
         observer.note(

@@ -43,7 +43,7 @@ from chainsim.external import commands
 from chainsim.planning.variation import Point
 from chainsim.report.observed import read_summary
 from chainsim.results import run_folder
-from chainsim.runs.recorded import RunFailed, record, run_recorded
+from chainsim.runs.recorded import RunFailed, record, record_steps
 from chainsim.stress_testing.confirmation import ScreenedRuns
 from chainsim.stress_testing.outages.ranges import is_range
 from chainsim.stress_testing.outages.variants import Variants
@@ -106,10 +106,9 @@ def run(
 def _run(
     scenario: Scenario, inputs: list[FileSummary], out: Path, trace: Level, *, is_kept: bool
 ) -> Run:
-    result = None
     try:
         if scenario.schedule is not None:
-            summary = run_recorded(scenario, out, trace)
+            summary, result = record_steps(scenario, out, trace)
         else:
             summary, played = record(scenario, out, trace)
             played.simulation.discard()

@@ -35,7 +35,8 @@ class Ledger:
     """The tables of one stored chain. Each method raises ``Refused`` if it can't be read."""
 
     def __init__(self, path: Path, scenario: Scenario) -> None:
-        self._path: Final = path
+        # A run of the protocol alone has empty tables; release 0.9.0 stored no file for them.
+        self._path: Final = path if scenario.schedule is None else None
         self._scenario: Final = scenario
 
     def transactions(self) -> Table:

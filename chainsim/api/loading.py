@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
-from typing import TypeAlias
+from typing import Final, TypeAlias
 
 import msgspec
 
@@ -21,6 +21,9 @@ from scenarios.errors import ScenarioErrors
 from scenarios.files.summary import Report
 from scenarios.schema import Scenario
 from scenarios.syntax.toml_writer import to_toml
+
+PLAIN_BASE: Final = "explore-protocol"
+"""The shipped scenario whose plain requests suit any protocol."""
 
 Source: TypeAlias = str | os.PathLike[str] | Mapping[str, object] | Scenario
 """A shipped scenario's name, a file, TOML text, the same fields as a dict, or a loaded scenario."""
@@ -95,6 +98,28 @@ def load_recorded(folder: Path, *, command: str | None = None, to_run: bool = Fa
         folder / run_folder.SCENARIO, settings, command=command, to_run=to_run, stored=True
     )
     return as_recorded(scenario, folder)
+
+
+def for_full_runs(scenario: Scenario, say: Callable[[str], None]) -> Scenario:
+    """The scenario itself or, if it has a schedule, its network without the steps. ``say`` then
+    gets a note. Raises ``Refused``."""
+    if scenario.schedule is None:
+        return scenario
+    say(
+        f"this uses the network of {scenario.name} and leaves out the steps of its [schedule]; "
+        f"the workload is that of {PLAIN_BASE}"
+    )
+    # A schedule has no workload, and without requests a full run would test nothing.
+    base = load(PLAIN_BASE)
+    network = msgspec.structs.replace(
+        scenario,
+        schedule=None,
+        title="",  # it and the description tell of the steps
+        description="",
+        workload=base.workload,
+        duration=max(scenario.duration, base.duration),
+    )
+    return load(network)
 
 
 def keep_inputs(folder: Path, source: Source, overrides: Iterable[str]) -> None:

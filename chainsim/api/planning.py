@@ -66,6 +66,7 @@ def costs(
     volume = None if trades is None else f"{trades}{'/day' * isinstance(trades, Integral)}"
     with commands.temporary_permissions():
         loaded, _ = load_with_warnings(scenario, overrides(settings), None, command)
+        loaded = loading.for_full_runs(loaded, lambda text: warnings.warn(text, stacklevel=4))
         source = f"the scenario {loaded.name}"
         return price(loaded, source, volume, kind, years, market_hours, business_days)
 

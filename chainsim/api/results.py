@@ -11,8 +11,9 @@ from typing import Final
 from chainsim.api.ledger_tables import Ledger, not_recorded
 from chainsim.api.table import Table, as_html, without_math
 from chainsim.api.varying import csv_lines, rank_cells
-from chainsim.exit_codes import ExitCode, Refused, decisive
+from chainsim.exit_codes import ExitCode, decisive
 from chainsim.explore.sweep.report import SweepReport, caveats, headline
+from chainsim.export.sqlite import NO_LEDGER
 from chainsim.planning.medians import by_point, median_figure
 from chainsim.planning.money import PHRASES
 from chainsim.planning.variation import Point, Row
@@ -96,8 +97,7 @@ class Run(Outcome):
         self.summary: Final = summary
         """The fields of ``summary.json`` (docs/reference/run-folder.md)."""
         self.result: Final = result
-        """The simulation's own result, with blocks and metrics; None for a stored run, and for a
-        run of the protocol alone."""
+        """The simulation's own result, with blocks and metrics; None for a stored run."""
         self.folder: Final = files.absolute() if summary.run_dir else None
         """The run folder; None if the run wasn't saved."""
         self.inputs: Final = tuple(inputs)
@@ -111,61 +111,58 @@ class Run(Outcome):
         self.exit_code = ExitCode(summary.exit_code)
         self.verdict = full_verdict(summary)
         self.failures = tuple(complaints(summary, scenario.expect))
-        self._chain: Final = Ledger(files.absolute() / run_folder.CHAIN, scenario)
+        self._ledger: Final = Ledger(files.absolute() / run_folder.CHAIN, scenario)
 
-    @property
-    def _ledger(self) -> Ledger:
-        self._require_full_run()
-        return self._chain
-
-    def _require_full_run(self) -> None:
+    def _noted(self, table: Table) -> Table:
+        """Add to a table of the ledger or its clients the reason why it is empty, if any."""
         if self.summary.schedule:
-            raise Refused("a run of the protocol alone has no such table; see summary.schedule")
+            table.note = NO_LEDGER
+        return table
 
     @cached_property
     def transactions(self) -> Table:
         """The ordered transactions, each with its block's time and its receipt's code."""
-        return self._ledger.transactions()
+        return self._noted(self._ledger.transactions())
 
     @cached_property
     def postings(self) -> Table:
         """Every change of a balance, in the order of the chain."""
-        return self._ledger.postings()
+        return self._noted(self._ledger.postings())
 
     @cached_property
     def balances(self) -> Table:
         """The final balances other than zero."""
-        return self._ledger.balances()
+        return self._noted(self._ledger.balances())
 
     @cached_property
     def settlements(self) -> Table:
         """Every planned, owed or executed movement of value, with its legs and its outcome."""
-        return self._ledger.settlements()
+        return self._noted(self._ledger.settlements())
 
     @cached_property
     def liquidity(self) -> Table:
         """Each party's largest net debit of each day, with the faults and without them."""
-        return self._ledger.liquidity()
+        return self._noted(self._ledger.liquidity())
 
     @cached_property
     def credit(self) -> Table:
         """Each bank's credit line, peak use and overnight debt of each day."""
-        return self._ledger.credit()
+        return self._noted(self._ledger.credit())
 
     @cached_property
     def obligations(self) -> Table:
         """Every coupon, redemption, allotment, trade and queued payment, with its outcome."""
-        return self._ledger.obligations()
+        return self._noted(self._ledger.obligations())
 
     @cached_property
     def requests(self) -> Table:
         """Every planned transaction, sent or not, with its times and its wait by cause."""
-        return self._ledger.table("requests")
+        return self._noted(self._ledger.table("requests"))
 
     @cached_property
     def service(self) -> Table:
         """The periods of the network's availability, each with its state and cause."""
-        return self._ledger.table("service")
+        return self._noted(self._ledger.table("service"))
 
     @cached_property
     def figures(self) -> Table:
@@ -181,15 +178,15 @@ class Run(Outcome):
     @cached_property
     def log(self) -> Table:
         """The rows of the payment log that the run replayed, with their outcomes; else empty."""
-        return self._ledger.log()
+        return self._noted(self._ledger.log())
 
     @cached_property
     def outages(self) -> Table:
         """The times without service; the length of one that isn't over is a lower bound."""
-        self._require_full_run()
-        if not self.summary.service.periods and self.summary.virtual_time_us:
+        summary = self.summary
+        if not (summary.service.periods or summary.schedule) and summary.virtual_time_us:
             raise not_recorded("service periods")
-        return Table.of(
+        table = Table.of(
             ("from_us", "until_us", "length_us", "is_over", "state", "cause"),
             (
                 (
@@ -200,9 +197,10 @@ class Run(Outcome):
                     it.origin.state,
                     it.origin.cause,
                 )
-                for it in self.summary.service.outages()
+                for it in summary.service.outages()
             ),
         )
+        return self._noted(table)
 
     @cached_property
     def checks(self) -> Table:

@@ -65,10 +65,6 @@ def job_for(base: Scenario, plan: Plan, *, fixed_size: bool) -> Job:
     if plan.strategy not in OFFERED:
         hint = did_you_mean(plan.strategy, OFFERED)
         raise Refused(f'--strategy: there is no "{plan.strategy}"{hint}')
-    if base.schedule is not None:
-        raise Refused(
-            "this scenario lists the steps of one run; explore the scenario that it came from"
-        )
     model, strategy = model_of(base), STRATEGIES[plan.strategy]
     job = Job(
         base=base,

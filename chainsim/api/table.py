@@ -23,6 +23,9 @@ class Table(dict[str, list[Any]]):
     ``len`` is the number of rows. A missing value is None.
     """
 
+    note: str = ""
+    """The reason why the table is empty, if the run can't have such rows."""
+
     @classmethod
     def of(cls, columns: Sequence[str], rows: Iterable[Sequence[object]]) -> Table:
         """A table of ``rows``, each with one value per column."""
@@ -61,6 +64,8 @@ class Table(dict[str, list[Any]]):
 
     def _footer(self) -> str:
         count = f"{len(self):,} row{'s' * (len(self) != 1)}"
+        if self.note:
+            return f"{count}: {self.note}"
         return f"the first {SHOWN_ROWS} of {count}" if len(self) > SHOWN_ROWS else count
 
     def __repr__(self) -> str:

@@ -61,9 +61,11 @@ def command(
     argument, source = _resolve(scenario, has_trades=trades is not None)
     loaded = load(argument, overrides, to_run=True)
     from chainsim.api.costs import price
+    from chainsim.api.loading import for_full_runs
     from chainsim.cli.costs_report import show
     from chainsim.cli.progress import estimating, watching
 
+    loaded = for_full_runs(loaded, lambda text: output.note(f"note: {text}"))
     with watching(loaded) as progress:
         watch = partial(estimating, progress)
         costs = price(loaded, source, trades, kind, years, market_hours, business_days, watch)

@@ -71,7 +71,8 @@ def command(run: str, format_: str, target: Path | None, settings: Path | None) 
 
 class _Source(NamedTuple):
     folder: Path
-    database: Path
+    database: Path | None
+    """None for a run of the protocol alone, for which release 0.9.0 stored no database."""
     genesis: Callable[[], Genesis]
     gap: str = ""
     """A description of the blocks that the exported chain lacks."""
@@ -79,6 +80,7 @@ class _Source(NamedTuple):
 
 @contextmanager
 def _of_run(run: str) -> Iterator[_Source]:
+    from chainsim.export.sqlite import NO_LEDGER
     from consensus.protocol import without_users_code
     from scenarios.keys import Keys
     from scenarios.market.genesis import make_genesis
@@ -94,7 +96,10 @@ def _of_run(run: str) -> Iterator[_Source]:
     def genesis() -> Genesis:
         return make_genesis(scenario, Keys(scenario.seed, "fast"))
 
-    yield _Source(folder, folder / run_folder.CHAIN, genesis)
+    database = None if scenario.schedule is not None else folder / run_folder.CHAIN
+    if database is None:
+        output.note(f"The export is empty, because {NO_LEDGER}.")
+    yield _Source(folder, database, genesis)
 
 
 def _read_genesis(path: Path) -> Genesis:

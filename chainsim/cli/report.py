@@ -58,8 +58,8 @@ def command(run: str, target: Path | None, format_: str | None) -> None:
     format_ = _format_of(target, format_)
     folder = run_folder.find(run)
     target = target or folder / FORMATS[format_]
-    if _is_protocol_alone(folder):
-        _account(folder, target, format_)
+    if format_ == "html" and _is_protocol_alone(folder):
+        _account(folder, target)
         return
     if format_ in SLIDES:
         needs_extra("A chart", "Matplotlib")
@@ -100,13 +100,11 @@ def _is_protocol_alone(folder: Path) -> bool:
     return recorded is not None and recorded.schedule is not None
 
 
-def _account(folder: Path, target: Path, format_: str) -> None:
+def _account(folder: Path, target: Path) -> None:
     """Write the page of a run of the protocol alone, from its recorded account."""
     from chainsim.report.account_page import account_page
     from chainsim.report.observed import read_summary
 
-    if format_ != "html":
-        raise Refused(f"{folder} is a run of the protocol alone, which has only an HTML report")
     summary = read_summary(folder)
     assert summary.schedule
     write_or_refuse(target, account_page(summary, summary.schedule))
@@ -114,10 +112,14 @@ def _account(folder: Path, target: Path, format_: str) -> None:
 
 
 def _slides(folder: Path, target: Path) -> None:
+    from chainsim.export.sqlite import NO_LEDGER
     from chainsim.report.slides import read_run, write
 
     with output.writing(target), output.drawing():
-        found = write([read_run(folder, folder.name)], target)
+        run = read_run(folder, folder.name)
+        found = write([run], target)
+    if run.summary.schedule:
+        output.note(f"The charts are empty, because {NO_LEDGER}.")
     output.write("".join(f"{path}\n" for path in found))
 
 

@@ -38,9 +38,7 @@ def show_timeline(
 ) -> int:
     """Print the timeline of the run in ``folder``, and return the exit code. Raises ``Refused``."""
     scenario = load_recorded(folder)
-    if scenario.schedule is not None:
-        if nodes or index or any(period):
-            raise Refused("a run of the protocol alone is told whole; shrink it for fewer lines")
+    if scenario.schedule is not None and not (nodes or index or any(period) or everything):
         return _show_account(folder)
     try:
         since_us, until_us = (None if it is None else parse_time(it, scenario) for it in period)
@@ -107,7 +105,7 @@ def _brief(
     lines = view.View(steps, ends, width, view.BRIEF, key, first.height if first else 0).lines
     footer = []
     if summary and first and not ends:
-        honest = selection.honest_steps(steps, summary.faults) or steps
+        honest = selection.honest_steps(steps, summary) or steps
         footer = ["", *view.waiting(selection.until_stall(honest, first), width)]
     room = LINES - min(len(footer), LINES // 3)
     shown, what = selection.brief(steps, ends, summary, lambda it: len([*lines(it)]) <= room)

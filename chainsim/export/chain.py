@@ -11,6 +11,7 @@ from typing import Any, NamedTuple
 import msgspec
 
 from chainsim.exit_codes import Refused
+from chainsim.export.sqlite import EMPTY_SCHEMA
 
 
 class Unreadable(Refused):
@@ -71,9 +72,14 @@ class Chain(msgspec.Struct, frozen=True):
 
 
 @contextmanager
-def opened(path: Path, *damage: type[Exception]) -> Iterator[sqlite3.Connection]:
+def opened(path: Path | None, *damage: type[Exception]) -> Iterator[sqlite3.Connection]:
     """Opens the database read-only. SQLite errors and the exception types in ``damage`` become
-    ``Unreadable``, also inside the ``with`` block."""
+    ``Unreadable``, also inside the ``with`` block. Without a path, the tables are empty."""
+    if path is None:
+        with closing(sqlite3.connect(":memory:")) as connection:
+            connection.executescript(EMPTY_SCHEMA)
+            yield connection
+        return
     if not path.is_file():
         raise Unreadable(f"{path} is missing: the run was cut short or its file was removed")
     uri = f"{path.absolute().as_uri()}?mode=ro"  # a path may hold what URIs give a meaning
@@ -101,7 +107,7 @@ def _check_intact(connection: sqlite3.Connection, path: Path) -> None:
     raise sqlite3.DatabaseError(f"{problem}; copy it again, or run its scenario.toml again")
 
 
-def read_chain(path: Path) -> Chain:
+def read_chain(path: Path | None) -> Chain:
     """Loads the receipts and balances of a chain database. Raises ``Unreadable``."""
     with opened(
         path, msgspec.MsgspecError, KeyError, TypeError, ValueError, RecursionError

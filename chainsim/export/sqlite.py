@@ -93,6 +93,14 @@ RUN_TABLES: Final = {
 }
 """The columns of the tables that describe a run, and not its chain."""
 
+NO_LEDGER: Final = "the protocol ran alone, without ledger or clients"
+"""The reason why the tables of a run with a schedule are empty."""
+EMPTY_SCHEMA: Final = SCHEMA + "".join(
+    f"CREATE TABLE {name} ({RUN_TABLES[name]});"
+    for name in ("requests", "service", "settlements", "liquidity")
+)
+"""The tables that every run has."""
+
 _MAX_INTEGER: Final = 2**63 - 1
 
 
@@ -120,6 +128,15 @@ def write_chain(
             rows = [(*key, it) for key, it in sorted(balances.items()) if it or key in emptied]
             _insert(connection, "balances", rows)
             _insert_all(connection, "obligations", obligations)
+
+
+def write_empty_chain(path: Path, meta: Mapping[str, str]) -> None:
+    """Write the file of a run of the protocol alone, whose ``meta`` says why it has no rows."""
+    with closing(sqlite3.connect(path)) as connection:
+        connection.executescript("PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF;")
+        connection.executescript(EMPTY_SCHEMA)
+        with connection:
+            _insert(connection, "meta", sorted({**meta, "note": NO_LEDGER}.items()))
 
 
 def write_table(path: Path, name: str, rows: Iterable[tuple[Any, ...]]) -> None:

@@ -42,7 +42,7 @@ def tables(connection: sqlite3.Connection) -> Iterator[tuple[str, tuple[str, ...
         yield name, tuple(column[0] for column in rows.description), rows
 
 
-def write_tables(chain: Path, folder: Path) -> list[Path]:
+def write_tables(chain: Path | None, folder: Path) -> list[Path]:
     """Writes one CSV file per table, with a header. Raises ``Unreadable`` and ``OSError``.
 
     Excel needs a byte-order mark to read UTF-8, but some programs treat it as part of the first

@@ -38,7 +38,7 @@ class _OpenBuffer(BytesIO):
         pass
 
 
-def write_workbook(source: Path, path: Path) -> list[Path]:
+def write_workbook(source: Path | None, path: Path) -> list[Path]:
     """Export a chain's tables as one Excel workbook. Raises ``Unreadable`` and ``OSError``."""
     with opened(source) as connection:
         path.parent.mkdir(parents=True, exist_ok=True)

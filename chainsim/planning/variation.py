@@ -30,7 +30,10 @@ from chainsim.results.outcome import Outcome, outcome_of
 from chainsim.results.run_result import RunResult
 from chainsim.results.summary import FaultLine
 from chainsim.runs.build import build
+from chainsim.runs.schedule_run import ScheduledRun
 from chainsim.stopping import abandonable, checkpoint
+from chainsim.text.quantities import plural
+from chainsim.trace.recorder import Recorder
 from scenarios.metrics import METRICS, MONEY_FIGURES, comparable, shown
 from scenarios.schema import Scenario
 
@@ -192,12 +195,39 @@ def measure(
     ``steady`` is the load of a capacity search, whose backlog and rates are measured. Without it,
     the backlog is that of the load that stops last, and rates cover the whole run. Raises
     ``Abandoned`` after the deadline."""
+    if scenario.schedule is not None:
+        progress(None)
+        return _row_of_steps(scenario, point)
     with abandonable():
         run = MeteredRun(scenario, steady)
         result = run.simulation.run(progress)
     row = run.row(point, result)
     run.simulation.discard()
     return row
+
+
+def _row_of_steps(scenario: Scenario, point: Point) -> Row:
+    """Repeats the steps of a run of the protocol alone, which has no load, bytes or money."""
+    run = ScheduledRun(scenario)
+    if run.error is not None:
+        raise run.error
+    result = run.result(Recorder())
+    steps, outcome = result.schedule, outcome_of(result)
+    assert steps
+    skipped = f"{steps.skipped:,} of {plural(steps.steps, 'step')} (impossible with these settings)"
+    return Row(
+        point=point,
+        seed=scenario.seed,
+        exit_code=int(result.exit_code),
+        verdict=_verdict(outcome),
+        metrics=result.metrics,
+        rising=frozenset(),
+        idle=(skipped,) if steps.skipped else (),
+        offered_per_hour=None,
+        sent_per_hour=None,
+        final_per_hour=None,
+        failures=tuple(complaints(result, scenario.expect)),
+    )
 
 
 class MeteredRun:
@@ -271,7 +301,8 @@ def _verdict(outcome: Outcome) -> Verdict:
         return "UNSAFE" if "safety" in outcome.violated else "STALLS"
     if outcome.tone == "bad":
         return "unmet"
-    return "holds" if outcome.judged else "not judged"
+    # Until every honest validator has decided again, a fork among the steps may still be hidden.
+    return "holds" if outcome.judged and "stuck" not in outcome.concerns else "not judged"
 
 
 def _idle(faults: Iterable[FaultLine]) -> Iterator[str]:

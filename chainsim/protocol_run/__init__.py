@@ -1,1 +1,1 @@
-"""Runs an author's protocol alone: without ledger, clients, CPU or trace. See the README."""
+"""Runs an author's protocol alone: without ledger, clients or CPU. See the README."""

@@ -40,18 +40,18 @@ class _Draft:
     tokens: dict[str, str] = field(default_factory=dict)
 
 
-def account_of(kernel: Kernel) -> tuple[Line, ...]:
-    """The account of a run whose kernel has kept its journal."""
-    return _Teller(kernel).lines()
+def account_of(kernel: Kernel, length: int | None = None) -> tuple[Line, ...]:
+    """The account of a kernel's journal, or of the journal's first ``length`` entries."""
+    return _Teller(kernel, length).lines()
 
 
 class _Teller:
-    def __init__(self, kernel: Kernel) -> None:
+    def __init__(self, kernel: Kernel, length: int | None) -> None:
         assert kernel.journal is not None
         self._kernel: Final = kernel
         # The account shows what a boot or a sync leads to, but not the event itself.
         untold = journal.Booted, journal.Synced
-        entries = [entry for entry in kernel.journal if not isinstance(entry[1], untold)]
+        entries = [entry for entry in kernel.journal[:length] if not isinstance(entry[1], untold)]
         self._entries: Final = entries[-MAX_ENTRIES:]
         self._layout: Final = Layout(kernel.program.greeting.signers, kernel.ids)
         self._notation: Final = Notation(self._layout, kernel.tokens)

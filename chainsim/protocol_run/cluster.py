@@ -83,13 +83,15 @@ class Cluster:
         self._instances = 0
         # Bound methods of the cluster would keep each finished run alive in a cycle.
         digest_of = partial(_digest_of, self.tokens)
-        run = SharedRun(
+        self.shared: Final = SharedRun(
             self.ids, self.log, digest_of, partial(_in_flight, self.sent), self.program.fail
         )
         self.processes: Final[dict[str, Process]] = {}
         for place, name in enumerate((*self.ids, *(id_ + steps.TWIN for id_ in byzantine))):
             id_ = name.removesuffix(steps.TWIN)
-            self.processes[name] = Process(run, name, id_, place, is_byzantine=id_ in byzantine)
+            self.processes[name] = Process(
+                self.shared, name, id_, place, is_byzantine=id_ in byzantine
+            )
         self.honest: Final = [it for it in self.processes.values() if not it.is_byzantine]
 
     @property

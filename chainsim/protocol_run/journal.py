@@ -1,4 +1,4 @@
-"""The entries of the kernel's journal, from which a run is told."""
+"""The entries of the kernel's journal, from which a run is told and traced."""
 
 from __future__ import annotations
 

@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 from chainsim.external import ChildFailure
 from chainsim.protocol_run.kernel import Kernel
 from chainsim.protocol_run.replay import Recovery, Replay
+from chainsim.protocol_run.turns import TimedJournal
 from chainsim.results.summary_parts.schedule_values import UnknownName
 from consensus.errors import IncomparableClaims
 from scenarios.schema import Scenario
@@ -26,6 +27,10 @@ class Finished(NamedTuple):
     has_decided: bool = False
     """Whether the healthy network after the steps has decided."""
     unknown_names: tuple[UnknownName, ...] = ()
+    first_healthy_step: int = 0
+    """The number of the scenario's steps that were taken. Later ones are the healthy network's."""
+    account_length: int | None = None
+    """The number of the journal's entries that the account covers; None for all."""
 
     @property
     def digest(self) -> str:
@@ -41,20 +46,28 @@ def run_steps(scenario: Scenario, *, recovers: bool = True, is_told: bool = Fals
     healthy network. ``is_told`` keeps the kernel's journal."""
     assert scenario.schedule is not None
     kernel = Kernel(scenario, tuple(dict.fromkeys(scenario.schedule.byzantine)))
-    kernel.journal = [] if is_told else None
+    kernel.journal = TimedJournal(kernel) if is_told else None
     replay = Replay(kernel)
-    has_decided = False
+    error, has_decided, account_length, taken = None, False, None, None
     try:
         with kernel.program.running(lambda: kernel.events):
             kernel.start()
             replay.take_all(scenario.schedule.steps)
             if recovers and not kernel.judge.has_failed:
-                told = len(kernel.journal or ())
+                taken, entries = len(kernel.taken), len(kernel.journal or ())
                 has_decided = Recovery(kernel).decides()
-                if kernel.journal and not kernel.judge.has_failed:
-                    del kernel.journal[told:]
-    except PROTOCOL_ERRORS as error:
+                if not kernel.judge.has_failed:  # a healthy end needs no telling
+                    account_length = entries
+    except PROTOCOL_ERRORS as raised:
+        error = raised
         kernel.drop_records()
-        return Finished(kernel, error, tuple(replay.skipped))
-    unknown = () if kernel.judge.has_failed else replay.unknown_names(scenario.schedule.steps)
-    return Finished(kernel, None, tuple(replay.skipped), has_decided, unknown)
+    has_passed = error is None and not kernel.judge.has_failed
+    return Finished(
+        kernel,
+        error,
+        skipped=tuple(replay.skipped),
+        has_decided=has_decided,
+        unknown_names=replay.unknown_names(scenario.schedule.steps) if has_passed else (),
+        first_healthy_step=len(kernel.taken) if taken is None else taken,
+        account_length=account_length,
+    )

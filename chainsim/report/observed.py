@@ -98,7 +98,7 @@ class Observed(msgspec.Struct, frozen=True, dict=True):
     @property
     def validators(self) -> tuple[str, ...]:
         """All validators of the run: the first committee in proposer order, then later members."""
-        return tuple(node.id for node in self.summary.nodes)
+        return _validators(self.summary)
 
     @property
     def nodes(self) -> tuple[str, ...]:
@@ -108,6 +108,11 @@ class Observed(msgspec.Struct, frozen=True, dict=True):
         if self.recording is not None and self.recording.is_abridged:
             ends |= {row.client for row in self.requests.rows}  # their requests are drawn as dots
         return (*self.validators, *sorted(ends - known))
+
+
+def _validators(summary: RunSummary) -> tuple[str, ...]:
+    # Release 0.9.0 stored a run of the protocol alone without nodes.
+    return tuple(node.id for node in summary.nodes) or tuple(summary.views)
 
 
 def read_summary(folder: Path) -> RunSummary:
@@ -132,7 +137,8 @@ def recorded_requests(folder: Path, summary: RunSummary) -> Requests:
     log.history.listen(recorder)
     log.listen(recorder)
     try:
-        for record in read_trace(folder / run_folder.TRACE):
+        # A run of the protocol alone has no requests, and release 0.9.0 stored no trace of it.
+        for record in () if summary.schedule else read_trace(folder / run_folder.TRACE):
             recorder.take(record)
     except UNREADABLE as error:
         raise NoSummary(f"{folder} has no trace that can be read: {error}") from error
@@ -155,6 +161,8 @@ def observe(
     trace = folder / run_folder.TRACE
     if summary.world == "processes":
         return _from_recording(observed, Recording(trace, REAL))
+    if summary.ended == "failed":
+        return _from_recording(observed, Recording(trace, "an error has ended the run"))
     if not may_run(scenario.consensus.protocol):
         why = f"a replay needs the option{flag(scenario.consensus.protocol)}"
         return _from_recording(observed, Recording(trace, why))
@@ -243,15 +251,14 @@ def _prepared(scenario: Scenario, folder: Path, summary: RunSummary) -> Observed
         (Member(validator.id, b"") for validator in scenario.validators),
         known(summary.protocol).fault_bound,
     )
-    hostile = {id_ for fault in summary.faults if fault.hostile for id_ in fault.nodes}
-    honest = {node.id for node in ledger_nodes(scenario)} - hostile
+    honest = {node.id for node in ledger_nodes(scenario)} - summary.byzantine
     history = History(first, known(summary.protocol), honest or None)
     return Observed(
         folder=folder,
         scenario=scenario,
         summary=summary,
         messages=MessageLog(moments),
-        timeline=Timeline(tuple(node.id for node in summary.nodes), history),
+        timeline=Timeline(_validators(summary), history),
         log=RequestLog(history),
         workload=Workload(summary.virtual_time_us, world.cpu.weights, own_costs),
     )

@@ -105,7 +105,7 @@ def _lines(runs: Sequence[Run], alone: str) -> Iterator[tuple[Run, dict[str, Any
 
 def _over_time(axes: Any, runs: Sequence[Run]) -> int:
     """Sets up the time axis and shades a single run's faults; returns the bin width in µs."""
-    span_us = max(run.summary.virtual_time_us for run in runs)
+    span_us = max(1, *(run.summary.virtual_time_us for run in runs))  # steps may take no time
     axes.set_xlim(0, span_us / SECOND_US)
     clock = max(runs, key=lambda run: run.summary.virtual_time_us).summary.clock
     if clock.first and all(run.summary.clock.date(span_us) == clock.date(span_us) for run in runs):

@@ -60,6 +60,7 @@ def outcome_of(run: RunResult | RunSummary) -> Outcome:
         "held": run.transactions.held > 0,
         "liveness-not-judged": _is_liveness_unjudged(run),
         "idle-faults": not violated and bool(idle_faults(run)),
+        "stuck": not violated and _is_stuck(run),
     }
     concerns = tuple(it for it in get_args(Concern) if found[it])
     judged = any(check.judged for check in checks)
@@ -79,6 +80,13 @@ def outcome_of(run: RunResult | RunSummary) -> Outcome:
 def is_undecided(run: RunResult | RunSummary) -> bool:
     """Whether requests are open at the end, and liveness has no verdict."""
     return _is_liveness_unjudged(run) and run.transactions.open > 0
+
+
+def _is_stuck(run: RunResult | RunSummary) -> bool:
+    """Whether the healthy network after a schedule's steps has ended without a new decision."""
+    if not run.schedule or run.ended == "failed":
+        return False
+    return not run.schedule.has_decided
 
 
 def _is_liveness_unjudged(run: RunResult | RunSummary) -> bool:

@@ -30,6 +30,7 @@ from chainsim.results.summary import (
     Transactions,
     WatcherLine,
 )
+from chainsim.results.summary_parts.schedule_values import ScheduleRun
 from chainsim.simulation.meter import ResourceUse
 from chainsim.simulation.status import MessageCounts, WorldKind
 from chainsim.text.moments import Clock, clock_of
@@ -79,6 +80,10 @@ class RunResult(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     calendar: RealCalendar | None = None
     fork: Fork | None = None
     """The branches of the ledger, if honest validators executed conflicting blocks."""
+    schedule: ScheduleRun | msgspec.UnsetType = msgspec.UNSET
+    """Only in a run of the protocol alone, whose ``chain`` is empty."""
+    warnings: tuple[str, ...] = ()
+    """Warnings that a schedule's steps may no longer fit the protocol."""
 
     @property
     def ok(self) -> bool:

@@ -175,7 +175,7 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
     highlights: Highlights | None = None
     """Further events for the run's story; None up to release 0.7.0."""
     schedule: ScheduleRun | msgspec.UnsetType = msgspec.UNSET
-    """Only in a run of the protocol alone, which has no transactions, figures or ledger."""
+    """Only in a run of the protocol alone, which has no transactions or ledger."""
     fork: Fork | msgspec.UnsetType | None = msgspec.UNSET
     """None unless honest validators executed conflicting blocks; unset up to release 0.9.0, and in
     a run of the protocol alone."""
@@ -185,6 +185,13 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
         """Whether the run ended with a fork, but its release did not record the branches."""
         is_split = any(it.name == "agreement" and not (it.ok or it.repair) for it in self.checks)
         return is_split and self.fork is msgspec.UNSET
+
+    @property
+    def byzantine(self) -> set[str]:
+        """The nodes that count as Byzantine at any time of the run."""
+        if self.schedule:
+            return set(self.schedule.byzantine)
+        return {node for fault in self.faults if fault.hostile for node in fault.nodes}
 
     @property
     def is_cut_short(self) -> bool:

@@ -245,6 +245,8 @@ def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:
             yield Phrase(concern, f"{steps} still waited for an earlier one")
         elif concern == "idle-faults":
             yield from without_effect(idle_faults(run), MAX_REASONS)
+        elif concern == "stuck":
+            yield Phrase(concern, "not every honest validator decided a new index after the steps")
 
 
 def while_closed(service: Service, outage: Outage) -> str:
@@ -307,8 +309,9 @@ def full_windows(service: Service) -> Iterator[str]:
 
 
 def laggards(summary: RunSummary) -> Iterator[str]:
-    """The run's ``lag``. It has none after a fork: a shorter branch is not behind a longer one."""
-    if not (summary.fork or summary.has_unrecorded_fork):
+    """The run's ``lag``. It has none after a fork: a shorter branch is not behind a longer one.
+    Nor has a run of the protocol alone, which ends without waiting for anyone to catch up."""
+    if not (summary.fork or summary.has_unrecorded_fork or summary.schedule):
         yield from lag(summary.nodes, summary.faults, summary.observers)
 
 

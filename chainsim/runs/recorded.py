@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import shutil
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import closing, contextmanager, suppress
 from pathlib import Path
 from typing import NamedTuple
 
@@ -13,7 +13,7 @@ import msgspec
 
 from chainsim import __version__, wall_clock
 from chainsim.exit_codes import Interrupted
-from chainsim.export.sqlite import write_chain, write_table
+from chainsim.export.sqlite import write_chain, write_empty_chain, write_table
 from chainsim.output_files import write_file
 from chainsim.results import run_folder
 from chainsim.results.fault_lines import fault_lines
@@ -42,7 +42,7 @@ from chainsim.runs.check_lines import check_line, first_violation
 from chainsim.runs.digest_guard import ForeignDigest
 from chainsim.runs.investigation import origin_of
 from chainsim.runs.memory import require_memory
-from chainsim.runs.schedule_run import record_schedule
+from chainsim.runs.schedule_run import ScheduledRun
 from chainsim.runs.stored_forks import store_forks
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.simulation.status import Progress
@@ -92,11 +92,36 @@ def run_recorded(
 ) -> RunSummary:
     """Like ``record``, but returns only the summary. It also takes a scenario with a schedule."""
     if scenario.schedule is not None and player is None:
-        summary, error = record_schedule(scenario, runs)
-        if error is not None:
-            raise RunFailed(Path(summary.run_dir)) from error
-        return summary
+        return record_steps(scenario, runs, level)[0]
     return record(scenario, runs, level, progress, player, further=further, listen=listen)[0]
+
+
+def record_steps(scenario: Scenario, runs: Path, level: Level) -> tuple[RunSummary, RunResult]:
+    """Like ``record``, for a scenario with a schedule. The run is traced once it is over."""
+    run = ScheduledRun(scenario)
+    with (
+        run_folder.unfinished(runs, scenario.name, scenario.seed) as folder,
+        _removed_if_cut(folder),
+    ):
+        try:
+            write_file(folder / run_folder.SCENARIO, resolved_toml(scenario))
+            trace = folder / run_folder.TRACE
+            with closing(Recorder(level, trace if level != "off" else None)) as recorder:
+                collector = Collector()
+                if command_of(scenario.consensus.protocol) is not None and run.exit_code:
+                    collector.listen(recorder)
+                result = run.result(recorder)
+            collector.save(folder / run_folder.TIMELINE)
+            write_empty_chain(folder / run_folder.CHAIN, _meta(scenario, result))
+            name = run_folder.run_name(scenario.name, scenario.seed, result.digest)
+            final = run_folder.finish(folder, name)
+            summary = summarise(scenario, result, run.wall_s, os.fspath(final))
+            _write_summary(final, summary)
+        except OSError as error:
+            raise run_folder.Unwritable(f"can't write to {runs}: {error.strerror}") from error
+    if run.error is not None:
+        raise RunFailed(final) from run.error
+    return summary, result
 
 
 def record(
@@ -216,13 +241,7 @@ def _save(folder: Path, played: Played, wall_s: float) -> RunSummary:
     scenario, simulation, result = played
     misbehaviour = write_evidence(folder, result.measures.evidence, origin_of(simulation))
     fork = store_forks(folder, simulation.measurement.forks.logs, result)
-    meta = {
-        "scenario": scenario.name,
-        "seed": str(scenario.seed),
-        "digest": result.digest,
-        "version": __version__,
-        "chain": simulation.genesis.hash.hex(),
-    }
+    meta = _meta(scenario, result) | {"chain": simulation.genesis.hash.hex()}
     tables, path = result.measures.tables, folder / run_folder.CHAIN
     stamp = (result.calendar or result.clock).stamp
     owed = obligation_rows(tables.obligations, scenario.calendar.day, stamp)
@@ -243,11 +262,25 @@ def _save(folder: Path, played: Played, wall_s: float) -> RunSummary:
         with _removed_if_cut(final):
             summary = summarise(scenario, result, wall_s, os.fspath(final), misbehaviour)
             summary = msgspec.structs.replace(summary, fork=fork)
-            stored = msgspec.structs.replace(summary, run_dir=run_folder.portable(final))
-            write_file(final / run_folder.SUMMARY, to_json(stored, indent=2))
+            _write_summary(final, summary)
     except Exception as error:
         raise RunFailed(final) from error
     return summary
+
+
+def _meta(scenario: Scenario, result: RunResult) -> dict[str, str]:
+    """The rows of the chain's table ``meta`` that identify the run."""
+    return {
+        "scenario": scenario.name,
+        "seed": str(scenario.seed),
+        "digest": result.digest,
+        "version": __version__,
+    }
+
+
+def _write_summary(folder: Path, summary: RunSummary) -> None:
+    stored = msgspec.structs.replace(summary, run_dir=run_folder.portable(folder))
+    write_file(folder / run_folder.SUMMARY, to_json(stored, indent=2))
 
 
 def summarise(
@@ -260,6 +293,7 @@ def summarise(
     """Converts a run's result into the summary that is printed and saved."""
     measures, messages = result.measures, result.messages
     validators, observers = seats.lines(scenario, result.epochs, result.end)
+    warnings = (*(scenario.warnings or ()), result.nondeterminism, *result.warnings)
     return RunSummary(
         scenario=scenario.name,
         title=scenario.title,
@@ -316,10 +350,11 @@ def summarise(
         observers=observers,
         clock=result.clock,
         outcome=outcome_of(result),
-        warnings=tuple(filter(None, (*(scenario.warnings or ()), result.nondeterminism))),
+        warnings=tuple(filter(None, warnings)),
         has_assets=any(check.kind == "money" for check in result.checks),
         settlements=result.money,
         party_names=obscured_names(merged(scenario).parties),
         highlights=highlights_of(result),
-        fork=result.fork,
+        schedule=result.schedule,
+        fork=msgspec.UNSET if result.schedule else result.fork,
     )

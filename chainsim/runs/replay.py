@@ -23,7 +23,7 @@ from chainsim.runs.baseline import BaselineUse
 from chainsim.runs.build import build
 from chainsim.runs.legacy import CURRENT, RELEASES, Legacy
 from chainsim.runs.recorded import play, summarise
-from chainsim.runs.schedule_run import summary_of
+from chainsim.runs.schedule_run import ScheduledRun
 from chainsim.simulation.status import Progress, WorldKind
 from chainsim.text.json_input import decode_json
 from chainsim.trace.recorder import Recorder, read_trace, without_shared
@@ -216,26 +216,27 @@ def replay(
     ``verify_own`` and ``baseline`` go to ``build``.
     """
     scenario, recorded = as_recorded(scenario, folder), recorded_of(folder)
-    if scenario.schedule is not None:
-        summary, error = summary_of(scenario)
-        if error is not None:
-            raise error
-        return Replayed(summary=summary, recorded=recorded, compared=None, difference=None)
     recorder = Recorder()
     if listen is not None:
         listen(recorder)
-    further = recorded.further if recorded else ()
-    simulation = build(
-        scenario,
-        recorder,
-        memoise=True,
-        further=further,
-        legacy=legacy_of(recorded),
-        baseline=baseline,
-        verify_own=verify_own,
-    )
-    comparison = comparison_with(folder, recorded, recorder)
-    result, wall_s = play(simulation, progress, until_us)
+    if scenario.schedule is not None:
+        comparison = comparison_with(folder, recorded, recorder)
+        run = ScheduledRun(scenario)
+        result, wall_s = run.result(recorder), run.wall_s
+        if run.error is not None:  # only now, so that the listeners have the events before it
+            raise run.error
+    else:
+        simulation = build(
+            scenario,
+            recorder,
+            memoise=True,
+            further=recorded.further if recorded else (),
+            legacy=legacy_of(recorded),
+            baseline=baseline,
+            verify_own=verify_own,
+        )
+        comparison = comparison_with(folder, recorded, recorder)
+        result, wall_s = play(simulation, progress, until_us)
     difference = None
     if comparison is not None and (until_us is not None or result.ended != "interrupted"):
         difference = comparison.finish()
@@ -259,7 +260,8 @@ def with_chain_checked(replayed: Replayed, folder: Path) -> Replayed:
             [(blocks,)] = connection.execute("SELECT count(*) FROM blocks WHERE height > 0")
     except Unreadable as error:
         return msgspec.structs.replace(replayed, damage=str(error))
-    if replayed.equal and replayed.recorded.ended != "interrupted" and blocks != summary.height:
+    has_all_blocks = replayed.recorded.ended != "interrupted" and not summary.schedule
+    if replayed.equal and has_all_blocks and blocks != summary.height:
         damage = f"{path} has {blocks:,} of {summary.height:,} blocks; run its scenario.toml again"
         return msgspec.structs.replace(replayed, damage=damage)
     return replayed

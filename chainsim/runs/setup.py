@@ -42,7 +42,7 @@ from scenarios.workload.base import Submission
 
 NO_SIMULATION: Final = (
     "this needs a full simulation, but the scenario's [schedule] runs the protocol alone; "
-    "run, replay, shrink and report take it"
+    "remove that table and add a workload"
 )
 
 MakeWorld = Callable[[WorldSettings, Recorder, Declaration], World]

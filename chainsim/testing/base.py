@@ -7,7 +7,7 @@ import warnings
 from collections.abc import Callable
 from typing import Any, Final
 
-from chainsim.api.loading import Source, load
+from chainsim.api.loading import Source, for_full_runs, load
 from chainsim.api.values import Settings, overrides
 from chainsim.exit_codes import Refused
 from chainsim.external import commands
@@ -65,8 +65,10 @@ def make_scenario(
             if changes:
                 raise WrongUse("settings can't change a loaded Scenario: pass them to load()")
             commands.require_allowed(scenario.consensus.protocol)
-            return scenario
-        return load(_text(n) if scenario is None else scenario, changes, seed, report=_warn)
+            loaded = scenario
+        else:
+            loaded = load(_text(n) if scenario is None else scenario, changes, seed, report=_warn)
+        return for_full_runs(loaded, _warn)
     except Refused as error:
         raise WrongUse(str(error)) from None
 

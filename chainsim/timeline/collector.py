@@ -192,9 +192,10 @@ class Collector:
         """Pair the effects of a step with the steps that chose them.
 
         A ``Node`` has no handler for a sync, which only releases the effects of earlier handlers.
-        They move to those steps, so that a decision stands under the message that led to it.
+        They move to those steps, so that a decision stands under the message that led to it. In a
+        run of the protocol alone, the handlers behind a slow disk's sync are unknown.
         """
-        if not self._is_node or step.event.what != "synced":
+        if not self._deferring[step.lane] or step.event.what != "synced":
             return [(step, item) for item in items]
         step.effects = []
         pairs = [(self._deferring[step.lane].popleft(), item) for item in items]
@@ -234,7 +235,7 @@ def _identity(message: Message) -> object:
     """An object that stands for ``message``. Thousands of large packets would fill the memory
     long after their delivery, so only the signature of such a packet is remembered."""
     if isinstance(message, Packet) and len(message.data) > LARGE_PACKET_BYTES:
-        return message.signature
+        return message.signature or message  # in a run of the protocol alone, none is signed
     return message
 
 

@@ -48,7 +48,7 @@ def brief(
     them with a description. ``ends`` are the violating steps, from ``conflict``."""
     violation = summary.first_violation if summary else None
     faults = summary.faults if summary else ()
-    honest = honest_steps(steps, faults) or steps
+    honest = honest_steps(steps, summary) or steps
     if ends or violation is None:
         groups = causes.behind(honest, ends, violation.height if violation else 0)
         what = "✗ with its votes and nearest causes"
@@ -86,9 +86,9 @@ def _faults(steps: list[Step], shown: list[Step], faults: Sequence[FaultLine]) -
     return [*changes.values()]
 
 
-def honest_steps(steps: list[Step], faults: Sequence[FaultLine]) -> list[Step]:
+def honest_steps(steps: list[Step], summary: RunSummary | None) -> list[Step]:
     """The steps of the validators that are never Byzantine."""
-    hostile = {"", *(node for fault in faults if fault.hostile for node in fault.nodes)}
+    hostile = {"", *(summary.byzantine if summary else ())}
     return [step for step in steps if step.lane.rstrip("'") not in hostile]
 
 
@@ -163,7 +163,10 @@ def conflict(timeline: Timeline, summary: RunSummary | None) -> list[Step]:
         return []
     if timeline.is_cut and steps[-1].at_us < violation.at_us:
         return []
-    before = [it for it in honest_steps(steps, summary.faults) if it.at_us <= violation.at_us]
+    before = honest_steps(steps, summary)
+    # A schedule ends at its violation, when the clocks of other nodes may show later times.
+    if not summary.schedule:
+        before = [step for step in before if step.at_us <= violation.at_us]
     is_quorum = len(violation.claims) == 1
     if claimed := [step for it in violation.claims for step in _claiming(before, it, is_quorum)]:
         return claimed

@@ -2,7 +2,8 @@
 
 The run is replayed exactly up to some time, and continued with new random draws for network, disks
 and Byzantine validators. Workload and fault schedule stay fixed. The share of continuations that
-still fail rises sharply around a decisive event.
+still fail rises sharply around a decisive event. A run of the protocol alone keeps its steps up to
+that time, and the search draws the rest (``redraw.py``).
 """
 
 from __future__ import annotations
@@ -15,12 +16,15 @@ import msgspec
 
 from chainsim.exit_codes import Interrupted
 from chainsim.explore.mutants import Planted, planted
+from chainsim.explore.shrink.redraw import Beginning
 from chainsim.explore.statistics import wilson
-from chainsim.explore.sweep.outcome import Found, Outcome, judges_of, run_scenario
+from chainsim.explore.sweep.outcome import Found, Outcome, judges_of, outcome_of_steps, run_scenario
+from chainsim.protocol_run.run import run_steps
+from chainsim.protocol_run.tracing import trace
 from chainsim.runs.build import Simulation
 from chainsim.stopping import POLL_S, Abandoned, checkpoint
 from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import FaultChanged, NodeChanged, Reached, Record, Violation
+from chainsim.trace.records import FaultChanged, NodeChanged, Reached, Record, Signed, Violation
 from scenarios.schema import Scenario
 
 MILESTONES: Final = (
@@ -166,11 +170,19 @@ def _measured(task: Task, moments: list[int], executor: Executor) -> Iterator[Po
 def measure(task: Task, at_us: int) -> Point:
     """Count how many reruns still fail if their random choices are redrawn from ``at_us`` on."""
     with planted(task.mutant):
-        fails = sum(
-            reseeded(task.scenario, at_us, k, task.failure.check).fails_like(task.failure)
-            for k in range(task.tries)
-        )
+        fails = sum(outcome.fails_like(task.failure) for outcome in _reruns(task, at_us))
     return Point(at_us=at_us, runs=task.tries, fails=fails)
+
+
+def _reruns(task: Task, at_us: int) -> Iterator[Outcome]:
+    if task.scenario.schedule is None:
+        for number in range(task.tries):
+            yield reseeded(task.scenario, at_us, number, task.failure.check)
+        return
+    beginning = Beginning(task.scenario, at_us)
+    for number in range(task.tries):
+        checkpoint()
+        yield outcome_of_steps(beginning.continued(number))
 
 
 def reseeded(scenario: Scenario, at_us: int, number: int, check: str = "") -> Outcome:
@@ -197,8 +209,16 @@ class _OriginalRun:
         """(when, whether it is important, what happened)."""
         self._first_us: dict[str, int] = {}
         self._last_us = 0
-        further = judges_of(scenario, check)
-        outcome = run_scenario(scenario, memoise=True, listen=self._listen, further=further)
+        if scenario.schedule is None:
+            further = judges_of(scenario, check)
+            outcome = run_scenario(scenario, memoise=True, listen=self._listen, further=further)
+        else:
+            finished, recorder = run_steps(scenario, is_told=True), Recorder()
+            self._listen(recorder)
+            recorder.subscribe(Signed, self._sent)  # many protocols report nothing but decisions
+            trace(finished, recorder)
+            outcome = outcome_of_steps(finished)
+            self._last_us = finished.kernel.now_us  # the time of an exception, too
         self.failure = outcome.failure(check)
         self.failed_us = max(1, self._first_us.get(self.failure.check, self._last_us))
 
@@ -219,6 +239,10 @@ class _OriginalRun:
         rare = record.event in MILESTONES
         place = f"view {record.view}" + (f", {record.sequence}" if record.sequence else "")
         self._note(record, f"{record.node} {record.event} ({place})", rare=rare)
+
+    def _sent(self, record: Signed) -> None:
+        place = f"round {record.view}" + (f", {record.sequence}" if record.sequence else "")
+        self._note(record, f"{record.node} sends {record.type} ({place})", rare=False)
 
     def _fault(self, record: FaultChanged) -> None:
         hit = f" of {', '.join(record.nodes)}" if record.nodes else ""

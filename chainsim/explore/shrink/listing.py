@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from msgspec import inspect
 
-from chainsim.runs.schedule_run import summary_of
+from chainsim.runs.schedule_run import ScheduledRun
 from chainsim.terminal.account import account_lines, is_brief
 from chainsim.text.amounts import Units, scenario_units
 from nodes.ledger.transactions import BODIES
@@ -31,8 +31,8 @@ def remaining_lines(scenario: Scenario) -> list[str]:
     is told instead."""
     if scenario.schedule is not None:
         width = shutil.get_terminal_size((ACCOUNT_WIDTH, 0)).columns
-        run = summary_of(scenario)[0].schedule
-        return account_lines(run, width) if run and is_brief(run) else []
+        run = ScheduledRun(scenario).steps()
+        return account_lines(run, width) if is_brief(run) else []
     lines = []
     for title, rows in (("faults", fault_lines(scenario)), ("steps", step_lines(scenario))):
         if rows:

@@ -22,11 +22,13 @@ Concern = Literal[
     "doubt",
     "liveness-not-judged",
     "idle-faults",
+    "stuck",
 ]
 """A fact that leads the verdict although no check fails, most serious first. ``unpaid``, ``failed``
 and ``late`` are outcomes of settlements; ``changed`` means that the faults changed a balance, and
 ``open`` that money which was planned to move by the end still waits. ``extended`` means that the
-operator kept a day open after its close, and ``overnight`` that credit outlasted its day."""
+operator kept a day open after its close, and ``overnight`` that credit outlasted its day. ``stuck``
+means that some honest validator decided nothing new after the steps of a schedule."""
 Failure = Literal["safety", "liveness"]
 
 

@@ -13,7 +13,6 @@ from chainsim.explore.sweep.outcome import outcome_of_steps
 from chainsim.protocol_run.account import account_of
 from chainsim.protocol_run.run import run_steps
 from chainsim.results.schedule_wording import sentence
-from chainsim.runs.build import build
 from scenarios import schedule_spec as spec
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import load, load_text
@@ -74,19 +73,6 @@ def test_steps_that_no_longer_fit_the_protocol_pass_only_with_a_warning(name, wr
     run = chainsim.run(load_text(Path(FORK).read_text().replace(name, wrong)))
     assert run.ok
     assert any(warning in text for text in run.warnings)
-
-
-@pytest.mark.parametrize("table", ["transactions", "outages"])
-def test_a_find_has_no_tables_of_the_ledger(table):
-    with pytest.raises(chainsim.Refused, match="protocol alone"):
-        getattr(chainsim.run(FORK), table)
-
-
-def test_a_command_that_needs_a_full_simulation_refuses_a_find(capsys):
-    assert cli("explore", FORK) == 2
-    assert "lists the steps of one run" in capsys.readouterr().err
-    with pytest.raises(chainsim.Refused, match="runs the protocol alone"):
-        build(load(FORK))
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,88 @@
+"""Keeps the steps of a run of the protocol alone up to a moment, and draws the rest again."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.explore.generate.model import model_of
+from chainsim.explore.protocol.adversary import Adversary
+from chainsim.explore.protocol.moves import allowed_moves, draw_moves
+from chainsim.explore.shrink.steps import steps_of
+from chainsim.protocol_run.kernel import Kernel
+from chainsim.protocol_run.replay import Names, Replay, scenario_of
+from chainsim.protocol_run.run import PROTOCOL_ERRORS, Finished, run_steps
+from chainsim.protocol_run.turns import turns_of
+from scenarios.rng import Stream
+from scenarios.schedule_spec import Deliver, Step
+from scenarios.schema import Scenario
+
+
+class Beginning:
+    """The part of a failing run up to a moment."""
+
+    def __init__(self, scenario: Scenario, at_us: int) -> None:
+        self._original: Final = run_steps(scenario, is_told=True)
+        self._scenario: Final = scenario
+        self._at_us: Final = at_us
+        kernel = self._original.kernel
+        # A step's own time is only its earliest: a timer or a message may make it later.
+        ends_us = [started_us for _, started_us, *_ in kernel.taken]
+        for turn in turns_of(kernel):
+            if turn.step >= 0:
+                ends_us[turn.step] = max(ends_us[turn.step], turn.at_us)
+
+        self._steps: Final[list[Step]] = []
+        self._under_way: Final[list[tuple[int, Deliver]]] = []
+        """The later deliveries of messages that were sent by the moment, with their times."""
+        if not at_us:  # as in a full run, everything is then drawn again
+            return
+        for place, step in enumerate(steps_of(scenario_of(kernel))):
+            if ends_us[place] <= at_us:
+                self._steps.append(step)
+            elif isinstance(step, Deliver):
+                _, _, _, message, _ = kernel.taken[place]
+                if message.step < 0 or ends_us[message.step] <= at_us:
+                    self._under_way.append((ends_us[place], step))
+
+    def continued(self, number: int) -> Finished:
+        """The run in which a new adversary, the one with this ``number``, takes over."""
+        if self._at_us and self._at_us >= self._original.kernel.now_us:
+            return self._original  # it has failed by then
+        kernel = Kernel(self._scenario, self._original.kernel.byzantine)
+        try:
+            with kernel.program.running(lambda: kernel.events):
+                kernel.start()
+                Replay(kernel).take_all(tuple(self._steps))
+                if not kernel.judge.has_failed:
+                    stream = Stream(self._scenario.seed, f"when/{self._at_us}/{number}")
+                    self._adversary(kernel, stream).run()
+        except PROTOCOL_ERRORS as error:
+            return Finished(kernel, error)
+        return Finished(kernel)
+
+    def _adversary(self, kernel: Kernel, stream: Stream) -> Adversary:
+        """The search's adversary with new moves, ready to continue the kernel's run."""
+        allowed = allowed_moves(model_of(self._scenario), is_byzantine=bool(kernel.byzantine))
+        moves = draw_moves(allowed, stream)
+        has_twin = any(it.boots for it in kernel.processes.values() if it.name != it.id)
+        # It must aim at an index that is still open, and keep a twin that is already running.
+        moves = replace(moves, index=len(kernel.log) + moves.index, twins=moves.twins or has_twin)
+        names = Names(kernel)
+        arrivals = []
+        for at_us, step in self._under_way:
+            receiver = kernel.processes[step.node]
+            if message := names.message(step.message, receiver):
+                arrivals.append((at_us, receiver, message))
+
+        sent_before = len(kernel.sent)
+        adversary = Adversary(kernel, moves, allowed, stream)
+        adversary.max_events += kernel.events
+        # As in a full run, a message that has been sent keeps its fate: it is lost, or it arrives
+        # when it did. At the start, the messages of the first boots are drawn too.
+        if self._at_us:
+            adversary.forget_messages(keep=len(kernel.sent) - sent_before)
+        for at_us, receiver, message in arrivals:
+            adversary.plan(max(0, at_us - kernel.now_us), adversary.deliver, receiver, message)
+        return adversary

@@ -1,0 +1,122 @@
+"""One small run folder of each kind, for ``test_every_kind_of_run.py``."""
+
+from __future__ import annotations
+
+import shlex
+import shutil
+import sys
+from collections.abc import Callable
+from contextlib import suppress
+from pathlib import Path
+
+import chainsim
+from chainsim.external import ChildFailure
+from chainsim.runs.build import build
+from chainsim.runs.recorded import Played, play, record
+from chainsim.trace.recorder import Recorder
+from scenarios.schema import Scenario
+from tests.stored.releases import STORED
+from tests.unit.cli.conftest import SMALL
+
+
+class Selfish(chainsim.Node):
+    """Decides each token that it gets, without asking anyone."""
+
+    fault_model = "crash"
+
+    def on_boot(self, records):
+        self.count = 0
+
+    def on_submit(self, token):
+        self.count += 1
+        self.send(self.others, token)
+        self.decide(self.count, token)
+
+    def on_message(self, sender, message):
+        pass
+
+
+class Mute(Selfish):
+    def on_submit(self, token):
+        pass
+
+
+class Broken(Selfish):
+    def on_message(self, sender, message):
+        raise ValueError("a mistake of the protocol")
+
+
+SELFISH_CHILD = """
+import json, sys
+decided = {}
+for line in sys.stdin:
+    event, answer = json.loads(line), []
+    if event["type"] == "hello":
+        answer = {"version": 1, "fault_model": "crash", "links": "datagram"}
+    elif event["type"] == "boot":
+        decided[event["instance"]] = event["decided"]
+    elif event["type"] == "submit":
+        decided[event["instance"]] += 1
+        answer = [{"type": "decide", "index": decided[event["instance"]], "token": event["token"]}]
+    print(json.dumps(answer), flush=True)
+"""
+COMMAND = shlex.join([sys.executable, "-S", "-c", f"exec({SELFISH_CHILD!r})"])
+"""``Selfish`` behind the pipe."""
+
+NETWORK = """
+schema = 4
+name = "tiny"
+duration = "2s"
+validators = [{ id = "n1" }, { id = "n2" }, { id = "n3" }]
+consensus.signatures = "fast"
+"""
+FULL = NETWORK + 'workload = [{ kind = "requests", rate = "20/s", start = "0s", stop = "200ms" }]'
+STEPS = (
+    NETWORK
+    + """schedule.steps = [
+  { kind = "submit", node = "n1", token = 1 },
+  { kind = "deliver", node = "n3", at = "5ms", message = { from = "n1", type = "" } },
+  { kind = "submit", node = "n2", at = "10ms", token = 2 },
+]"""
+)
+
+
+def _run(text: str, node: type | None = None, command: str | None = None) -> Callable[[Path], None]:
+    def make(out: Path) -> None:
+        settings = {"consensus.protocol": f"{__name__}:{node.__name__}"} if node else {}
+        if node is Broken:
+            with suppress(ChildFailure):  # its folder is kept
+                chainsim.run(text, settings, out=out)
+        else:
+            chainsim.run(text, settings, out=out, command=command)
+
+    return make
+
+
+def _interrupted(out: Path) -> None:
+    """Make a run that Ctrl-C ends halfway."""
+
+    def player(scenario: Scenario, new_recorder: Callable[[], Recorder]) -> Played:
+        simulation = build(scenario, new_recorder())
+        return Played(scenario, simulation, play(simulation, until_us=1_500_000)[0])
+
+    record(chainsim.load(SMALL), out, "milestones", player=player)
+
+
+def _stored(name: str) -> Callable[[Path], None]:
+    return lambda out: shutil.copytree(STORED / name, out / "stored")
+
+
+KINDS: dict[str, Callable[[Path], None]] = {
+    "passed": _run(SMALL),
+    "failed": _run(FULL, Selfish),
+    "cut": _interrupted,
+    "real": _stored("f4a4dff/quick-1-2f32aa6d"),
+    "find": _run(STEPS, Selfish),
+    "piped": _run(STEPS, command=COMMAND),
+    "raised": _run(STEPS, Broken),
+    "stuck": _run(STEPS, Mute),
+    "0.9.0": _stored("e9ebb4c/sweep/explore-protocol-3539611746-ca38bef8"),
+}
+"""For each kind of run, a function that puts one run folder into a directory. The first four are
+full runs, and the others are runs of the protocol alone."""
