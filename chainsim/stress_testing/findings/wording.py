@@ -157,7 +157,7 @@ class Wording:
                 if largest := failures.get(outage.target):
                     line.append(f"{number(largest.value_failed, largest)} ({largest.when})")
                 elif failures:
-                    line.append(number(0, outage))
+                    line.append("-")
             lines.append(line)
         return headings, lines
 

@@ -114,7 +114,9 @@ class Grid:
             name += " (entry node)"
         start = worst.when if self._badness(worst) > 0 else ""
         overall = self._cell([worst])._replace(failed="", start=start)
-        failure = Cell("unknown" if worst.value_failed is None else marked("0", worst))
+        # That nothing fails rests on all outages of the target, not only on the confirmed one.
+        none = f"{ESTIMATE}0" if self._has_estimates else "0"
+        failure = Cell("unknown" if worst.value_failed is None else none)
         if largest := self._failures.get(worst.target):
             number = marked(self._scale.number(largest.value_failed or 0), largest)
             if largest.is_beyond_budget:
