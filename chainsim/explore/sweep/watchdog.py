@@ -31,7 +31,9 @@ def watchdog(progress: Callable[[], object]) -> AbstractContextManager[None]:
         if (now := progress()) is None or now != last:
             changed_at, last = ticks, now
         elif ticks - changed_at >= IDLE_TICKS + changed_at:
-            frames = reversed(traceback.extract_stack(frame, FRAMES_SHOWN))
+            # Reading the source lines could take until the next tick, which would report that.
+            stack = traceback.walk_stack(frame)
+            frames = traceback.StackSummary.extract(stack, limit=FRAMES_SHOWN, lookup_lines=False)
             place = " < ".join(f"{it.name} ({Path(it.filename).name}:{it.lineno})" for it in frames)
             waited_s = (ticks - changed_at) * stopping.TICK_S
             raise EndlessLoop(f"virtual time stood still for {waited_s:g} s of CPU time in {place}")
