@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+import chainsim as api
 from chainsim.external import commands
 
 SCRIPT = (Path(__file__).parents[1] / "external/sequencer.py").read_text(encoding="utf-8")
@@ -48,3 +49,19 @@ def test_resumed_sweep_reruns_a_failed_seed_after_a_fix_in_an_indirectly_loaded_
     assert sweep()["failures"] == 1
     (tmp_path / "protocol.py").write_text(SCRIPT)
     assert sweep()["failures"] == 0
+
+
+@pytest.mark.slow
+def test_sweep_starts_an_allowed_program_again_after_an_edit_of_its_module(tmp_path):
+    (tmp_path / "main.py").write_text("import part")
+    source = SCRIPT.replace('__name__ == "__main__"', "True")
+    command = shlex.join([sys.executable, "-B", "-S", str(tmp_path / "main.py")])
+    options = {"seeds": 1, "kinds": ["slow"], "shrink": False, "resume": True, "out": tmp_path}
+    failures = []
+    with commands.temporary_permissions():  # so an idle process outlives the first sweep
+        for text in (source, source.replace('"decide"', '"decided"')):
+            (tmp_path / "part.py").write_text(text)
+            failures.append(
+                api.sweep("explore-protocol", command=command, **options).report.failures
+            )
+    assert failures == [0, 1]
