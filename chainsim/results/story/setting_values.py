@@ -6,16 +6,15 @@ from collections.abc import Sequence
 from datetime import date
 from typing import Any, Final
 
-from chainsim.results.story.settings import NO_STANDBY, Settings, entry_noun, field_of, noun
+from chainsim.results.story.settings import Settings, entry_noun, field_of, noun
 from chainsim.text.prose import first_few, listed
 from chainsim.text.quantities import plural
 from scenarios.market.raw_genesis import Raw
 
 MAX_ITEMS: Final = 8
 """The number of plain values of an array that are named; the rest are counted."""
-_NO_ENTRY_NODES: Final = "direct access to all validators"
 _KEYWORDS: Final = {
-    ("standby", "none"): NO_STANDBY,
+    ("standby", "none"): "no standby site",
     ("via", "nearest"): "the nearest node",
 }
 """Phrases for the words that some fields take in place of a table or an array."""
@@ -70,10 +69,10 @@ class ValueWords:
 
     def _field(self, path: str, value: object) -> str:
         words = self.of(path, value)
-        if field_of(path) == "standby" or words == _NO_ENTRY_NODES:  # these name their field
+        if field_of(path) == "standby":  # its phrase names the field
             return words
         if field_of(path) == "text":
-            return plural(len(words.strip().splitlines()), "line") + " of text"
+            return plural(len(str(value).strip().splitlines()), "line") + " of text"
         return f"{noun(path)} ({words})" if isinstance(value, dict) else f"{noun(path)} {words}"
 
     def _array(self, path: str, items: list[Any], rivals: Sequence[object]) -> str:
@@ -83,7 +82,7 @@ class ValueWords:
         if len(words) > MAX_ITEMS + 1:
             words[MAX_ITEMS:] = [f"{len(words) - MAX_ITEMS:,} more"]
         if field_of(path) == "via":  # a client tries them in this order
-            return " then ".join(words) or _NO_ENTRY_NODES
+            return " then ".join(words) or "direct access to all validators"
         return listed(words) or "none"
 
     def _entries(self, path: str, entries: list[Raw], rivals: Sequence[list[Any]]) -> str:

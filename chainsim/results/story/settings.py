@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from chainsim.results.story.names import city_name, own_system, party_of, unique_roles
 from chainsim.text.amounts import OUNCES, Units
@@ -41,7 +41,6 @@ NOUNS: Final = {
     "to": "payee",
     "via": "entry nodes",
 }
-NO_STANDBY: Final = "no standby site"
 _SINGULARS: Final = {
     "accounts": "account",
     "bids": "bid",
@@ -54,6 +53,13 @@ _SINGULARS: Final = {
     "validators": "validator",
 }
 """Nouns for the entries of arrays; any other array gives its own name to its entries."""
+
+
+class Value(NamedTuple):
+    """A setting's parsed value, and the phrase for it."""
+
+    stated: object
+    phrase: str
 
 
 def field_of(path: str) -> str:
@@ -123,8 +129,8 @@ class Settings:
                 fields = []
         return " of ".join(filter(None, (" ".join(map(noun, fields)), *owners)))
 
-    def change(self, path: str, old: str, new: str) -> str:
-        """The subject of a sentence on a new value, given the phrases for both values:
+    def change(self, path: str, old: Value, new: Value) -> str:
+        """The subject of a sentence on a new value:
         ``moving Alder's server from North to West``."""
         action = f"changing the {self.name(path)}"
         match parse_path(path):
@@ -134,10 +140,10 @@ class Settings:
                     action = f"moving {self.node(ids[index])}'s server"
             case *_, int(), "standby":
                 holder = self.name(path).removeprefix(f"{noun(path)} of ")
-                if new == NO_STANDBY:
+                if not isinstance(new.stated, dict):
                     return f"removing the standby site of {holder}"
-                instead = "" if old == NO_STANDBY else f" instead of {old}"
-                return f"giving {holder} {new}{instead}"
+                instead = f" instead of {old.phrase}" if isinstance(old.stated, dict) else ""
+                return f"giving {holder} {new.phrase}{instead}"
             case "clients", "via":
                 action = "changing the parties' entry nodes"
             case "cities", int():
@@ -146,7 +152,7 @@ class Settings:
                 action = "changing the factor on the opening cash"
             case "calendar", "extension":
                 action = "changing how long the market may stay open late"
-        return f"{action} from {old} to {new}"
+        return f"{action} from {old.phrase} to {new.phrase}"
 
     def entry(self, path: str) -> str:
         """Describes an entry of a top-level array: ``fault 1 (crash of Alder at 5 s for 2 s)``."""

@@ -18,12 +18,14 @@ from chainsim.planning.variation import Point, Row
 from chainsim.results.money import remedy
 from chainsim.results.money.remedy import Harm, Judgement
 from chainsim.results.money.summary.values import TotalHarm
+from chainsim.results.story.settings import Value
 from chainsim.stress_testing.findings.labels import Case, cases
 from chainsim.stress_testing.findings.labels import labels as value_labels
 from chainsim.stress_testing.outages.planned import PlannedOutage, path_of
 from chainsim.stress_testing.ranking import Ranking
 from chainsim.stress_testing.selection import by_sample
 from chainsim.text.prose import listed
+from scenarios.syntax.overrides import parse_value
 
 HALT_US: Final = 60_000_000
 """The shortest stop of the network that counts as a halt. Replacing a leader takes seconds."""
@@ -139,12 +141,17 @@ def _change(ranking: Ranking, first: Row, other: Row, remark: str = "") -> str:
         remark = ""
     values = value_labels(ranking)
     phrases = []
-    for setting, old, new in zip(
-        other.point, values[first.point], values[other.point], strict=True
-    ):
+    for place, setting in enumerate(other.point):
         if setting in changed:
-            phrases.append(ranking.settings.change(path_of(setting), old + remark, new))
+            old = Value(_stated(first.point[place]), values[first.point][place] + remark)
+            new = Value(_stated(setting), values[other.point][place])
+            phrases.append(ranking.settings.change(path_of(setting), old, new))
     return listed(phrases)
+
+
+def _stated(setting: str) -> object:
+    """The parsed value of a ``PATH=VALUE``."""
+    return parse_value(setting.partition("=")[2])
 
 
 def _largest_rise(

@@ -119,7 +119,9 @@ def test_a_peak_that_the_grid_cuts_in_two_is_tested_whole_and_resumed(stress, op
     outage = section.hold_up.outage
     assert (outage.value, outage.when, outage.is_confirmed) == (3300_00, "11:49:59", True)
     assert "at 4 different times: 5 outages. A search tried 2 further starts" in sheet
-    assert re.search(r"worst start.*15:00 .* 3,300.00 11:49:59 .* ~?300.00 ~?3,000.00 ~?0 ~?0", sheet)
+    assert re.search(
+        r"worst start.*15:00 .* 3,300.00 11:49:59 .* ~?300.00 ~?3,000.00 ~?0 ~?0", sheet
+    )
     assert ("~300.00" in sheet) == ("~ marks an estimate" in sheet) == ("full" not in options)
     assert stress(*SPLIT_PEAK, every="2h", resume=True, **options) == (section, sheet)
 
