@@ -113,6 +113,10 @@ class Settings:
 
     def name(self, path: str) -> str:
         """A setting's name without an article: ``close of auction march``."""
+        return " of ".join(filter(None, self._parts(path)))
+
+    def _parts(self, path: str) -> list[str]:
+        """The words for a setting's field, and then for each entry that contains it."""
         here: Any = self._document
         fields, owners = list[str](), list[str]()
         steps = parse_path(path) or (path,)
@@ -127,7 +131,7 @@ class Settings:
                 is_named = isinstance(here, dict) and steps[position] not in ("id", "kind", "name")
                 owners.insert(0, self._owner(fields[-1], step, here if is_named else {}))
                 fields = []
-        return " of ".join(filter(None, (" ".join(map(noun, fields)), *owners)))
+        return [" ".join(map(noun, fields)), *owners]
 
     def change(self, path: str, old: Value, new: Value) -> str:
         """The subject of a sentence on a new value:
@@ -139,7 +143,7 @@ class Settings:
                 if index < len(ids):
                     action = f"moving {self.node(ids[index])}'s server"
             case *_, int(), "standby":
-                holder = self.name(path).removeprefix(f"{noun(path)} of ")
+                holder = self._parts(path)[1]
                 if not isinstance(new.stated, dict):
                     return f"removing the standby site of {holder}"
                 instead = f" instead of {old.phrase}" if isinstance(old.stated, dict) else ""
