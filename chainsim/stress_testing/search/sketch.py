@@ -19,12 +19,11 @@ from chainsim.results.money.held_up import HoldUpRule
 from chainsim.results.money.valuation import Valuation
 from chainsim.results.spans import NEVER_US, Spans
 from chainsim.stress_testing.screening.estimates import Undisturbed
-from nodes.ledger.codes import E_CAP, OK, Refused
+from chainsim.stress_testing.search.queue_run import Move, QueueRun, SketchedPayment, SketchedStep
+from nodes.ledger.codes import E_CAP, OK
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.payment_lines import Holding
-from nodes.ledger.plain_payments import PlainPayment, PlainPayments
 from nodes.ledger.receipts import Receipt
-from nodes.ledger.state import State
 from nodes.ledger.transactions import PaymentQueue
 from scenarios.plan.order import body_of
 
@@ -46,85 +45,6 @@ _MODELLED: Final = ("PAYMENT_QUEUE", "DAY_OPEN", "FX_FIX", "NOOP")
 """The steps that a sketch carries out itself, or that move no money. It only replays the others."""
 
 
-class _Payment(PlainPayment, frozen=True, gc=False):
-    position: int
-    at_us: int
-    unit: str
-    value: int
-
-
-class _Move(msgspec.Struct, frozen=True, gc=False):
-    """The changes of free balances that one receipt of the undisturbed run made."""
-
-    position: int
-    at_us: int
-    unit: str
-    value: int
-    parties: tuple[str, ...]
-    """The parties without which it doesn't happen."""
-    changes: tuple[tuple[Holding, int], ...]
-
-
-_Step = _Payment | _Move
-
-
-class _Run:
-    """The queue and the balances, and when each step ended that did not settle at its own time."""
-
-    def __init__(
-        self, block_size: int, balances: dict[Holding, int], waiting: Iterable[_Payment] = ()
-    ) -> None:
-        self._block_size: Final = block_size
-        self.queue: Final = PlainPayments[_Payment](State())
-        self.queue.free.update(balances)
-        self.settled_us: Final[dict[int, int]] = {}
-        """By position; ``NEVER_US`` for a step that waits, or has failed."""
-        self.failed: Final = set[int]()
-        self.withheld: list[_Step] = []
-        for payment in waiting:
-            self.queue.enter(payment, 0, False)
-            self.settled_us[payment.position] = NEVER_US
-
-    def play(self, steps: Iterable[_Step], absent: Container[str] = (), from_us: int = 0) -> None:
-        """Carry out the steps, none before ``from_us``, and withhold those of absent parties."""
-        queue, settled_us = self.queue, self.settled_us
-        for step in steps:
-            now_us = step.at_us
-            if now_us < from_us:
-                now_us = settled_us[step.position] = from_us
-            if isinstance(step, _Move):
-                self._move(step, absent)
-            elif step.payer in absent:
-                self._withhold(step)
-                continue
-            else:
-                try:
-                    if not queue.enter(step, now_us, True):
-                        settled_us[step.position] = NEVER_US
-                except Refused:
-                    settled_us[step.position] = NEVER_US
-                    self.failed.add(step.position)
-            if queue.waiting and step.position % self._block_size == 0:
-                expired, settled = queue.settle(now_us)
-                for payment in expired:
-                    self.failed.add(payment.position)
-                for payment in settled:
-                    settled_us[payment.position] = now_us
-
-    def _move(self, move: _Move, absent: Container[str]) -> None:
-        free = self.queue.free
-        is_funded = all(free[holding] + change >= 0 for holding, change in move.changes)
-        if not is_funded or any(party in absent for party in move.parties):
-            self._withhold(move)
-            return
-        for holding, change in move.changes:
-            self.queue.book(holding, change)
-
-    def _withhold(self, step: _Step) -> None:
-        self.withheld.append(step)
-        self.settled_us[step.position] = NEVER_US
-
-
 class Sketch:
     """The business of one market, on which any number of outages can be tried."""
 
@@ -138,20 +58,22 @@ class Sketch:
     ) -> None:
         self._rule: Final = rule
         self._closes_us: Final = closes_us
-        steps: list[_Step] = [*_payments(baseline, valuation), *_moves(baseline, valuation)]
+        steps: list[SketchedStep] = [*_payments(baseline, valuation), *_moves(baseline, valuation)]
         steps.sort(key=attrgetter("at_us"))
-        self._steps: Final[list[_Step]] = [
+        self._steps: Final[list[SketchedStep]] = [
             msgspec.structs.replace(step, position=position) for position, step in enumerate(steps)
         ]
         is_modelled = all(step.type in _MODELLED for step in baseline.requests.planned)
-        self.is_reliable: Final = is_modelled and len(steps) <= MAX_STEPS
+        self.reaches_end: Final = len(steps) <= MAX_STEPS
+        """Whether a try can go on until the last step."""
+        self.is_reliable: Final = is_modelled and self.reaches_end
         """Whether a try carries out all business to the end, and so can tell what fails."""
         self._times_us: Final = [step.at_us for step in steps]
         self._stride: Final = len(steps) // CHECKPOINTS + 1
-        self._checkpoints: Final[list[tuple[dict[Holding, int], list[_Payment]]]] = []
+        self._checkpoints: Final[list[tuple[dict[Holding, int], list[SketchedPayment]]]] = []
         self._block_size: Final = len(steps) // MAX_BLOCKS + 1
         opening = {(line.account, line.asset): line.amount for line in genesis.balances}
-        run = _Run(self._block_size, opening)
+        run = QueueRun(self._block_size, opening)
         # A market may have far more accounts than take part, and each try copies a checkpoint.
         used = {holding for step in steps for holding in _holdings(step)}
         for first in range(0, len(steps) + 1, self._stride):
@@ -164,10 +86,26 @@ class Sketch:
 
     def harm(self, unserved: Mapping[str, Spans], start_us: int) -> Harm:
         """The harm of an outage in which parties are unserved at these times after its start."""
+        # The hold-up is decided when the outage ends. Its backlog can still make a later payment
+        # fail, which only a reliable sketch is asked to find.
+        return self._measured(*self._try(unserved, start_us, goes_on=self.is_reliable))
+
+    def lacks_cash(self, unserved: Mapping[str, Spans], start_us: int) -> bool:
+        """Whether any payer is short of cash during or after such an outage."""
+        assert self.reaches_end
+        run, _, _ = self._try(unserved, start_us, goes_on=True)
+        return run.lacked_cash
+
+    def _try(
+        self, unserved: Mapping[str, Spans], start_us: int, *, goes_on: bool
+    ) -> tuple[QueueRun, int, int]:
+        """Run an outage; return the run, the outage's end, and the time up to which it ran. It
+        stops with the outage, unless it ``goes_on`` or something has failed or is about to."""
         first = last = bisect_left(self._times_us, start_us)
         checkpoint = first // self._stride
-        run = _Run(self._block_size, *self._checkpoints[checkpoint])
+        run = QueueRun(self._block_size, *self._checkpoints[checkpoint])
         run.play(self._steps[checkpoint * self._stride : first])
+        run.lacked_cash = bool(run.queue.waiting)
         edges_us = sorted(
             {0, *(us for spans in unserved.values() for span in spans for us in span)}
         )
@@ -178,12 +116,10 @@ class Sketch:
             run.play(backlog, absent, start_us + since_us)
             run.play(self._steps[played:last], absent)
         end_us = start_us + edges_us[-1]
-        # The hold-up is decided by now, unless something has failed or is about to. The backlog
-        # can still make a later payment fail, which only a reliable sketch is asked to find.
         self._fail_overdue(run, end_us)
         until_us = end_us
         has_lost = any(self._undisturbed_us[position] != NEVER_US for position in run.failed)
-        if self.is_reliable or (has_lost and last < first + MAX_STEPS):
+        if goes_on or (has_lost and last < first + MAX_STEPS):
             backlog, run.withheld = run.withheld, []
             run.play(backlog, from_us=end_us)
             run.play(self._steps[last : first + MAX_STEPS])
@@ -191,14 +127,14 @@ class Sketch:
                 until_us = self._times_us[first + MAX_STEPS]
             else:
                 until_us = NEVER_US
-        return self._measured(run, end_us, until_us)
+        return run, end_us, until_us
 
-    def _fail_overdue(self, run: _Run, now_us: int) -> None:
+    def _fail_overdue(self, run: QueueRun, now_us: int) -> None:
         for step in (*run.withheld, *(order for order, _ in run.queue.waiting.values())):
-            if isinstance(step, _Payment) and (step.deadline_us or NEVER_US) < now_us:
+            if isinstance(step, SketchedPayment) and (step.deadline_us or NEVER_US) < now_us:
                 run.failed.add(step.position)
 
-    def _measured(self, run: _Run, end_us: int, until_us: int) -> Harm:
+    def _measured(self, run: QueueRun, end_us: int, until_us: int) -> Harm:
         """Compare a run that was followed up to ``until_us`` with the undisturbed one."""
         harm = Counter[tuple[Measure, str]]()
         waits = defaultdict[str, list[tuple[int, int, int]]](list)
@@ -227,7 +163,7 @@ class Sketch:
         return self._closes_us[place] if place < len(self._closes_us) else NEVER_US
 
 
-def _payments(baseline: Undisturbed, valuation: Valuation) -> Iterator[_Payment]:
+def _payments(baseline: Undisturbed, valuation: Valuation) -> Iterator[SketchedPayment]:
     """Yield the queued payments that the ledger permits without faults."""
     holdings: dict[Holding, Holding] = {}
     for number, step in enumerate(baseline.requests.planned):
@@ -235,7 +171,7 @@ def _payments(baseline: Undisturbed, valuation: Valuation) -> Iterator[_Payment]
         if step.plan is None or not isinstance(body, PaymentQueue):
             continue
         asset, amount = body.amount.asset, body.amount.amount
-        yield _Payment(
+        yield SketchedPayment(
             id=str(number),
             payer=step.plan.party,
             source=holdings.setdefault((body.source, asset), (body.source, asset)),
@@ -250,7 +186,7 @@ def _payments(baseline: Undisturbed, valuation: Valuation) -> Iterator[_Payment]
         )
 
 
-def _moves(baseline: Undisturbed, valuation: Valuation) -> Iterator[_Move]:
+def _moves(baseline: Undisturbed, valuation: Valuation) -> Iterator[Move]:
     """Yield all else that moves a balance without faults."""
     for at_us, receipt in baseline.other_receipts:
         free = Counter[Holding]()
@@ -265,11 +201,11 @@ def _moves(baseline: Undisturbed, valuation: Valuation) -> Iterator[_Move]:
                 asset, change = holding[1], free.pop(holding)
                 value = round(valuation.worth(-change, asset))
                 changes = ((holding, change),)
-                yield _Move(0, at_us, valuation.unit_of(asset), value, tuple(parties), changes)
-            yield _Move(0, at_us, "", 0, tuple(parties), tuple(free.items()))
+                yield Move(0, at_us, valuation.unit_of(asset), value, tuple(parties), changes)
+            yield Move(0, at_us, "", 0, tuple(parties), tuple(free.items()))
             continue
         unit, value = _value(receipt, baseline.table.currencies, valuation)
-        yield _Move(0, at_us, unit, value, tuple(parties), tuple(free.items()))
+        yield Move(0, at_us, unit, value, tuple(parties), tuple(free.items()))
 
 
 def _value(receipt: Receipt, currencies: Container[str], valuation: Valuation) -> tuple[str, int]:
@@ -287,7 +223,7 @@ def _value(receipt: Receipt, currencies: Container[str], valuation: Valuation) -
     return valuation.unit_of(asset), round(valuation.worth(received[asset], asset))
 
 
-def _holdings(step: _Step) -> Iterable[Holding]:
-    if isinstance(step, _Payment):
+def _holdings(step: SketchedStep) -> Iterable[Holding]:
+    if isinstance(step, SketchedPayment):
         return step.source, step.target
     return (holding for holding, _ in step.changes)

@@ -196,9 +196,12 @@ class _Search:
     def tried(self, unserved: Mapping[str, Spans]) -> _Tried:
         """Choose the way in which one target's starts are tried, and make its sketches."""
         absences = list(self._absences(unserved))
-        every_us = set[int]()
-        for absence in absences:
-            every_us.update(start.at_us for start in (*absence.own, *absence.before_deadlines))
+        own_us = {start.at_us for absence in absences for start in absence.own}
+        ending_us = {start.at_us for absence in absences for start in absence.before_deadlines}
+        if self._sketch.reaches_end and len(own_us) <= self._affordable:
+            # While cash suffices, a payment that just meets its deadline makes no other one fail.
+            ending_us = {us for us in ending_us if self._sketch.lacks_cash(unserved, us)}
+        every_us = own_us | ending_us
         if not self._sketch.is_reliable and 0 < len(every_us) <= self._affordable:
             return _Tried({}, sorted(every_us), screens_all=True)
 
