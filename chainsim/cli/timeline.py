@@ -46,7 +46,8 @@ def show_timeline(
         raise Refused(f"--since, --until: {error}") from None
     timeline, summary, code = _obtain(folder, until_us)
     steps = timeline.steps
-    lanes = sorted({step.lane for step in steps} - {""})
+    # A timeline that is cut may have no step of some validators.
+    lanes = sorted({step.lane for step in steps} - {""} | {it.id for it in scenario.validators})
     if unknown := set(nodes).difference(lanes):
         raise Refused(f'--node: unknown validator "{min(unknown)}"; choose from {", ".join(lanes)}')
     wanted = selection.Filter(nodes, index, since_us, until_us, everything)
