@@ -126,12 +126,18 @@ class Reset(BaseStep, frozen=True, kw_only=True, tag="reset"):
 
 
 class Lie(BaseStep, frozen=True, kw_only=True, tag="lie"):
-    """A Byzantine node makes a false copy of a message that it has sent, for any receiver."""
+    """A Byzantine node makes a false copy of a message, for any receiver."""
 
     message: MessageName
-    """The true message."""
-    changes: tuple[Change, ...]
+    """The true message, which the node has sent. With ``content``, it may have received it."""
+    changes: tuple[Change, ...] = ()
     """The changes, in their order."""
+    content: str | None = None
+    """The whole false message as JSON, in the place of ``changes``."""
+
+    def __post_init__(self) -> None:
+        if self.changes and self.content is not None:
+            raise ValueError("expected either `changes` or `content`")
 
 
 Step = Deliver | Timer | Submit | Reboot | SlowDisk | Sync | Reset | Lie

@@ -14,6 +14,7 @@ An attacker looks for signers directly under their key. So there the mark joins 
 
 from __future__ import annotations
 
+import copy
 import dataclasses
 import sys
 from collections.abc import Callable, Collection
@@ -52,6 +53,12 @@ class Codec:
         self._room = 0
         """The bytes left for the value that is being translated. Each part takes its least size
         before it is copied, since parts that a value shares may make it endless."""
+
+    def scratch(self) -> Codec:
+        """A codec with the same names of classes, whose ids of blocks this one doesn't learn."""
+        other = copy.copy(self)
+        vars(other)["_first_ids"] = {}
+        return other
 
     def encode(self, value: Any, place: str) -> Any:
         """Return ``value`` as a JSON value. Raises ``TypeError`` and ``Oversized``, which name the

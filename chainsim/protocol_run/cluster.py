@@ -55,6 +55,8 @@ class Cluster:
         self.events = 0
         """The number of handlers that have run."""
         self.deliveries = 0
+        self.trial_events = 0
+        """The cost of all trials, in events. It has no effect on the run."""
         self.actions = 0
         """The effects of all handlers, and the copies of their messages."""
         self.kept_bytes = 0

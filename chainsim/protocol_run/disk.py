@@ -59,8 +59,19 @@ class Disk:
         return pending[torn:]
 
     def _keep(self, writes: list[Write]) -> None:
-        for write in writes:
-            if isinstance(write, wire.Write):
-                self.records.append(write.data)
-            else:
-                self.records = list(write.records)
+        _apply(self.records, writes)
+
+
+def records_after(records: list[Any], writes: list[Write]) -> list[Any]:
+    """The records that a disk would have after further writes."""
+    after = list(records)
+    _apply(after, writes)
+    return after
+
+
+def _apply(records: list[Any], writes: list[Write]) -> None:
+    for write in writes:
+        if isinstance(write, wire.Write):
+            records.append(write.data)
+        else:
+            records[:] = write.records

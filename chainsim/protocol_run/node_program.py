@@ -5,15 +5,18 @@
 
 from __future__ import annotations
 
+import pickle
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from functools import cache
-from typing import Any, Final, NoReturn, TypeGuard
+from typing import Any, Final, NamedTuple, NoReturn, TypeGuard
 
 import msgspec
 
+from chainsim import stopping
 from chainsim.external import wire
 from chainsim.external.forging import Fields, Grammar, Mutable, kind_of
+from chainsim.external.guards import EndlessHandler
 from chainsim.external.host import HANDLER_ERRORS, Host
 from chainsim.external.limits import Oversized
 from chainsim.external.node import Node
@@ -62,9 +65,9 @@ class NodeProgram:
         codec = self._host.codec
         return packed(codec.decode(msgspec.json.decode(data)), codec, "message")
 
-    def mutable(self, message: Message, document: Any, layout: Layout) -> Mapping[str, Path]:
+    def mutable(self, message: Message, document: Any, layout: Layout, sender: str) -> Mapping[str, Path]:
         try:
-            return Fields(self._host.codec, layout, message.id).of(document, message.mutable)
+            return Fields(self._host.codec, layout, sender).of(document, message.mutable)
         except ValueError as error:
             self.fail("misuse", f"sent an invalid {message.kind or 'message'}: {error}", message.id)
 
@@ -80,12 +83,13 @@ class NodeInstance:
 
     def __init__(self, host: Host) -> None:
         self._host: Final = host
+        self._codec = host.codec
 
     def refuse_sends(self, congestion: str) -> None:
         self._port.congestion = congestion
 
     def boot(self, boot: wire.Boot) -> Effects:
-        self._port = ObjectPort(boot, self._host.greeting, self._host.codec)
+        self._port = ObjectPort(boot, self._host.greeting, self._codec)
         return self._call(boot.now_us, self._start, boot.disk)
 
     def _start(self, disk: Iterable[Any]) -> None:
@@ -132,6 +136,19 @@ class NodeInstance:
                     state[name] = codec.encode(value, name)
         return state
 
+    def image(self) -> NodeImage | None:
+        """The node's present state; None if it can't be copied."""
+        attributes = vars(self.node)
+        port = attributes.pop("_chainsim")
+        try:
+            # One call copies the whole object, so that its parts can refer to it and to each other.
+            pickled = pickle.dumps(self.node, pickle.HIGHEST_PROTOCOL)
+        except Exception:  # pickling runs the author's code, which may raise anything
+            return None
+        finally:
+            attributes["_chainsim"] = port
+        return NodeImage(self._host, port.boot, pickled, port.decided)
+
     def _call(self, now_us: int, handler: Callable[..., None], *arguments: Any) -> Effects:
         port = self._port
         port.now_us = now_us
@@ -144,6 +161,41 @@ class NodeInstance:
 
     def _panic(self, error: BaseException) -> Effects:
         self._host.keep_error(error, self._port.boot.id)
+        return [wire.Panic(type(error).__name__)]
+
+
+class NodeImage(NamedTuple):
+    """The state of a running node at one moment."""
+
+    host: Host
+    boot: wire.Boot
+    pickled: bytes
+    decided: int
+
+
+class NodeCopy(NodeInstance):
+    """An instance for a trial. It resumes from an image or boots, and its errors end no run."""
+
+    def __init__(self, image: NodeImage) -> None:
+        super().__init__(image.host)
+        self._image: Final = image
+        self._codec = image.host.codec.scratch()
+        self.has_hung = False
+
+    def resume(self) -> None:
+        """Take over the state of the image."""
+        image = self._image
+        boot = msgspec.structs.replace(image.boot, decided=image.decided, disk=())
+        self._port = ObjectPort(boot, image.host.greeting, self._codec)
+        try:
+            self.node = pickle.loads(image.pickled)  # this process has just written it
+        except Exception:  # the author's classes may refuse; each handler then fails
+            self.node = object.__new__(Node)
+        vars(self.node)["_chainsim"] = self._port
+
+    def _panic(self, error: BaseException) -> Effects:
+        stopping.raise_if_exit_signal(error)
+        self.has_hung |= isinstance(error, EndlessHandler)
         return [wire.Panic(type(error).__name__)]
 
 

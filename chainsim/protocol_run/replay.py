@@ -91,7 +91,7 @@ def _step_of(taken: Taken, names: Names) -> spec.Step:
     elif kind is spec.Reset:
         fields["peer"] = argument.name
     elif kind is spec.Lie:
-        true, changes = argument
+        true, changes, fields["content"] = argument
         fields["message"] = names.name(true, process)
         fields["changes"] = tuple(
             spec.Change(field=field, like=names.name(origin, process))
@@ -178,6 +178,8 @@ class Replay:
         true = self._names.message(step.message, liar)
         if true is None:
             return False
+        if step.content is not None:
+            return self._lies.tell_content(liar, true, step.content) is not None
         mutable = self._lies.read(true).values
         self._unknown_fields.extend(field for field, _ in changes if field not in mutable)
         return self._lies.tell(liar, true, changes) is not None

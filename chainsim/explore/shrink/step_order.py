@@ -36,9 +36,11 @@ class StepOrder:
                 received.setdefault((process.id, argument), place)
                 self._ranks[place] = phases[argument.index, argument.round, argument.kind]
             elif kind is Lie:
-                true, changes = argument
+                true, changes, content = argument
                 used = [true, *(origin for _, origin in changes if isinstance(origin, Message))]
                 causes = [received.get((process.id, it), it.step) for it in used]
+                if content is not None:  # its signatures may come from any message, at either twin
+                    causes += [at for (id_, _), at in received.items() if id_ == process.id]
             self._causes.append([cause for cause in causes if 0 <= cause < place])
 
     def sorted(self) -> list[int]:
