@@ -27,7 +27,7 @@ def signed_as(value: Any, author: str, liar: str, layout: Layout) -> Any:
     if not isinstance(value, dict | list):
         return value
     signer_key = layout.signer_key(value)
-    if signer_key is not None and value[signer_key] != author:
+    if signer_key is not None and parts(value)[signer_key] != author:
         return value
     members = {}
     for key, part in parts(value).items():
@@ -57,7 +57,7 @@ def keeps_fixed_fields(model: Any, forged: Any, mutable: Iterable[Path], author:
         return False
     for key, part in parts(model).items():
         inner = [path[1:] for path in paths if path[0] == key]
-        if not keeps_fixed_fields(part, forged[key], inner, author):
+        if not keeps_fixed_fields(part, parts(forged)[key], inner, author):
             return False
     return True
 

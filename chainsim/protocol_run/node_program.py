@@ -65,7 +65,9 @@ class NodeProgram:
         codec = self._host.codec
         return packed(codec.decode(msgspec.json.decode(data)), codec, "message")
 
-    def mutable(self, message: Message, document: Any, layout: Layout, sender: str) -> Mapping[str, Path]:
+    def mutable(
+        self, message: Message, document: Any, layout: Layout, sender: str
+    ) -> Mapping[str, Path]:
         try:
             return Fields(self._host.codec, layout, sender).of(document, message.mutable)
         except ValueError as error:

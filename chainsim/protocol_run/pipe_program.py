@@ -47,7 +47,9 @@ class PipeProgram:
     def payload(self, data: bytes) -> msgspec.Raw:
         return msgspec.Raw(data)
 
-    def mutable(self, message: Message, _document: Any, _layout: Layout, _sender: str) -> Mapping[str, Path]:
+    def mutable(
+        self, message: Message, _document: Any, _layout: Layout, _sender: str
+    ) -> Mapping[str, Path]:
         return message.mutable or {}  # type: ignore[return-value]
 
     def grammar(self, _layout: Layout, _tokens: Container[str]) -> None:

@@ -64,7 +64,9 @@ class Program(Protocol):
     def payload(self, data: bytes) -> Any:
         """The payload of a message with this JSON text."""
 
-    def mutable(self, message: Message, document: Any, layout: Layout, sender: str) -> Mapping[str, Path]:
+    def mutable(
+        self, message: Message, document: Any, layout: Layout, sender: str
+    ) -> Mapping[str, Path]:
         """The name and path of each field that ``sender`` could forge in the document."""
 
     def grammar(self, layout: Layout, tokens: Container[str]) -> Grammar | None:

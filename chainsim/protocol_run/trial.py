@@ -62,15 +62,14 @@ class Trial:
         if not self.has_failed:
             self._follow(self._running().submit(self._now_us, token))
 
-    def expire(self, late_us: int) -> str:
-        """Let the first timer expire, at ``late_us`` or later, and return its name; empty if no timer runs."""
+    def expire(self, late_us: int) -> None:
+        """Let the first timer expire, at ``late_us`` or later."""
         if self.has_failed or not self.timers:
-            return ""
+            return
         name = min(self.timers, key=self.timers.__getitem__)
         self._now_us = max(self._now_us, late_us)
         self._now_us = max(self._now_us, self.timers.pop(name))
         self._follow(self._running().timer(self._now_us, name))
-        return name
 
     def restart(self) -> None:
         """Crash, and boot from the disk with all writes so far."""

@@ -1,10 +1,11 @@
 """A lie changes only mutable fields, forges no signature, and uses only what the liar knows."""
 
+import json
 from dataclasses import dataclass
 
 import pytest
 
-from chainsim.protocol_run.lies import Lies
+from chainsim.protocol_run.lies import Lies, own_token
 from tests.unit.protocol_run.bench import Signing, act, node, started
 
 
@@ -90,3 +91,90 @@ def test_a_field_gets_no_type_that_it_never_had(kernel):
     [other] = act(kernel, "n1", lambda self: self.send(self.peers, Vote(1, None, self.id)))
     [true] = act(kernel, "n1", propose(5))
     assert told(kernel, true, ("token", other)) is None
+
+
+def spelled_out(kernel, model, change):
+    """What n4 receives if n1 sends the model in its own name, after ``change`` has edited its JSON;
+    None if the lie is impossible."""
+    lies, liar = Lies(kernel), kernel.processes["n1"]
+    document = json.loads(lies.in_own_name(liar, model).data)
+    change(document)
+    steps = len(kernel.taken)
+    lie = lies.tell_content(liar, model, json.dumps(document))
+    if lie is None:
+        assert len(kernel.taken) == steps
+        return None
+    assert kernel.deliver(kernel.processes["n4"], lie)
+    return node(kernel, "n4").heard[-1][1]
+
+
+def heard_vote(kernel, voter, round_=1):
+    [vote] = act(kernel, voter, lambda self: self.send(self.peers, Vote(round_, self.token, voter)))
+    kernel.deliver(kernel.processes["n1"], vote)
+    return vote
+
+
+def test_a_liar_seconds_a_vote_in_its_own_name_once_it_has_received_it(kernel):
+    [vote] = act(kernel, "n2", lambda self: self.send(self.peers, Vote(1, self.token, "n2")))
+    assert spelled_out(kernel, vote, lambda _: None) is None
+    kernel.deliver(kernel.processes["n1"], vote)
+    assert spelled_out(kernel, vote, lambda _: None) == Vote(1, vote.payload.value.token, "n1")
+
+
+@pytest.mark.parametrize(
+    ("vote", "is_possible"),
+    [
+        ({}, True),
+        ({"voter": "n1", "round": 9}, True),
+        ({"round": 9}, False),
+        ({"voter": "n4"}, False),
+    ],
+    ids=["received", "own", "altered", "invented"],
+)
+def test_a_message_with_a_forged_signature_is_refused(kernel, vote, is_possible):
+    [true] = act(kernel, "n1", propose(5))
+    known = Lies(kernel).document(heard_vote(kernel, "n2"))
+    false = spelled_out(kernel, true, lambda it: it.update(votes=[known | vote] * 3))
+    assert (false is not None) is is_possible
+
+
+@pytest.mark.parametrize(
+    ("change", "is_possible"),
+    [
+        ({"round": 7}, True),
+        ({"round": 8}, False),
+        ({"round": "7"}, False),
+        ({"votes": []}, False),
+        ({"extra": 1}, False),
+        ({"@": "Vote"}, False),
+    ],
+    ids=["in range", "out of range", "other type", "fixed field", "new field", "other class"],
+)
+def test_content_keeps_to_ranges_types_and_mutable_fields(monkeypatch, change, is_possible):
+    monkeypatch.setattr(Signing, "ranges", {"round": (0, 7)})
+    with started(Signing, ("n1",)) as kernel:
+        [true] = act(kernel, "n1", propose(5, mutable=["round"]))
+        assert (spelled_out(kernel, true, lambda it: it.update(change)) is not None) is is_possible
+
+
+def test_the_liars_own_token_becomes_valid_only_with_a_possible_lie(kernel):
+    [true] = act(kernel, "n1", propose(5))
+    token = own_token(kernel.processes["n1"])
+    assert spelled_out(kernel, true, lambda it: it.update(token=token, round="x")) is None
+    assert spelled_out(kernel, true, lambda it: it.update(token="f" * 16)) is None
+    assert token not in kernel.tokens
+    assert spelled_out(kernel, true, lambda it: it.update(token=token)).token in kernel.tokens
+
+
+def test_a_fixed_field_that_names_its_sender_keeps_a_message_from_being_a_model(kernel):
+    def say(self):
+        self.send(self.peers, {"from": self.id, "round": 1}, mutable=["round"])
+
+    [theirs] = act(kernel, "n2", say)
+    kernel.deliver(kernel.processes["n1"], theirs)
+    assert spelled_out(kernel, theirs, lambda it: it.update(round=2)) is None
+
+
+def test_content_that_is_no_json_is_an_impossible_step(kernel):
+    [true] = act(kernel, "n1", propose(5))
+    assert Lies(kernel).tell_content(kernel.processes["n1"], true, "{") is None
