@@ -37,12 +37,18 @@ def test_a_target_keeps_its_largest_failure_beside_its_hold_up_and_larger_failur
     assert test.findings.scope.beyond_budget == ()
 
 
-def test_an_outage_that_ends_just_before_a_deadline_is_found_if_it_makes_most_fail(tmp_path):
+@pytest.mark.parametrize(
+    "unqueued", [(), [("10:05:00", "alder", "cedar", 1)]], ids=["sketched", "all screened"]
+)
+def test_an_outage_that_ends_just_before_a_deadline_is_found_if_it_makes_most_fail(
+    tmp_path, unqueued
+):
     # If Birch's 600 EUR just meet their deadline, they take the cash of its last payment.
     day = log(
         ("12:30:00", "birch", "cedar", 600, "14:00:00"),
         ("12:40:00", "cedar", "birch", 1500, "12:50:00"),
         ("15:00:00", "birch", "alder", 900, "15:30:00"),
+        unqueued=unqueued,
     )
     failure = stress(day, ["birch"], tmp_path).findings.sections[0].failure.outage
     assert (failure.value_failed, failure.when) == (2400_00, "11:59:50")
