@@ -20,6 +20,7 @@ from chainsim.explore.mutants import planted
 from chainsim.explore.sweep.effect import Effect
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.outcome import Outcome
+from chainsim.explore.sweep.reach import Reach
 from chainsim.explore.sweep.strategies import STRATEGIES, scenario_of
 from chainsim.external import commands
 from chainsim.simulation.scheduler import gc_disabled
@@ -77,6 +78,8 @@ class Chunk(msgspec.Struct, frozen=True, kw_only=True):
     """The number of seeds in which each strategy ran; empty in journals up to release 0.5.0."""
     schedules: int = 0
     schedule_events: int = 0
+    reach: Reach = Reach()
+    """Empty in journals up to release 0.9.0."""
 
     @property
     def feedback(self) -> Sequence[object]:
@@ -131,6 +134,7 @@ def run_chunk(
         stage_runs=sum(each.stage_runs for each in outcomes),
         schedules=sum(each.schedules for each in outcomes),
         schedule_events=sum(each.schedule_events for each in outcomes),
+        reach=sum((each.reach for each in outcomes), Reach()),
         transactions=sum(each.transactions for each in outcomes),
         effects=tuple(each.effect_if_passed for each in outcomes if job.goal),
     )

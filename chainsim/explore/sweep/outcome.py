@@ -15,6 +15,7 @@ from chainsim.checks.safety.agreement import Agreement
 from chainsim.checks.safety.claims import Claims
 from chainsim.explore.sweep.coverage import Coverage
 from chainsim.explore.sweep.effect import Effect, effect_of
+from chainsim.explore.sweep.reach import Reach
 from chainsim.explore.sweep.watchdog import EndlessLoop, watchdog
 from chainsim.external import ChildFailure
 from chainsim.protocol_run.run import Finished, run_steps
@@ -124,6 +125,8 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
     """The number of runs of the protocol alone that belong to the seed."""
     schedule_events: int = 0
     """The number of handlers that ran in them."""
+    reach: Reach = Reach()
+    """How far those runs got."""
 
     @property
     def effect_if_passed(self) -> Effect | None:

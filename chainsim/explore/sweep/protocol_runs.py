@@ -20,6 +20,7 @@ from chainsim.explore.sweep.outcome import (
     Outcome,
     outcome_of_steps,
 )
+from chainsim.explore.sweep.reach import Survey
 from chainsim.protocol_run.kernel import Kernel
 from chainsim.protocol_run.replay import scenario_of
 from chainsim.protocol_run.run import Finished, run_steps
@@ -55,12 +56,14 @@ def run_schedules(job: Job, seed: int, base: Scenario) -> Outcome:
     digest, coverage = sha256(), set[str]()
     unjudged: tuple[str, ...] = PROPERTY_KINDS
     events = deliveries = number = cost = 0
+    survey = Survey(seed)
     while True:
         number += 1
         checkpoint()
         own_seed = int.from_bytes(derive(seed, f"schedule/{number}", 4), "big")
         schedule = Schedule(base, job.model, own_seed)
         finished = schedule.run()
+        survey.add(finished)
         outcome = outcome_of_steps(finished)
         digest.update(outcome.digest.encode())
         coverage.update(outcome.coverage, _faults_seen(finished.kernel))
@@ -79,6 +82,7 @@ def run_schedules(job: Job, seed: int, base: Scenario) -> Outcome:
         unjudged=unjudged,
         schedules=number,
         schedule_events=events,
+        reach=survey.reach(),
     )
 
 

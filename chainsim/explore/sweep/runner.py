@@ -30,6 +30,7 @@ from chainsim.explore.sweep.failures import Findings
 from chainsim.explore.sweep.feedback import Feedback
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.journal import Journal
+from chainsim.explore.sweep.reach import Reach
 from chainsim.explore.sweep.strategies import STRATEGIES
 from chainsim.stopping import POLL_S, is_interrupted, left_s, time_limit
 from consensus.protocol import is_external
@@ -61,6 +62,7 @@ class Sweep:
         self.aimed_runs = 0
         self.schedules = 0
         self.schedule_events = 0
+        self.reach = Reach()
         self.strategies: Counter[str] = Counter()
         self.unrecorded = 0
         """The seeds from an older journal, which names neither their strategies nor claims."""
@@ -101,6 +103,7 @@ class Sweep:
         self.stage_runs += chunk.stage_runs
         self.schedules += chunk.schedules
         self.schedule_events += chunk.schedule_events
+        self.reach += chunk.reach
         self.strategies.update(chunk.strategies)
         self.unrecorded += 0 if chunk.strategies else chunk.runs
         self.transactions += chunk.transactions

@@ -126,6 +126,7 @@ def _joined(outcome: Outcome, extra: Outcome) -> Outcome:
         stage_runs=outcome.stage_runs + extra.stage_runs,
         schedules=outcome.schedules + extra.schedules,
         schedule_events=outcome.schedule_events + extra.schedule_events,
+        reach=outcome.reach + extra.reach,
     )
     if not extra.found and (outcome.found or outcome.undecided or not extra.undecided):
         return totals

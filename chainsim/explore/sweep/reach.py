@@ -1,0 +1,104 @@
+"""Measures how far a sweep's runs of the protocol alone got, so that a green sweep can say so."""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import Final
+
+import msgspec
+
+from chainsim.explore.sweep.node_lines import NodeLines
+from chainsim.protocol_run.kernel import Kernel
+from chainsim.protocol_run.replay import scenario_of
+from chainsim.protocol_run.run import Finished, run_steps
+from chainsim.protocol_run.turns import is_node
+from consensus.protocol import find_protocol
+
+TRACED_SEEDS: Final = 8
+"""One seed in this many has its first runs traced."""
+TRACED_EVENTS: Final = 4_000
+"""The maximum number of events that such a seed traces."""
+
+
+class Reach(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
+    """The extent of some runs of the protocol alone."""
+
+    runs_by_size: dict[int, int] = {}
+    """Number of validators -> runs."""
+    decided: int = 0
+    """The runs in which an honest validator decided."""
+    runs_by_round: dict[int, int] = {}
+    """The highest round in an honest validator's message -> runs, without those that had none."""
+    traced: int = 0
+    """The runs in the sample whose lines were traced."""
+    unexecuted: dict[str, tuple[int, ...]] = {}
+    """``FILE:METHOD`` of the ``Node`` -> its lines that no traced run executed."""
+
+    @property
+    def runs(self) -> int:
+        return sum(self.runs_by_size.values())
+
+    def __add__(self, other: Reach) -> Reach:
+        unexecuted = self.unexecuted | other.unexecuted
+        for method in self.unexecuted.keys() & other.unexecuted.keys():
+            common = set(self.unexecuted[method]).intersection(other.unexecuted[method])
+            unexecuted[method] = tuple(sorted(common))
+        return Reach(
+            runs_by_size=_sum(self.runs_by_size, other.runs_by_size),
+            decided=self.decided + other.decided,
+            runs_by_round=_sum(self.runs_by_round, other.runs_by_round),
+            traced=self.traced + other.traced,
+            unexecuted=unexecuted,
+        )
+
+
+def _sum(one: dict[int, int], other: dict[int, int]) -> dict[int, int]:
+    return dict(sorted((Counter(one) + Counter(other)).items()))
+
+
+class Survey:
+    """Collects the ``Reach`` of one seed's runs."""
+
+    def __init__(self, seed: int) -> None:
+        self._sizes: Final[Counter[int]] = Counter()
+        self._rounds: Final[Counter[int]] = Counter()
+        self._decided = 0
+        self._lines: NodeLines | None = None
+        self._traced = 0
+        self._events_left = TRACED_EVENTS if seed % TRACED_SEEDS == 0 else 0
+
+    def add(self, finished: Finished) -> None:
+        kernel = finished.kernel
+        self._sizes[len(kernel.ids)] += 1
+        if kernel.log:
+            self._decided += 1
+        rounds = [
+            message.round
+            for message in kernel.sent
+            if message.is_labelled and message.id not in kernel.byzantine
+        ]
+        if rounds:
+            self._rounds[max(rounds)] += 1
+        has_passed = finished.error is None and not kernel.judge.has_failed
+        if has_passed and kernel.work <= self._events_left and is_node(kernel):
+            self._events_left -= kernel.work
+            self._trace(kernel)
+
+    def _trace(self, kernel: Kernel) -> None:
+        """Repeat a run under the tracer. So the search is not slowed or changed, and a line that
+        only a trial on a copy of a node has reached doesn't count."""
+        if self._lines is None:
+            node_class = find_protocol(kernel.scenario.consensus.protocol)
+            assert isinstance(node_class, type)
+            self._lines = NodeLines(node_class)
+        if self._lines.trace(lambda: run_steps(scenario_of(kernel), recovers=False)):
+            self._traced += 1
+
+    def reach(self) -> Reach:
+        return Reach(
+            runs_by_size=dict(self._sizes),
+            decided=self._decided,
+            runs_by_round=dict(self._rounds),
+            traced=self._traced,
+            unexecuted=self._lines.unexecuted() if self._lines and self._traced else {},
+        )
