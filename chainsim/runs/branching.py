@@ -19,6 +19,7 @@ from types import MappingProxyType
 from typing import Final
 
 from chainsim.results.reference import Reference, reference_of
+from chainsim.results.run_result import RunResult
 from chainsim.runs.baseline import undisturbed
 from chainsim.runs.build import Simulation
 from chainsim.simulation.status import Progress
@@ -26,11 +27,11 @@ from consensus.external import command_of
 from consensus.protocol import declaration_of
 from scenarios.faults import Fault
 from scenarios.faults.client import ClientFault
-from scenarios.faults.clock import ClockFault
 from scenarios.faults.membership import CommitteeChange, ProactiveRecovery
 from scenarios.faults.primitives import Gate, Hold
 from scenarios.plan.clients import active_parties
 from scenarios.schema import Scenario
+from scenarios.validation.fault_budget import clocks_apart, total_clock_error_us
 from scenarios.workload.base import Submission
 
 
@@ -45,7 +46,7 @@ def shares_beginning(scenario: Scenario) -> bool:
     that they have the same clients."""
     if command_of(scenario.consensus.protocol) is not None:  # a fork doesn't copy its process
         return False
-    if scenario.expect.within is not None:  # the checks are built with it, but a baseline has none
+    if clocks_apart(scenario):  # such nodes count as Byzantine
         return False
     return not any(_matters_from_the_start(fault) for fault in scenario.faults)
 
@@ -56,11 +57,15 @@ def _matters_from_the_start(fault: Fault) -> bool:
         return True  # checks and figures leave out Byzantine nodes for the whole run
     if isinstance(fault, CommitteeChange | ProactiveRecovery):
         return True  # these add transactions and keys to the plan
-    if isinstance(fault, ClockFault):
-        return True  # the checks allow for the clocks' errors, which may prolong a run
     # The remaining ones count events or follow messages from time 0.
     follows_messages = any(isinstance(action, Gate | Hold) for action in fault.primitives())
     return follows_messages or fault.when is not None
+
+
+def has_usual_deadlines(scenario: Scenario) -> bool:
+    """Whether a run's checks have the deadlines of its baseline. Later ones may lengthen the extra
+    time after a run, so a branched baseline is then exact only if it needs no extra time."""
+    return scenario.expect.within is None and not total_clock_error_us(scenario)
 
 
 def has_usual_clients(scenario: Scenario, plan: Collection[Submission]) -> bool:
@@ -69,10 +74,10 @@ def has_usual_clients(scenario: Scenario, plan: Collection[Submission]) -> bool:
     return active_parties(scenario, plan) == active_parties(undisturbed(scenario), plan)
 
 
-def end_as_baseline(simulation: Simulation, progress: Callable[[Progress], None]) -> Reference:
+def end_as_baseline(simulation: Simulation, progress: Callable[[Progress], None]) -> RunResult:
     """Run the rest of a simulation that has had no faults so far, and gets none."""
     simulation.adopt(undisturbed(simulation.scenario))
-    return reference_of(simulation.run(progress))
+    return simulation.run(progress)
 
 
 class BaselineFile:
@@ -85,9 +90,10 @@ class BaselineFile:
         self.written, self._announcer = Pipe(duplex=False)
         """``written`` becomes readable when ``write`` has ended."""
 
-    def write(self, baseline: Reference) -> None:
-        """Store the baseline if that is possible, and announce the end of the attempt."""
+    def write(self, baseline: RunResult) -> None:
+        """Store the baseline's ``Reference`` if possible, and announce the end of the attempt."""
         protocol = self._protocol
+        reference = reference_of(baseline)
         pickler = pickle.Pickler(self._file)
         pickler.dispatch_table = {
             **copyreg.dispatch_table,
@@ -95,7 +101,7 @@ class BaselineFile:
             type(declaration_of(protocol)): lambda _declared: (declaration_of, (protocol,)),
         }
         try:
-            pickler.dump(baseline)
+            pickler.dump(reference)
             self._file.flush()
         except (pickle.PicklingError, AttributeError, TypeError, OSError):
             # The disk is full, or a user's protocol has values that can't leave their process.

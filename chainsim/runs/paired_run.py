@@ -31,6 +31,7 @@ from chainsim.runs.branching import (
     BaselineFile,
     end_as_baseline,
     has_usual_clients,
+    has_usual_deadlines,
     shares_beginning,
     start_us,
 )
@@ -74,6 +75,10 @@ def _branch_us(simulation: Simulation) -> int:
     scenario = simulation.scenario
     if not shares_beginning(scenario) or not has_usual_clients(scenario, simulation.plan):
         return 0
+    if not has_usual_deadlines(scenario) and simulation.plan:
+        margin_us = scenario.duration - simulation.plan[-1].at_us
+        if margin_us < simulation.world.settings.timeout_us:
+            return 0  # the baseline will probably need extra time, and so a simulation of its own
     return start_us(scenario) if scenario.faults else scenario.duration
 
 
@@ -155,20 +160,26 @@ class _Pair:
         counters = progress.now_us, progress.height, progress.view, progress.messages
         _COUNTERS.pack_into(self._counters, 0, *counters)
 
-    def _simulate_baseline(self) -> Reference:
+    def _simulate_baseline(self) -> RunResult:
         """Simulate the rest of the baseline, in the fork. The trace file and the terminal belong
         to the main process."""
-        simulation = self._simulation
-        simulation.recorder.abandon_file()
+        scenario = self._simulation.scenario
+        self._simulation.recorder.abandon_file()
 
         def on_progress(progress: Progress) -> None:
             exit_if_orphaned()
             self._publish(progress)
 
-        with Path(os.devnull).open("r+") as null, redirect_stdout(null), redirect_stderr(null):
-            sys.stdin = null  # or a breakpoint in a user's protocol would wait unseen
-            if not self._from_us:
-                simulation = build(undisturbed(simulation.scenario), memoise=True)
+        def complete(simulation: Simulation) -> RunResult:
             # That check would start a further process, and the main process does it anyway.
             simulation.checks_determinism = False
             return end_as_baseline(simulation, on_progress)
+
+        with Path(os.devnull).open("r+") as null, redirect_stdout(null), redirect_stderr(null):
+            sys.stdin = null  # or a breakpoint in a user's protocol would wait unseen
+            if self._from_us:
+                result = complete(self._simulation)
+                needed_extra_time = result.ended != "settled" or result.settling_us > 0
+                if has_usual_deadlines(scenario) or not needed_extra_time:
+                    return result
+            return complete(build(undisturbed(scenario), memoise=True))

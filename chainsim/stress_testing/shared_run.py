@@ -29,7 +29,7 @@ from chainsim.runs.branching import (
     BaselineFile,
     end_as_baseline,
     has_usual_clients,
-    shares_beginning,
+    has_usual_deadlines,
     start_us,
 )
 from chainsim.runs.forks import Children, Forks, await_readable, exit_if_orphaned, send_result
@@ -46,7 +46,7 @@ _ACKNOWLEDGEMENT: Final = b"A"
 def can_branch(scenario: Scenario) -> bool:
     """Whether a shared run gives exactly this scenario's run, and exactly its baseline."""
     # The shared run is built before its faults are known, so it takes only plain outages.
-    return not obstacle_in(scenario) and shares_beginning(scenario)
+    return not obstacle_in(scenario) and has_usual_deadlines(scenario)
 
 
 class SharedRun:

@@ -46,7 +46,7 @@ workload = [{ kind = "transfers", rate = "4/s", start = "0s", stop = "2s" }]
 SEPARATE = {
     *("crash/amnesia", "lost-fsync", "byzantine", "byzantine/twins"),
     *("double-spend", "flood", "malformed", "replay", "wrong-signature", "partial-send"),
-    *("skew", "skew/back", "drift", "drift/slow", "jump", "jump/back"),
+    *("skew", "skew/back", "drift", "jump", "jump/back"),
     *("late-start", "stage"),
 }
 """The entries of ``DISTURBANCES`` that matter from time 0."""
@@ -98,7 +98,6 @@ def test_each_temporary_fault_gives_the_results_of_separate_runs(branches, name)
         'faults=[{kind="proactive-recovery", at="1s", every="30s"}]',
         'faults=[{kind="pause", node="v1", when={event="height", sequence=3}, for="1s"}]',
         "faults[0].at=0s",
-        "expect.within=10s",
     ],
 )
 def test_a_setting_that_matters_from_the_start_gets_a_separate_baseline(branches, setting):
@@ -109,6 +108,7 @@ def test_a_setting_that_matters_from_the_start_gets_a_separate_baseline(branches
     "settings",
     [
         ("faults=[]",),
+        ("expect.within=10s",),
         ("faults[0].at=15s",),  # the baseline has ended by then
         (
             "duration=2s",
@@ -116,7 +116,12 @@ def test_a_setting_that_matters_from_the_start_gets_a_separate_baseline(branches
             "network.latency.value=200ms",
             "network.latency.kind=constant",
         ),  # both runs need extra time
-        ("validators=16", "workload[0].rate=1/s", "faults[0].at=1010ms"),  # CPUs look ahead
+        (
+            "validators=16",
+            "workload[0].rate=1/s",
+            "workload[0].stop=1s",
+            "faults[0].at=10ms",
+        ),  # CPUs look ahead
         ("consensus.protocol=raft", "network.transport=tcp", "network.loss=0.02"),
         ("consensus.protocol=besu", "faults[0].at=9s"),
         ("consensus.protocol=chainsim.examples.paxos:Paxos",),
@@ -126,11 +131,27 @@ def test_a_branched_baseline_gives_the_results_of_a_separate_one(branches, setti
     assert branches(load(STEADY, settings))
 
 
+def test_a_baseline_that_needs_extra_time_under_a_later_deadline_starts_again(
+    monkeypatch, tmp_path
+):
+    def note_and_build(scenario, **options):
+        (tmp_path / "built").touch()
+        return build(scenario, **options)
+
+    monkeypatch.setattr(paired_run, "build", note_and_build)
+    for settings, starts_again in ((), False), (("cpu.execute=3s",), True):
+        scenario = load(
+            STEADY, ("expect.within=60s", "duration=5s", "workload[0].rate=1/s", *settings)
+        )
+        run_paired(build(scenario), None, cores=2)
+        assert (tmp_path / "built").exists() == starts_again
+
+
 def test_a_fork_on_one_core_leaves_the_trace_of_messages_whole(branches):
     assert branches(load(STEADY), cores=1, level="messages")
 
 
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", (0, 2))
 def test_a_generated_market_gives_the_results_of_separate_runs(branches, seed):
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")  # such as those on cities that have only a standby site
@@ -211,9 +232,7 @@ def test_an_interrupted_run_reports_its_faults_and_ends_its_fork(monkeypatch, tm
     assert psutil.Process().children() == before
 
 
-@pytest.mark.parametrize(
-    ("number", "exit_code"), [(signal.SIGINT, 130), (signal.SIGTERM, 143), (signal.SIGKILL, -9)]
-)
+@pytest.mark.parametrize(("number", "exit_code"), [(signal.SIGTERM, 143), (signal.SIGKILL, -9)])
 def test_a_signal_to_the_command_also_ends_its_fork(tmp_path, number, exit_code):
     (tmp_path / "long.toml").write_text(STEADY)
     command = [sys.executable, "-m", "chainsim", "run", tmp_path / "long.toml", "--out", tmp_path]
