@@ -11,46 +11,9 @@ from chainsim.simulation.host import Host
 from scenarios.faults import FAULTS
 from scenarios.faults.membership import LASTING
 from scenarios.rng import PPM
+from tests.simulation.disturbances import DISTURBANCES
 from tests.simulation.runs import LATER, LATER_US, MALLORY, Run
 
-DISTURBANCES = {
-    "crash": 'node = "primary"',
-    "crash/amnesia": 'kind = "crash"\nnode = "v2"\nmode = "amnesia"\nrejoins = true',
-    "restart": 'node = "primary"\ndowntime = "300ms"',
-    "pause": 'node = "primary"',
-    "slow": 'node = "primary"\nfactor = 2000.0',
-    "late-start": 'node = "v3"',
-    "partition": 'groups = [["v0", "v1"], ["v2", "v3"]]',
-    "isolate": 'node = "primary"',
-    "link": 'from = "v0"\nloss = 0.5\nlatency = "200ms"\nduplicate = 0.3\nreorder = 0.3',
-    "link/corrupt": 'kind = "link"\nfrom = "v0"\ncorrupt = 0.5',
-    "clog": 'from = "v0"',
-    "flapping": 'from = "v0"\nup = "100ms"\ndown = "200ms"',
-    "mangle": 'type = ["commit", "prepare"]\nprobability = 0.7\ndrop = true',
-    "priorities": 'order = ["v3", "v1", "v0", "v2"]\nstep = "90ms"\nchanges = [30, 60]',
-    "stage": 'isolated = ["primary"]\ncue = "election"\nsteps = 1\nlinger = "200ms"',
-    "slow-fsync": 'nodes = ["v0", "v1"]\nfactor = 200.0',
-    "lost-fsync": 'node = "v1"',
-    "torn-write": 'node = "v1"',
-    "bit-rot": 'node = "v1"\narea = "blocks"\nrecords = 3',
-    "full": 'node = "primary"',
-    "power-loss": 'nodes = ["v0", "v1", "v2", "v3"]',
-    "skew": 'node = "primary"\nby = "20s"',
-    "skew/back": 'kind = "skew"\nnode = "primary"\nby = "-20s"',
-    "drift": 'node = "primary"\nrate = 20.0',
-    "drift/slow": 'kind = "drift"\nnode = "primary"\nrate = 0.01',
-    "jump": 'node = "primary"\nby = "20s"',
-    "jump/back": 'kind = "jump"\nnode = "v2"\nby = "-20s"',
-    "double-spend": 'node = "mallory"\nrate = "50/s"',
-    "flood": 'node = "mallory"\nrate = "200/s"',
-    "malformed": 'node = "mallory"\nrate = "50/s"',
-    "replay": 'node = "mallory"\nrate = "50/s"',
-    "wrong-signature": 'node = "mallory"\nrate = "50/s"',
-    "partial-send": 'node = "mallory"\nrate = "50/s"',
-    "byzantine": 'node = "v0"\nbehaviour = "equivocate"',
-    "byzantine/twins": 'kind = "byzantine"\nnode = "v0"\nbehaviour = "twins"',
-}
-"""Faults that begin under load and end long before the second workload."""
 TIMES = {"late-start": 'at = "2s"', "restart": 'at = "1s"', "stage": 'for = "2500ms"'}
 ALONE = ("drift",)
 """Faults after which v0 waits alone in a view change, following without voting (rule 12)."""

@@ -27,9 +27,9 @@ from chainsim.runs.paired_run import run_paired, usable_cores
 from chainsim.runs.recorded import record
 from chainsim.simulation import scheduler
 from tests.properties.sites import site_market
+from tests.simulation.disturbances import DISTURBANCES
 from tests.simulation.runs import MALLORY
 from tests.simulation.screened_day import DAY
-from tests.simulation.test_faults_heal import DISTURBANCES
 
 pytestmark = pytest.mark.slow
 

@@ -63,8 +63,9 @@ def test_report_verification_and_costs_run_no_baseline(baselines, chainsim, tmp_
     file, out = tmp_path / "compared.toml", tmp_path / "runs"
     file.write_text(TEXT)
     assert chainsim("run", str(file), "--out", str(out)).returncode == 0
+    baselines.clear()  # that of the run itself, unless a fork has simulated it
     [folder] = out.glob("compared-*")
     assert chainsim("replay", str(folder), "--verify").returncode == 0
     assert chainsim("report", str(folder), "-o", str(tmp_path / "r.html")).returncode == 0
     assert chainsim("costs", str(file)).returncode == 0
-    assert baselines == [1]
+    assert baselines == []
