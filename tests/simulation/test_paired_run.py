@@ -151,7 +151,7 @@ def test_a_fork_on_one_core_leaves_the_trace_of_messages_whole(branches):
     assert branches(load(STEADY), cores=1, level="messages")
 
 
-@pytest.mark.parametrize("seed", (0, 2))
+@pytest.mark.parametrize("seed", [0, 2])
 def test_a_generated_market_gives_the_results_of_separate_runs(branches, seed):
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")  # such as those on cities that have only a standby site
