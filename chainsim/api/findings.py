@@ -14,13 +14,13 @@ from chainsim import wall_clock
 from chainsim.checks import SPECIFICATION
 from chainsim.exit_codes import writing
 from chainsim.explore.generate.market.ledger import LEDGER, as_script
-from chainsim.explore.shrink.listing import remaining_lines
+from chainsim.explore.shrink.listing import as_told, remaining_lines
 from chainsim.explore.shrink.shrinker import Shrunk, Step, shrink
 from chainsim.explore.sweep.failures import Group
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.journal import folder_of
 from chainsim.explore.sweep.ledger_run import needed_for, run_on_ledger
-from chainsim.explore.sweep.outcome import NothingFails, run_scenario
+from chainsim.explore.sweep.outcome import Found, NothingFails, run_scenario
 from chainsim.explore.sweep.runner import Sweep
 from chainsim.explore.sweep.strategies import scenario_of
 from chainsim.explore.sweep.watchdog import watchdog
@@ -101,6 +101,8 @@ class Saver:
         if not group.ledger_only:
             with suppress(Abandoned):
                 group.run_dir = self.run_folder(scenario)
+                failure = Found(group.check, group.kind, group.detail)
+                group.detail = as_told(failure, scenario).detail
                 return
         file = self._file(group, scenario, ".toml")
         write_or_refuse(file, brief_toml(scenario))
@@ -135,7 +137,7 @@ class Saver:
         on_ledger = group.ledger_only and group.repeat
         line = on_ledger or _continuation(small, target, observer)
         _write(small, target, line)
-        group.shrunk, group.shrunk_failure = target.as_posix(), failure
+        group.shrunk, group.shrunk_failure = target.as_posix(), as_told(failure, small.scenario)
         lines = [f"Shrunk the violation of {group.check}.", *remaining_lines(small.scenario)]
         lines += (f"It also needs {each}." for each in needs)
         further = []

@@ -140,13 +140,13 @@ def of_sweep(name: str, report: SweepReport) -> Suite:
     else:
         cases.append(Case("run", "passed" if report.runs else "failure", "no seed was run"))
     if undecided := report.undecided_seeds:
-        message = f"not judged in {len(undecided)} of {report.runs} runs, first seed {undecided[0]}"
+        message = f"not judged in {len(undecided)} of {report.runs} seeds, first in {undecided[0]}"
         cases.append(Case("liveness of undecided runs", "skipped", message))
     if cut := report.interrupted_seeds:
         message = f"not judged: {len(cut)} seeds were cut short, first seed {cut[0]}"
         cases.append(Case("interrupted seeds", "skipped", message))
     if report.late and not report.failures_by_kind.get("liveness"):
-        message = f"missed in {report.late} of {report.runs} runs; a failure only with --fail-late"
+        message = f"missed in {report.late} of {report.runs} seeds; a failure only with --fail-late"
         cases.append(Case("expect within", "skipped", message))
     return Suite(name, cases, report.wall_s, "\n".join((headline(report), *caveats(report))))
 
@@ -157,7 +157,7 @@ def _kind(report: SweepReport, kind: str) -> Case:
     if ("safety" if kind == "money" else kind) in report.not_judged:
         return Case(kind, "skipped", "not judged: the scenario allows a violation")
     if report.interrupted:
-        return Case(kind, "skipped", f"the sweep stopped after {report.runs} runs")
+        return Case(kind, "skipped", f"the sweep stopped after {report.runs} seeds")
     unjudged = report.failures_by_kind.get("error", 0)
     undecided = len(report.undecided_seeds) if kind == "liveness" else 0
     unjudged += max(undecided, report.unjudged_by_kind.get(kind, 0))
@@ -169,7 +169,7 @@ def _kind(report: SweepReport, kind: str) -> Case:
 def _findings(report: SweepReport, kind: str) -> str:
     """Lists a sweep's failure groups of one ``kind``; lists all groups if none is of that kind."""
     groups = [group for group in report.groups if group.kind == kind] or report.groups
-    count = f"{report.failures_by_kind[kind]} of {report.runs} runs fail"
+    count = f"{report.failures_by_kind[kind]} of {report.runs} seeds fail"
     return "\n".join((count, *map(_group, groups)))
 
 

@@ -76,7 +76,10 @@ def command(
 
 
 def _detail(small: Shrunk) -> str:
-    return next(found.detail for found in small.outcome.found if found.check == small.check)
+    from chainsim.explore.shrink.listing import as_told
+
+    failure = next(found for found in small.outcome.found if found.check == small.check)
+    return as_told(failure, small.scenario).detail
 
 
 def _show(small: Shrunk, target: Path, before: tuple[int, int], *, as_json: bool) -> None:

@@ -12,6 +12,7 @@ from chainsim.cli import output
 from chainsim.cli.progress import LINE_NS, display
 from chainsim.explore.shrink.shrinker import Step
 from chainsim.explore.sweep.failures import Group
+from chainsim.explore.sweep.outcome import ALONE
 from chainsim.explore.sweep.runner import Sweep, rounded_rate
 from chainsim.text.quantities import plural
 
@@ -38,6 +39,9 @@ def watching_sweep(
 
 def _failure_text(group: Group) -> str:
     what = group.category if group.stall else group.detail  # the report describes a stall
+    if ALONE in group.faults and group.kind == "safety":
+        # The report follows with the names of the account, which differ after shrinking.
+        return f"seed {group.seed} violates {group.check} ({group.conditions})"
     return f"seed {group.seed} violates {group.check} ({group.conditions}): {what}"
 
 

@@ -2,7 +2,8 @@
 
 Equal actions of several nodes share a line, and a delivery joins the line of its send. That must
 not change what any node did first. So an event joins a line only if its node appears in no later
-line; otherwise it gets a line of its own. Messages that had no effect anywhere are left out.
+line; otherwise it gets a line of its own. Messages that had no effect anywhere are left out,
+unless they are the first to carry a block.
 """
 
 from __future__ import annotations
@@ -16,6 +17,7 @@ from msgspec.structs import replace
 from chainsim.external import wire
 from chainsim.external.port import INDEX_FIELDS, TERM_FIELDS
 from chainsim.protocol_run import journal
+from chainsim.protocol_run.blocks import Blocks
 from chainsim.protocol_run.kernel import Kernel
 from chainsim.protocol_run.messages import Message
 from chainsim.protocol_run.notation import Notation
@@ -42,10 +44,12 @@ class _Draft:
 
 def account_of(kernel: Kernel, length: int | None = None) -> tuple[Line, ...]:
     """The account of a kernel's journal, or of the journal's first ``length`` entries."""
-    return _Teller(kernel, length).lines()
+    return Teller(kernel, length).lines()
 
 
-class _Teller:
+class Teller:
+    """Tells one run. After ``lines``, its ``notation`` has the names that the account uses."""
+
     def __init__(self, kernel: Kernel, length: int | None) -> None:
         assert kernel.journal is not None
         self._kernel: Final = kernel
@@ -53,8 +57,8 @@ class _Teller:
         untold = journal.Booted, journal.Synced
         entries = [entry for entry in kernel.journal[:length] if not isinstance(entry[1], untold)]
         self._entries: Final = entries[-MAX_ENTRIES:]
-        self._layout: Final = Layout(kernel.program.greeting.signers, kernel.ids)
-        self._notation: Final = Notation(self._layout, kernel.tokens)
+        layout = Layout(kernel.program.greeting.signers, kernel.ids)
+        self.notation: Final = Notation(layout, kernel.tokens, Blocks(kernel, self._entries))
         self._drafts: Final[list[_Draft]] = []
         self._last_alike: Final[dict[Line, int]] = {}
         self._last_of: Final[dict[str, int]] = defaultdict(int)
@@ -85,7 +89,7 @@ class _Teller:
             elif isinstance(event, journal.Offered):
                 self._mention_timer(process)
                 draft = self._add(process, Line(action="token", nodes=()))
-                draft.tokens[process.name] = event.token
+                draft.tokens[process.name] = self.notation.text(event.token)
             elif line := self._other_line(process, event):
                 self._tell(process, line)
         for process in self._kernel.processes.values():
@@ -107,7 +111,7 @@ class _Teller:
             elif not isinstance(event, Message | wire.Line):
                 handling = None
 
-        scratch = Notation(self._layout, self._kernel.tokens)
+        scratch = self.notation.scratch()
         texts = {it: (it.index, it.round, self._text(it, scratch, True)) for it in self._receivers}
         said = {(it.sender, texts[it]) for it in effective}
         echoed = {text for _, text in said}
@@ -115,6 +119,15 @@ class _Teller:
             if text in echoed and (message.sender, text) not in said:
                 said.add((message.sender, text))
                 effective.add(message)
+
+        # A block that reached nobody still counts at its author.
+        carried: set[str] = set()
+        for _, event in self._entries:
+            if isinstance(event, Message):
+                names = scratch.blocks_in(self._kernel.program.document(event.payload))
+                if not carried.issuperset(names):
+                    carried.update(names)
+                    effective.add(event)
         return effective
 
     def _text(self, message: Message, notation: Notation, omits_labels: bool) -> str:
@@ -126,6 +139,7 @@ class _Teller:
 
     def _add(self, process: Process, line: Line) -> _Draft:
         """Put a process's action into an equal line if the order allows it, or else a new one."""
+        line = replace(line, blocks=self.notation.definitions())
         number = self._last_alike.get(line, -1)
         if number < self._last_of[process.name] or process.name in self._drafts[number].nodes:
             number = self._last_alike[line] = len(self._drafts)
@@ -150,7 +164,7 @@ class _Teller:
         """Tell a timer that has sent nothing of note, if a step asked for just that timer."""
         expired = self._timers.pop(process.name, None)
         if expired is not None and expired.is_alone:
-            subject = self._notation.text(expired.timer)
+            subject = self.notation.text(expired.timer)
             self._add(process, Line(action="timer", nodes=(), subject=subject))
 
     def _message_line(self, action: Any, message: Message) -> Line:
@@ -160,7 +174,7 @@ class _Teller:
         is_current = message.is_labelled and position >= self._position
         if is_current:
             self._position = position
-        subject = self._text(message, self._notation, is_current)
+        subject = self._text(message, self.notation, is_current)
         if not is_current:
             return Line(action=action, nodes=(), subject=subject)
         return Line(
@@ -169,7 +183,7 @@ class _Teller:
 
     def _sent(self, process: Process, message: Message) -> None:
         expired = self._timers.pop(process.name, None)
-        timer = self._notation.text(expired.timer) if expired else ""
+        timer = self.notation.text(expired.timer) if expired else ""
         draft = self._add(process, replace(self._message_line("send", message), timer=timer))
         draft.messages.append(message)
         self._line_of[message] = self._last_of[process.name]
@@ -186,6 +200,8 @@ class _Teller:
             subject = "false " * message.is_lie + (message.kind or "message")
             round_ = message.round if message.is_labelled else None
             line = Line(action="late", nodes=(), subject=subject, index=message.index, round=round_)
+            document = self._kernel.program.document(message.payload)
+            line = replace(line, carried=self.notation.blocks_in(document))
             number = self._last_alike.get(line, -1)
             if number < self._last_of[process.name]:
                 number = self._last_alike[line] = len(self._drafts)
@@ -197,7 +213,7 @@ class _Teller:
 
     def _other_line(self, process: Process, event: object) -> Line | None:
         """The line of an event that is no message; None if it isn't told."""
-        text = self._notation.text
+        text = self.notation.text
         if isinstance(event, journal.Lied):
             self._lied(process, event)
         elif isinstance(event, journal.Crashed):
@@ -213,49 +229,49 @@ class _Teller:
         return None
 
     def _decision(self, decide: wire.Decide) -> Line:
-        text = self._notation.text
+        text = self.notation.text
         subject = "a no-op" if decide.token is None else text(decide.token)
-        chain = []
         if decide.digest is not None:
-            subject += f" as block {self._notation.value(decide.digest)}"
-            if decide.parent is not None:
-                self._parents[decide.digest] = decide.parent
-                chain = [decide.digest]
-                while chain[-1] in self._parents and len(chain) <= decide.index:
-                    chain.append(self._parents[chain[-1]])
+            subject += f" as block {self.notation.value(decide.digest)}"
+        chain = []
+        if decide.digest is not None and decide.parent is not None:
+            self._parents[decide.digest] = decide.parent
+            chain = [decide.digest]
+            while chain[-1] in self._parents and len(chain) <= decide.index:
+                chain.append(self._parents[chain[-1]])
         names = tuple(map(text, reversed(chain)))
         return Line(action="decide", nodes=(), subject=subject, index=decide.index, chain=names)
 
     def _lied(self, liar: Process, lie: journal.Lied) -> None:
         if lie.false not in self._receivers:
             return
+        self._mention_timer(liar)
         line = self._message_line("lie", lie.false)
+        if lie.true.id != liar.id:
+            line = replace(line, model=_described(lie.true))
         fields = []
         for name, true, false, origin in lie.fields:
             changed = FalseField(
-                name=name, true=self._notation.value(true), false=self._notation.value(false)
+                name=name, true=self.notation.value(true), false=self.notation.value(false)
             )
             if isinstance(origin, Message):
-                source = f"{origin.sender}'s {origin.kind or 'message'}"
-                source += f" of round {origin.round}" * origin.is_labelled
-                fields.append(replace(changed, source=source))
+                fields.append(replace(changed, source=_described(origin)))
             else:
                 fields.append(replace(changed, operation=origin))
-        self._mention_timer(liar)
         self._add(liar, replace(line, fields=tuple(fields)))
         self._line_of[lie.false] = self._last_of[liar.name]
 
     def _losses(self, restart: journal.Restarted) -> tuple[str, ...]:
         if restart.amnesia:
             return ("its whole disk",)
-        value, program = self._notation.value, self._kernel.program
+        value, program = self.notation.value, self._kernel.program
         lost = []
         for write in restart.lost_writes:
             records = [write.data] if isinstance(write, wire.Write) else write.records
             lost += [f"the unsynced record {value(program.document(it))}" for it in records]
         if restart.lost_decisions > 0:
             lost.append(f"the last {restart.lost_decisions} blocks of its ledger")
-        scratch = Notation(self._layout, self._kernel.tokens)
+        scratch = self.notation.scratch()
         before, after = restart.before, restart.after
         changed = [it for it in before if before[it] not in (after.get(it), [], {})]
         changed.sort(key=lambda name: len(scratch.value(before[name])))
@@ -274,14 +290,20 @@ class _Teller:
         for message in draft.messages:
             missed -= {process.id for process in self._receivers[message]} - {message.id}
         nodes = sorted(draft.nodes, key=order)
+        tokens = tuple(draft.tokens[node] for node in nodes if node in draft.tokens)
         return replace(
             draft.line,
             nodes=tuple(nodes),
-            subject=draft.line.subject
-            or ", ".join(self._notation.text(draft.tokens.get(it, "")) for it in nodes),
+            subject=draft.line.subject or ", ".join(tokens),
+            tokens=tokens,
             arrivals=tuple(
                 Arrival(node, tuple(draft.arrivals[node]))
                 for node in sorted(draft.arrivals, key=order)
             ),
             missed=tuple(sorted(missed, key=order)),
         )
+
+
+def _described(message: Message) -> str:
+    of_round = f" of round {message.round}" if message.is_labelled else ""
+    return f"{message.sender}'s {message.kind or 'message'}{of_round}"

@@ -6,6 +6,7 @@ from collections.abc import Collection
 from typing import Final
 
 from chainsim.checks import Check, CheckContext, CheckResult
+from chainsim.checks.base import AtHeight, Text
 from chainsim.checks.safety.agreement import Agreement
 from chainsim.checks.safety.claims import Claims
 from chainsim.checks.safety.elections import OneLeader
@@ -15,7 +16,8 @@ from chainsim.trace.records import Claimed, InvariantTested, Reached, Record
 from consensus.crypto import FastScheme
 from consensus.declaration import LEADER_ELECTED
 from consensus.effects import Claim, Milestone
-from consensus.external import INVALID_DECISION
+from consensus.external import INVALID_DECISION, token_of
+from consensus.messages import NULL_DIGEST
 from consensus.protocol import Parameters
 from consensus.types import Committee, Member
 from scenarios.schema import Scenario, declared
@@ -23,6 +25,12 @@ from scenarios.schema import Scenario, declared
 
 class _Decisions(Agreement):
     """Agreement on decisions, since no block is executed."""
+
+    def _text(self, record: AtHeight) -> Text:
+        """A decision in the words of an account, which can put its names into the arguments."""
+        assert type(record) is Reached
+        what = "a no-op" if record.digest == NULL_DIGEST else token_of(record.digest)
+        return Text("{} as block {}", what, record.cause) if record.cause else Text("{}", what)
 
     def empty(self) -> str:
         return "" if self._decided else "no honest node decided"

@@ -38,6 +38,7 @@ class NodeProgram:
         self._host: Final = Host(protocol)
         self.greeting: Final = self._host.greeting
         self.has_invariant: Final = self._host.has_invariant
+        self.codec: Final = self._host.codec
 
     @contextmanager
     def running(self, progress: Callable[[], int]) -> Iterator[None]:

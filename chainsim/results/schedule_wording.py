@@ -105,11 +105,20 @@ def chains(account: Sequence[Line]) -> list[str]:
 
 def sentence(line: Line) -> str:
     """One line of the account."""
+    return with_blocks(_event(line), line.blocks)
+
+
+def with_blocks(text: str, blocks: Sequence[str]) -> str:
+    """A sentence, followed by the blocks that it names and that have not been shown."""
+    return f"{text} This refers to {'; '.join(blocks)}." if blocks else text
+
+
+def _event(line: Line) -> str:
     nodes, subject = line.nodes, line.subject
     who = _listed(nodes)
     match line.action:
         case "token":
-            return f"{who} {_verb(nodes, 'gets token', 'get the tokens')} {subject}."
+            return _tokens(line)
         case "timer":
             return f'The timer "{subject}" expires at {who}.'
         case "send":
@@ -120,10 +129,15 @@ def sentence(line: Line) -> str:
                 f"{it.node} from {_listed([*dict.fromkeys(it.senders)])}" for it in line.arrivals
             )
             of_round = "" if line.round is None else f" of round {line.round}"
-            return f"The {subject}{of_round} now reaches {'; '.join(heard)}."
+            blocks = f" ({_listed(line.carried)})" if line.carried else ""
+            return f"The {subject}{of_round}{blocks} now reaches {'; '.join(heard)}."
         case "lie":
-            changes = "; ".join(map(_change, line.fields))
-            return f"{who} lies, and sends {subject}{_arrivals(line)}. In it, {changes}."
+            text = f"{who} lies, and sends {subject}{_arrivals(line)}."
+            if line.model:
+                text += f" It is modelled on {line.model}."
+            if line.fields:
+                text += f" In it, {'; '.join(map(_change, line.fields))}."
+            return text
         case "crash":
             return f"{who} {_verb(nodes, 'crashes', 'crash')} before the next action."
         case "restart":
@@ -137,6 +151,18 @@ def sentence(line: Line) -> str:
             return f"{who} {_verb(nodes, 'decides', 'decide')} {subject} at index {line.index}."
         case "note":
             return f"{who} {_verb(nodes, 'notes', 'note')}: {subject}"
+
+
+def _tokens(line: Line) -> str:
+    """Says which node gets which token."""
+    who = _listed(line.nodes)
+    if len(set(line.tokens)) > 1:
+        pairs = zip(line.nodes, line.tokens, strict=True)
+        return "; ".join(f"{node} gets {token}" for node, token in pairs) + "."
+    if line.tokens:
+        return f"{who} {_verb(line.nodes, 'gets', 'get')} token {line.tokens[0]}."
+    # Release 0.9.0 recorded only the subject.
+    return f"{who} {_verb(line.nodes, 'gets token', 'get one token each:')} {line.subject}."
 
 
 def _arrivals(line: Line) -> str:

@@ -9,9 +9,10 @@ from msgspec.structs import replace
 from chainsim import wall_clock
 from chainsim.checks.context import NodeStatus, RunEnd
 from chainsim.exit_codes import ExitCode
-from chainsim.protocol_run.account import account_of
+from chainsim.protocol_run.account import Teller
 from chainsim.protocol_run.run import run_steps
 from chainsim.protocol_run.tracing import trace
+from chainsim.protocol_run.verdict import restated
 from chainsim.results.expectations import Facts, exit_code, properties
 from chainsim.results.history import History
 from chainsim.results.measured import Measured
@@ -37,9 +38,14 @@ class ScheduledRun:
         self.wall_s: Final = wall_clock.seconds_since(start_ns)
         self.error: Final = self._finished.error
         """The protocol's error, if one has ended the run."""
-        self._checks: Final = self._kernel.judge.results()
+        teller = Teller(self._kernel, self._finished.account_length)
+        self._account: Final = teller.lines()
+        self.checks: Final = tuple(
+            restated(check, teller.notation) for check in self._kernel.judge.results()
+        )
+        """The verdicts, in the names of the account."""
         facts = Facts(
-            checks=self._checks,
+            checks=self.checks,
             figures={"height": Measured("height", len(self._kernel.log))},
             receipts=(),
             submissions=(),
@@ -62,7 +68,7 @@ class ScheduledRun:
             first_skipped=finished.skipped[0] + 1 if finished.skipped else None,
             byzantine=self._kernel.byzantine,
             has_decided=finished.has_decided,
-            account=account_of(self._kernel, finished.account_length),
+            account=self._account,
         )
 
     def result(self, recorder: Recorder) -> RunResult:
@@ -76,7 +82,7 @@ class ScheduledRun:
         tables = Tables(
             requests=Requests(rows=(), end_us=kernel.now_us, history=history),
             value_date=ValueDate(day_us=self._scenario.calendar.day),
-            checks=self._checks,
+            checks=self.checks,
             height=len(kernel.log),
             nodes=end.nodes,
             messages=messages,
@@ -91,7 +97,7 @@ class ScheduledRun:
             messages=messages,
             measures=Measures(tables),
             chain=(),
-            checks=self._checks,
+            checks=self.checks,
             expectations=self._expectations,
             exit_code=self.exit_code,
             epochs=((1, committee),),

@@ -8,7 +8,7 @@ from typing import Final
 from chainsim.results import schedule_wording as wording
 from chainsim.results.summary_parts.schedule_values import ScheduleRun
 
-MAX_BRIEF_LINES: Final = 80
+MAX_BRIEF_LINES: Final = 160
 """Outputs other than the timeline leave out an account with more lines."""
 
 

@@ -197,7 +197,8 @@ def _provenance(summary: RunSummary, marks: Marks) -> Iterable[RenderableType]:
         f"{seconds(summary.virtual_time_us)} {_how(summary)}",
         f"digest {summary.digest[:16]}",
     )
-    yield Text("  " + f" {marks.dot} ".join(facts), style="dim")
+    # The seed of a find is not the sweep's seed that found it, and its steps decide the run.
+    yield Text("  " + f" {marks.dot} ".join(facts[1:] if summary.schedule else facts), style="dim")
     if summary.settling_us:
         words = f"went on for {seconds(summary.settling_us)} after its end to settle what was open"
         yield Text(f"  {words}", style="dim")

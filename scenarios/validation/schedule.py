@@ -27,9 +27,9 @@ def schedule_problems(scenario: Scenario) -> Iterator[ScenarioError]:
         return
     for field in ("workload", "faults"):
         if getattr(scenario, field):
-            yield ScenarioError(field, "a run with a schedule has only its steps; remove this")
+            yield ScenarioError(field, "a run with [schedule] has only its steps; remove this")
     if replace(scenario.expect, safety="holds") != Expect():
-        yield ScenarioError("expect", "a run with a schedule judges only safety; remove the rest")
+        yield ScenarioError("expect", "a run with [schedule] judges only safety; remove the rest")
 
     ids = [validator.id for validator in seats(scenario)]
     for id_ in schedule.byzantine:

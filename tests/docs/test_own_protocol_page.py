@@ -83,7 +83,7 @@ def test_the_fixed_protocol_passes_the_last_sweep(tmp_path: Path) -> None:
     (tmp_path / "paxos.py").write_text(PAXOS)
     (tmp_path / "test_paxos.py").write_text(FIX + INVARIANTS)
     [sweep] = (line for line in shell_lines(PAGE) if "test_paxos:Checked" in line)
-    assert "nothing found in 100 runs" in Session(tmp_path).run(sweep)
+    assert "nothing found in 100 seeds" in Session(tmp_path).run(sweep)
 
 
 @pytest.mark.acceptance

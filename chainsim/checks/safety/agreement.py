@@ -105,7 +105,7 @@ class Agreement(Check):
             )
             self.fail_at(record, fork + ": a fork", category="batch")
 
-    def _text(self, record: AtHeight) -> str:
+    def _text(self, record: AtHeight) -> Words:
         if (record.node, record.sequence) in self._invented:
             return "a token that was never submitted"
         if type(record) is Executed:

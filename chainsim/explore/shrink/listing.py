@@ -7,7 +7,9 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from msgspec import inspect
+from msgspec.structs import replace
 
+from chainsim.explore.sweep.outcome import Found
 from chainsim.runs.schedule_run import ScheduledRun
 from chainsim.terminal.account import account_lines, is_brief
 from chainsim.text.amounts import Units, scenario_units
@@ -38,6 +40,15 @@ def remaining_lines(scenario: Scenario) -> list[str]:
         if rows:
             lines += [f"Remaining {title}:", *(f"  {row}" for row in rows)]
     return lines
+
+
+def as_told(failure: Found, scenario: Scenario) -> Found:
+    """A scenario's failure, with the names of its account if the protocol runs alone."""
+    if scenario.schedule is not None and failure.kind == "safety":
+        for check in ScheduledRun(scenario).checks:
+            if check.name == failure.check and not check.ok:
+                return replace(failure, detail=check.detail)
+    return failure
 
 
 def fault_lines(scenario: Scenario) -> list[str]:

@@ -14,13 +14,13 @@ from chainsim.protocol_run.run import Finished, run_steps
 from chainsim.protocol_run.turns import is_node
 from consensus.protocol import find_protocol
 
-TRACED_SEEDS: Final = 8
+TRACED_SEEDS: Final = 10
 """One seed in this many has its first runs traced."""
-TRACED_EVENTS: Final = 4_000
+TRACED_EVENTS: Final = 2_500
 """The maximum number of events that such a seed traces."""
 
 
-class Reach(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
+class Reach(msgspec.Struct, frozen=True, kw_only=True):
     """The extent of some runs of the protocol alone."""
 
     runs_by_size: dict[int, int] = {}
@@ -60,25 +60,19 @@ class Survey:
     """Collects the ``Reach`` of one seed's runs."""
 
     def __init__(self, seed: int) -> None:
-        self._sizes: Final[Counter[int]] = Counter()
-        self._rounds: Final[Counter[int]] = Counter()
-        self._decided = 0
+        self._reach = Reach()
         self._lines: NodeLines | None = None
-        self._traced = 0
         self._events_left = TRACED_EVENTS if seed % TRACED_SEEDS == 0 else 0
 
     def add(self, finished: Finished) -> None:
         kernel = finished.kernel
-        self._sizes[len(kernel.ids)] += 1
-        if kernel.log:
-            self._decided += 1
-        rounds = [
-            message.round
-            for message in kernel.sent
-            if message.is_labelled and message.id not in kernel.byzantine
-        ]
-        if rounds:
-            self._rounds[max(rounds)] += 1
+        liars = kernel.byzantine
+        rounds = [it.round for it in kernel.sent if it.is_labelled and it.id not in liars]
+        self._reach += Reach(
+            runs_by_size={len(kernel.ids): 1},
+            decided=1 if kernel.log else 0,
+            runs_by_round={max(rounds): 1} if rounds else {},
+        )
         has_passed = finished.error is None and not kernel.judge.has_failed
         if has_passed and kernel.work <= self._events_left and is_node(kernel):
             self._events_left -= kernel.work
@@ -87,18 +81,11 @@ class Survey:
     def _trace(self, kernel: Kernel) -> None:
         """Repeat a run under the tracer. So the search is not slowed or changed, and a line that
         only a trial on a copy of a node has reached doesn't count."""
-        if self._lines is None:
-            node_class = find_protocol(kernel.scenario.consensus.protocol)
-            assert isinstance(node_class, type)
-            self._lines = NodeLines(node_class)
+        node_class = find_protocol(kernel.scenario.consensus.protocol)
+        assert isinstance(node_class, type)
+        self._lines = self._lines or NodeLines(node_class)
         if self._lines.trace(lambda: run_steps(scenario_of(kernel), recovers=False)):
-            self._traced += 1
+            self._reach += Reach(traced=1, unexecuted=self._lines.unexecuted())
 
     def reach(self) -> Reach:
-        return Reach(
-            runs_by_size=dict(self._sizes),
-            decided=self._decided,
-            runs_by_round=dict(self._rounds),
-            traced=self._traced,
-            unexecuted=self._lines.unexecuted() if self._lines and self._traced else {},
-        )
+        return self._reach

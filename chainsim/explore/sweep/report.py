@@ -17,6 +17,8 @@ from chainsim.explore.sweep.effect import Effect
 from chainsim.explore.sweep.failures import Group
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.outcome import ALONE, PROPERTY_KINDS, property_kinds
+from chainsim.explore.sweep.reach import Reach
+from chainsim.explore.sweep.reach_wording import NO_CLAIMS, NO_PIPE_CLAIMS, NO_ROUNDS, reach_lines
 from chainsim.explore.sweep.runner import LATE_LISTED, Sweep, rounded_rate
 from chainsim.explore.sweep.strategies import STRATEGIES
 from chainsim.explore.sweep.untried import (
@@ -30,6 +32,8 @@ from chainsim.explore.sweep.worst import Worst, worst_lines
 from chainsim.terminal.layout import grid
 from chainsim.terminal.stall import observations
 from chainsim.text.quantities import plural
+from consensus.claims import RULES
+from consensus.external import command_of
 from scenarios.schema import declared
 
 GROUPS_SHOWN = 12
@@ -45,6 +49,7 @@ class SweepReport(msgspec.Struct, frozen=True, kw_only=True):
     """``--vary``: PATH -> the value of this row."""
     first_seed: int
     runs: int
+    """The number of finished seeds. A seed may make several runs."""
     failures: int
     exit_code: int
     digest: str
@@ -62,7 +67,7 @@ class SweepReport(msgspec.Struct, frozen=True, kw_only=True):
     deliveries_per_s: int
     wall_s: float
     resumed: int
-    """Runs taken from the journal of an earlier sweep."""
+    """Seeds taken from the journal of an earlier sweep."""
     interrupted: bool
     states: int = 0
     """Different protocol states reached; counted by ``coverage`` only."""
@@ -118,6 +123,10 @@ class SweepReport(msgspec.Struct, frozen=True, kw_only=True):
     """The number of handlers that ran in them."""
     nothing_decided: bool = False
     """Whether no run decided anything and none failed, so that the sweep has tested nothing."""
+    reach: Reach | None = None
+    """How far the runs of the protocol alone got; None if there were none, or none recorded it."""
+    is_piped: bool = False
+    """Whether the protocol is an external command."""
 
     @property
     def title(self) -> str:
@@ -176,6 +185,8 @@ def report(job: Job, first_seed: int, varied: dict[str, str], found: Sweep) -> S
         strategies_not_tried=strategies_not_tried(job, found),
         never_claimed=never_claimed(job, found),
         attacks_not_made=attacks_not_made(job, found),
+        reach=found.reach if found.reach.runs else None,
+        is_piped=command_of(job.base.consensus.protocol) is not None,
     )
 
 
@@ -235,7 +246,7 @@ def _varied_grid(paths: Sequence[str], *figures: str) -> Table:
 def _table(reports: Sequence[SweepReport]) -> Table:
     """One row for each combination of ``--vary``."""
     paths = tuple(reports[0].varied)
-    table = _varied_grid(paths, ">runs", ">failures", ">view changes", ">stalls", ">seeds/s")
+    table = _varied_grid(paths, ">seeds", ">failures", ">view changes", ">stalls", ">seeds/s")
     for one in reports:
         stalls = one.failures_by_kind.get("liveness", 0)
         table.add_row(
@@ -252,7 +263,7 @@ def _table(reports: Sequence[SweepReport]) -> Table:
 def _worst_table(reports: Sequence[SweepReport]) -> Table:
     """The figure without an attack and under the worst one, for each combination of ``--vary``."""
     table = _varied_grid(
-        tuple(reports[0].varied), ">runs", ">failures", ">no attack", ">worst found"
+        tuple(reports[0].varied), ">seeds", ">failures", ">no attack", ">worst found"
     )
     for one in reports:
         assert one.worst is not None
@@ -299,6 +310,9 @@ def _scope(one: SweepReport) -> Iterator[Text]:
     if one.strategies and STRATEGIES[one.strategy].mixes:
         counts = ", ".join(f"{name} {seeds:,}" for name, seeds in one.strategies.items())
         yield Text(f"  seeds by strategy: {counts}", style="dim")
+    if not one.failures:
+        lines = reach_lines(one.reach or Reach(), one.schedules, is_node=not one.is_piped)
+        yield from (Text(f"  {line}") for line in lines)
     yield from (Text(f"  {caveat}", style="yellow") for caveat in caveats(one))
 
 
@@ -318,7 +332,7 @@ def caveats(one: SweepReport) -> Iterator[str]:
     if one.late:
         seeds = ", ".join(map(str, one.late_seeds)) + (" …" * (one.late > len(one.late_seeds)))
         yield (
-            f"late: {one.late:,} of {one.runs:,} runs miss expect.within under the added faults "
+            f"late: {one.late:,} of {one.runs:,} seeds miss expect.within under the added faults "
             f"(seeds {seeds}); a failure only with --fail-late"
         )
     for name in one.not_judged:
@@ -326,18 +340,16 @@ def caveats(one: SweepReport) -> Iterator[str]:
     if idle := [kind for kind, runs in one.unjudged_by_kind.items() if runs == one.runs]:
         yield f"not judged in any run: {', '.join(idle)}"
     if one.worst and one.worst.unknown:
-        runs = plural(one.worst.unknown, "run")
+        runs = plural(one.worst.unknown, "seed")
         yield f"not ranked: {runs} whose {one.worst.metric} is unknown, and may be worse"
     if one.strategies_not_tried and one.runs:
         yield f"strategies not tried: {', '.join(one.strategies_not_tried)}"
     for attack, reason in one.attacks_not_made.items() if one.runs else ():
         yield f"not tested: {attack}, because {reason}"
-    if one.never_claimed:
-        rules = ", ".join(one.never_claimed)
-        yield (
-            f"kinds of claim that no run reached: {rules}; if the protocol has such claims, they "
-            "were not tested (docs/reference/claims.md)"
-        )
+    if one.reach and not one.reach.runs_by_round and not one.failures:
+        yield NO_ROUNDS
+    if len(one.never_claimed) == len(RULES) and not one.failures:
+        yield NO_PIPE_CLAIMS if one.is_piped else NO_CLAIMS
     if one.never_seen and one.runs:
         yield f"never seen: {_listed(one.never_seen)}: not tested by this sweep"
     if one.excluded_features:
@@ -345,8 +357,8 @@ def caveats(one: SweepReport) -> Iterator[str]:
     if undecided := one.undecided_seeds:
         saved = f"; saved: {', '.join(one.undecided_runs)}" if one.undecided_runs else ""
         yield (
-            f"liveness is not judged in {len(undecided):,} of {one.runs:,} runs, which ended with "
-            f"open requests, at the cap on messages or where no bound applies "
+            f"liveness is not judged in {len(undecided):,} of {one.runs:,} seeds, whose runs "
+            f"ended with open requests, at the cap on messages or where no bound applies "
             f"({_seeds(undecided)}){saved}"
         )
 
@@ -382,16 +394,16 @@ def _verdict(one: SweepReport) -> Text:
     seeds = f"seeds {one.first_seed} to {last}" if one.runs else "no seeds"
     head = f"{one.title}, {one.strategy}, {seeds}: "
     if one.failures:
-        return Text(head + f"{one.failures:,} of {one.runs:,} runs fail", style="bold red")
+        return Text(head + f"{one.failures:,} of {one.runs:,} seeds fail", style="bold red")
     nothing = "no violation" if one.worst else "nothing found"
     if one.interrupted:
         return Text(f"{head}interrupted; {nothing} so far", style="yellow")
     if not one.runs:
         return Text(f"{head}the time was up before a seed finished", style="bold yellow")
     if one.nothing_decided:
-        idle = f"no honest validator decided anything in {plural(one.runs, 'run')}"
+        idle = f"no honest validator decided anything in {plural(one.runs, 'seed')}"
         return Text(f"{head}{idle}, so safety is not tested", style="bold yellow")
-    head += f"{nothing} in {one.runs:,} runs"
+    head += f"{nothing} in {plural(one.runs, 'seed')}"
     if undecided := len(one.undecided_seeds):
         return Text(
             f"{head}, but {undecided:,} ended with open requests and no verdict", "bold yellow"
@@ -401,7 +413,7 @@ def _verdict(one: SweepReport) -> Text:
 
 def _failure(group: Group) -> Iterator[RenderableType]:
     """A group's heading, then the message and facts of its shrunk run, or else of its first."""
-    runs = f" in {plural(group.count, 'run')}, first with seed {group.seed} ({group.conditions})"
+    runs = f" in {plural(group.count, 'seed')}, first with seed {group.seed} ({group.conditions})"
     yield Text.assemble("\n", (group.title, "red"), runs)
     shown = group.shrunk_failure or group
     label = "After shrinking: " if group.shrunk_failure else ""
@@ -414,7 +426,7 @@ def _speed(one: SweepReport) -> str:
     rate = f"{one.seeds_per_s:,} seeds/s," if one.runs > one.resumed else "no new seeds; earlier"
     text = f"{rate} {one.seeds_per_core_s:,} per core and second"
     if STRATEGIES[one.strategy].has_network:
-        text += f"; median {one.median_deliveries:,} deliveries a run"
+        text += f"; median {one.median_deliveries:,} deliveries a seed"
         text += f", {one.deliveries_per_s:,} a second"
     if one.ledger_runs:
         text += f"; {one.ledger_transactions:,} transactions in {plural(one.ledger_runs, 'run')}"
@@ -429,5 +441,5 @@ def _speed(one: SweepReport) -> str:
     if one.states:
         text += f"; {one.states:,} protocol states"
     if one.resumed:
-        text += f"; {plural(one.resumed, 'run')} taken from the journal"
+        text += f"; {plural(one.resumed, 'seed')} taken from the journal"
     return f"{text}; digest {one.digest[:16]}"

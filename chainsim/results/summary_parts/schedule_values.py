@@ -48,6 +48,14 @@ class Line(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """The writes, decisions and attributes that a restart has lost."""
     chain: tuple[str, ...] = ()
     """For a decision with a known parent: its block and that block's ancestors, oldest first."""
+    tokens: tuple[str, ...] = ()
+    """The token that each of the nodes gets."""
+    model: str = ""
+    """For a lie: the message of another validator that the liar has copied in its own name."""
+    carried: tuple[str, ...] = ()
+    """For a late arrival: the names of the blocks in the message."""
+    blocks: tuple[str, ...] = ()
+    """The content of each block that the line names, and that no line has shown so far."""
 
 
 class UnknownName(msgspec.Struct, frozen=True):

@@ -35,7 +35,7 @@ def base(tmp_path: Path) -> str:
 def test_a_clean_sweep_exits_0_and_lists_unseen_events(chainsim: Chainsim, base: str) -> None:
     done = chainsim("explore", base, "--seeds", "4", "--kinds", "partition")
     assert done.returncode == 0
-    assert "nothing found in 4 runs" in done.stdout
+    assert "nothing found in 4 seeds" in done.stdout
     assert "crash, restart: not tested by this sweep" in " ".join(done.stdout.split())
     assert "per core and second" in " ".join(done.stdout.split())
     assert not [path for path in Path("runs").iterdir() if not path.name.startswith(".")]

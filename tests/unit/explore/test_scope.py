@@ -77,8 +77,7 @@ def test_byzantine_child_gets_all_strategies_early_and_its_missing_claims_are_na
     missing = reported(own, chunk).never_claimed
     assert "at-most" in missing
     assert "same" not in missing
-    unreached = f"no run reached: {', '.join(missing)}; if the protocol has such claims"
-    assert any(unreached in line for line in caveats(reported(own, chunk)))
+    assert not any("made no claim" in line for line in caveats(reported(own, chunk)))
     older = reported(own, replace(chunk, strategies={}, coverage={}))
     assert older.never_claimed == older.strategies_not_tried == ()
 

@@ -40,7 +40,7 @@ def test_only_the_sweep_without_a_decision_fails_and_skips_safety(chainsim):
     for resume in ((), ("--resume",)):
         done = chainsim(*asked, *resume, "--junit", "out.xml", COLUMNS="300")
         assert done.returncode == 1
-        assert done.stdout.count("no honest validator decided anything in 1 run") == 1
+        assert done.stdout.count("no honest validator decided anything in 1 seed") == 1
         idle, paxos = (
             {case.get("name"): [verdict.tag for verdict in case] for case in suite.iter("testcase")}
             for suite in ElementTree.parse("out.xml").getroot()

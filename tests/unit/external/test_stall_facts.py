@@ -183,7 +183,7 @@ def test_a_sweep_prints_the_facts_of_its_first_stall(tmp_path: Path) -> None:
     command = [sys.executable, "-m", "chainsim", "explore", str(tmp_path / "facts.toml")]
     command += ["--exec", child, "--seeds=1", "--jobs=1", "--no-shrink", f"--out={tmp_path}"]
     output = subprocess.run(command, capture_output=True, text=True, check=False).stdout
-    assert "in 1 run, first with seed 0" in output
+    assert "in 1 seed, first with seed 0" in output
     assert "poll: at v1, v2, v3 it keeps firing" in output
     done = subprocess.run([*command, "--json"], capture_output=True, check=False)
     [sweep] = json.loads(done.stdout)["sweeps"]

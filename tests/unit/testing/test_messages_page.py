@@ -51,7 +51,7 @@ def test_explore_finds_the_safety_bug_of_the_impatient_protocol(chainsim: Chains
     done = chainsim(*shlex.split(line)[1:], COLUMNS="100")
     assert done.returncode == 3, done.stderr
     pytest.LineMatcher(done.stdout.splitlines()).fnmatch_lines(
-        patterns(RELEASED["impatient_output"])
+        patterns(RELEASED["impatient_output"].replace("runs fail", "seeds fail"))
     )
     (path,) = Path("runs").glob("*/smallest.toml")
     assert load(f"./{path.as_posix()}").consensus.protocol == "impatient:Impatient"

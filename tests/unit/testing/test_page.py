@@ -68,7 +68,9 @@ def test_guide_explore_command_shrinks_the_fork_to_a_scenario_that_pbft_passes(
     line = RELEASED["sweep"]
     done = chainsim(*shlex.split(line)[1:], COLUMNS="100")
     assert done.returncode == 3, done.stderr
-    pytest.LineMatcher(done.stdout.splitlines()).fnmatch_lines(patterns(RELEASED["sweep_output"]))
+    pytest.LineMatcher(done.stdout.splitlines()).fnmatch_lines(
+        patterns(RELEASED["sweep_output"].replace("runs fail", "seeds fail"))
+    )
     (path,) = Path("runs").glob("*/smallest.toml")
     small = load(f"./{path.as_posix()}")
     assert [found.check for found in run_scenario(small).found][:1] == ["agreement"]
