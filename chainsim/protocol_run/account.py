@@ -89,9 +89,9 @@ class Teller:
             elif isinstance(event, journal.Offered):
                 self._mention_timer(process)
                 draft = self._add(process, Line(action="token", nodes=()))
-                draft.tokens[process.name] = self.notation.text(event.token)
+                draft.tokens[process.name] = event.token
             elif line := self._other_line(process, event):
-                self._tell(process, line)
+                self._tell(process, replace(line, blocks=self.notation.definitions()))
         for process in self._kernel.processes.values():
             self._mention_timer(process)
         return tuple(map(self._finished, self._drafts))
@@ -139,7 +139,7 @@ class Teller:
 
     def _add(self, process: Process, line: Line) -> _Draft:
         """Put a process's action into an equal line if the order allows it, or else a new one."""
-        line = replace(line, blocks=self.notation.definitions())
+        line = replace(line, blocks=line.blocks + self.notation.definitions())
         number = self._last_alike.get(line, -1)
         if number < self._last_of[process.name] or process.name in self._drafts[number].nodes:
             number = self._last_alike[line] = len(self._drafts)
@@ -290,7 +290,7 @@ class Teller:
         for message in draft.messages:
             missed -= {process.id for process in self._receivers[message]} - {message.id}
         nodes = sorted(draft.nodes, key=order)
-        tokens = tuple(draft.tokens[node] for node in nodes if node in draft.tokens)
+        tokens = tuple(self.notation.text(draft.tokens[it]) for it in nodes if it in draft.tokens)
         return replace(
             draft.line,
             nodes=tuple(nodes),

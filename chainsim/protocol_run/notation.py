@@ -73,7 +73,7 @@ class Notation:
                 texts.append(self._block(id_, self._blocks.contents[id_][0]))
         return tuple(texts)
 
-    def _block(self, id_: str, block: dict[str, Any], kind: str = "") -> str:
+    def _block(self, id_: str, block: Any, kind: str = "") -> str:
         """A block; ``kind`` is that of the message if the block is a whole message."""
         name = self.text(id_)
         if id_ in self._written and len(self._blocks.contents[id_]) == 1:

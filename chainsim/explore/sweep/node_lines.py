@@ -29,7 +29,7 @@ class NodeLines:
         self._files: Final = {code.co_filename for code in self._lines_of}
 
     def _add(self, member: Any, is_overridden: bool) -> None:
-        function = inspect.unwrap(member.fget if isinstance(member, property) else member)
+        function = inspect.unwrap(getattr(member, "fget", member))
         if not inspect.isfunction(function):
             return
         outer = function.__code__

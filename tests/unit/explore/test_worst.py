@@ -101,7 +101,7 @@ def test_lower_bounds_and_unknown_figures_are_marked(chainsim: Chainsim) -> None
     assert attack["effect"]["at_least"]
     assert attack["effect"]["text"].startswith("at least ")
     text = chainsim("explore", "./base.toml", "--worst", "finality_mean", *options).stdout
-    assert "not ranked: 1 run whose finality_mean is unknown" in text
+    assert "not ranked: 1 seed whose finality_mean is unknown" in text
 
 
 @pytest.mark.slow
