@@ -6,6 +6,7 @@ Their folders have a scenario and a summary, but neither a trace nor a chain.
 from __future__ import annotations
 
 import json
+import re
 import shutil
 from pathlib import Path
 
@@ -73,7 +74,9 @@ def test_a_stored_find_passes_and_decides_with_the_repaired_protocol(file: Path)
 def test_stored_steps_of_a_byzantine_node_and_a_slow_disk_have_their_recorded_effects() -> None:
     recorded = dict(flat(recorded_summary(LIE_AND_TWIN)["schedule"]))
     summary = api.run(str(LIE_AND_TWIN / "scenario.toml")).summary
-    repeated = dict(flat(json.loads(msgspec.json.encode(summary.schedule))))
+    # That release wrote a block without its name.
+    text = re.sub(rb"Block h\d+\(", b"Block(", msgspec.json.encode(summary.schedule))
+    repeated = dict(flat(json.loads(text)))
     assert summary.exit_code == ExitCode.OK
     assert {path: repeated.get(path) for path in recorded} == recorded
 
