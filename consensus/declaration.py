@@ -165,6 +165,12 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     shows_messages = shows_timers = shows_checkpoints = shows_votes
 
     @property
+    def is_hosted(self) -> bool:
+        """Whether the protocol is a ``Node`` or an external program. Such a protocol chooses its
+        own time-outs, and need not have leaders."""
+        return False
+
+    @property
     def elects(self) -> bool:
         """Whether the protocol may report ``LEADER_ELECTED``."""
         return self.opaque or self.fault_model == "crash" or LEADER_ELECTED in self.milestones

@@ -185,13 +185,21 @@ def name_of(
     return f"exec+{fault_model}+{links}{progress}{needs}:{command}"
 
 
+class HostedDeclaration(OpaqueDeclaration, frozen=True, kw_only=True, dict=True):
+    """Declares a ``Node`` or an external program."""
+
+    @property
+    def is_hosted(self) -> bool:
+        return True
+
+
 @cache
 def declaration_in(name: str) -> Declaration | None:
     """The declaration stored in an external protocol's name; None if the name has none."""
     found = _NAME.fullmatch(name)
     if found is None or found[1] is None:
         return None
-    return OpaqueDeclaration(
+    return HostedDeclaration(
         fault_model="crash" if found[1] == "crash" else "byzantine",
         links="ordered" if found[2] == "ordered" else "datagram",
         progress_us=int(found[3] or 0),

@@ -14,11 +14,13 @@ class LeaderTimeout(NamedTuple):
     length_us: int
     setting: str
     """The path of the scenario setting from which the time-out derives."""
+    is_known: bool = True
+    """False if the protocol chooses its own time-outs, so that the length is only a guess."""
 
     def outlasted_by(self, round_trip_us: int, fsync_us: int) -> Literal["", "round-trip", "disk"]:
         """Whether a vote (a round trip and two fsyncs) takes longer than this time-out. Return the
-        main cause, "round-trip" or "disk", or "" if the vote is fast enough."""
-        if round_trip_us + 2 * fsync_us < self.length_us:
+        main cause, "round-trip" or "disk", or "" if the vote is not known to be too slow."""
+        if not self.is_known or round_trip_us + 2 * fsync_us < self.length_us:
             return ""
         return "disk" if round_trip_us < min(self.length_us, 2 * fsync_us) else "round-trip"
 
@@ -29,5 +31,5 @@ def leader_timeout(protocol: Declaration, parameters: Parameters) -> LeaderTimeo
     request = LeaderTimeout(parameters.request_timeout_us, "consensus.request_timeout")
     change = LeaderTimeout(parameters.view_change_timeout_us, "consensus.view_change_timeout")
     if protocol.opaque:
-        return change._replace(length_us=change.length_us // 2)
+        return change._replace(length_us=change.length_us // 2, is_known=not protocol.is_hosted)
     return request if protocol.rounds else min(request, change)

@@ -437,7 +437,7 @@ METRICS: Final[dict[str, Metric]] = {
     "dvp_settled": Metric("count", "settled deliveries versus payment", lower_is_worse=True),
     "reverted_blocks": Metric(
         "count",
-        "final blocks that were replaced; must be 0",
+        "conflicts with a final block, as found by the check agreement; must be 0",
         field="settlement.market.reverted_blocks",
     ),
     "half_settled_dvps": Metric(

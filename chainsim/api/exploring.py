@@ -164,6 +164,11 @@ def _resumption_notice(journal: Journal, job: Job, plan: Plan, title: str) -> st
             "The remaining seeds may be drawn differently than in that version. "
             f"To run all seeds with version {__version__}, leave out --resume."
         )
+    if any(plan.first <= seed < plan.last for seed in journal.failed_seeds):
+        return (
+            f"All seeds of {title} run again. The saved batches had failures, and --resume "
+            "repeats those in case the protocol has been fixed."
+        )
     if not journal.is_new:
         reason = "its journal has no result for this range of seeds"
     elif others := namesakes(plan.out, job):

@@ -175,7 +175,7 @@ def _findings(report: SweepReport, kind: str) -> str:
 
 def _group(group: Group) -> str:
     place = group.repeat or group.shrunk or group.run_dir
-    saved = f" ({place})" if place else ""
+    saved = f" ({place})" if place and not group.is_mismatch else ""
     return f"seed {group.seed} violates {group.check}: {group.detail}{saved}"
 
 

@@ -107,7 +107,8 @@ class Run(Outcome):
         self.digest: Final = summary.digest
         self.fork: Final = summary.fork or None
         """The branches, their differences and the culprits if the ledger forked; else None. A run
-        stored by release 0.9.0 or earlier has None even then."""
+        of the protocol alone has no ledger, and so has None even after conflicting decisions. So
+        does a run stored by release 0.9.0 or earlier."""
         self.exit_code = ExitCode(summary.exit_code)
         self.verdict = full_verdict(summary)
         self.failures = tuple(complaints(summary, scenario.expect))

@@ -86,6 +86,7 @@ def _show_account(folder: Path) -> int:
     summary = read_summary(folder)
     if not summary.schedule:
         raise Refused(f"{folder} has no account of its steps; run its scenario.toml again")
+    output.note("This is the recorded account. To try the current code, run its scenario.toml.")
     width = output.console().width
     lines = account_lines(summary.schedule, width)
     if first := summary.first_violation:

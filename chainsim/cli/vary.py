@@ -309,6 +309,8 @@ def _show(rows: Sequence[Row], answer: Capacity | None) -> None:
         console.print("at least: a lower bound, because requests were still pending", style="dim")
     for fault, runs in Counter(fault for row in rows for fault in set(row.idle)).items():
         console.print(f"did nothing in {runs} of {len(rows)} runs: {fault}", style="yellow")
+    for warning, runs in Counter(warning for row in rows for warning in row.warnings).items():
+        console.print(Text(f"warning in {runs} of {len(rows)} runs: {warning}", style="yellow"))
     if answer is not None:
         console.print(f"\n{answer.verdict}", style="bold")
         details = layout.grid("", "", header=False)

@@ -97,6 +97,8 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     """The result of the market alone, if this full run confirms a screened one."""
     halt_us: int = 0
     """The longest time for which the network served no one; an estimate in a screened run."""
+    warnings: tuple[str, ...] = ()
+    """Warnings that the steps of a schedule name what the protocol doesn't have."""
 
     @property
     def is_screened(self) -> bool:
@@ -214,7 +216,7 @@ def _row_of_steps(scenario: Scenario, point: Point) -> Row:
     result = run.result(Recorder())
     steps, outcome = result.schedule, outcome_of(result)
     assert steps
-    skipped = f"{steps.skipped:,} of {plural(steps.steps, 'step')} (impossible with these settings)"
+    skipped = f"{steps.skipped:,} of {plural(steps.steps, 'step')} (skipped as impossible)"
     return Row(
         point=point,
         seed=scenario.seed,
@@ -227,6 +229,7 @@ def _row_of_steps(scenario: Scenario, point: Point) -> Row:
         sent_per_hour=None,
         final_per_hour=None,
         failures=tuple(complaints(result, scenario.expect)),
+        warnings=result.warnings,
     )
 
 

@@ -291,6 +291,8 @@ class History:
             views.append((record.at_us, record.view, True))
 
     def _on_message(self, record: Signed) -> None:
+        if self.protocol.is_hosted and not self.elected:
+            return  # nothing shows that the rounds in its messages are the terms of leaders
         if record.view > 1 and self.is_honest(record.node):
             self.terms.setdefault(record.view, record.at_us)
 

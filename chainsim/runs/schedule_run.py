@@ -108,4 +108,4 @@ class ScheduledRun:
     def _status(self, id_: str) -> NodeStatus:
         process = self._kernel.processes[id_]
         is_up = process.instance is not None
-        return NodeStatus(up=is_up, view=process.round, active=True, executed=process.decided)
+        return NodeStatus(up=is_up, view=process.term, active=True, executed=process.decided)

@@ -20,6 +20,10 @@ from chainsim.explore.sweep.outcome import Found, Outcome
 CHECK: Final = "determinism"
 """The check name reported when two runs of one seed have different digests."""
 DETAIL: Final = "run a second time, in another process, the seed gave another digest"
+ADVICE: Final = (
+    "Look for loops over sets, clocks, unseeded randomness and state that runs share. "
+    "Then repeat this sweep with --twice."
+)
 
 
 class Twice(Executor):

@@ -8,6 +8,7 @@ from collections.abc import Iterable
 import msgspec
 
 from chainsim.checks.base import Stall
+from chainsim.explore.sweep import determinism
 from chainsim.explore.sweep.outcome import SEVERITY, Found, Outcome
 
 
@@ -48,8 +49,16 @@ class Group(msgspec.Struct, kw_only=True):
         return f"{self.check}: {self.category}" if has_category else self.check
 
     @property
+    def is_mismatch(self) -> bool:
+        """Whether two executions of a seed differed. No single run shows that, so none can be
+        shrunk, and the run in ``run_dir`` need not be the one that differed."""
+        return self.check == determinism.CHECK
+
+    @property
     def conditions(self) -> str:
         """The faults of its first failure, in words."""
+        if self.is_mismatch:
+            return "run twice"
         return "ledger alone" if self.ledger_only else ", ".join(self.faults) or "no faults"
 
 

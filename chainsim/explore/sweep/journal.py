@@ -109,6 +109,8 @@ class Journal:
         """The version of chainsim that began the journal."""
         self._resumes: Final = resume
         self._done: dict[tuple[int, int], Chunk] = {}
+        self.failed_seeds: Final[set[int]] = set()
+        """The failing seeds of the saved results that are left out, so that they run again."""
         try:
             self._file: Final = JournalFile(folder)
             saved = self._file.header(Header)
@@ -175,7 +177,9 @@ class Journal:
             self.changed = "schema"
         for line in () if self.changed else self._file.entries(Line):
             if self._header.program and line.chunk.failures:
-                continue  # it may have been fixed in a file that the digest doesn't cover
+                # The failure may have been fixed in a file that the digest doesn't cover.
+                self.failed_seeds.update(line.chunk.failing)
+                continue
             if line.format == FORMAT or (line.count > 1 and not line.chunk.failures):
                 self._done[line.chunk.first, line.count] = line.chunk
 

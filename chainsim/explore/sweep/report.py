@@ -13,6 +13,7 @@ from rich.text import Text
 
 from chainsim.checks import SPECIFICATION
 from chainsim.exit_codes import ExitCode, decisive
+from chainsim.explore.sweep import determinism
 from chainsim.explore.sweep.effect import Effect
 from chainsim.explore.sweep.failures import Group
 from chainsim.explore.sweep.job import Job
@@ -280,6 +281,9 @@ def _sweep(one: SweepReport, program: str, flag: str) -> RenderableType:
         lines.append(Text(f"  Aborted: {one.lost}. {kept}", style="bold red"))
     for group in one.groups[:GROUPS_SHOWN]:
         lines += _failure(group)
+        if group.is_mismatch:
+            lines.append(Text(f"  {determinism.ADVICE}", style="dim"))
+            continue
         if group.repeat:
             where = " on the ledger alone" if group.ledger_only else ""
             lines.append(_unbroken(f"  repeat it{where}: {group.repeat}"))

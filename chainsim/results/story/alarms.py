@@ -131,7 +131,7 @@ def _broken(summary: RunSummary) -> list[str]:
     for name in sorted(failed, key=[*BROKEN, *failed].index):
         kind = failed[name].kind
         if kind == "liveness":
-            found.setdefault(kind, BROKEN.get(name) or _stall(failed.values()))
+            found.setdefault(kind, BROKEN.get(name) or _stall(summary, failed.values()))
         elif kind != "coverage":
             found.setdefault(kind, BROKEN.get(name, f"the ledger broke the rule {name}"))
     if "client-history" in failed and not _has_forked(summary):
@@ -169,8 +169,11 @@ def has_only_false_receipts(summary: RunSummary) -> bool:
     )
 
 
-def _stall(failed: Iterable[CheckLine]) -> str:
+def _stall(summary: RunSummary, failed: Iterable[CheckLine]) -> str:
     categories = {category for check in failed for category in check.categories}
+    if "livelock" in categories and not (summary.view_changes or summary.view_changes_attempted):
+        # Rounds have passed, but nothing shows that the protocol has leaders.
+        categories = categories - {"livelock"} | {"deadlock"}
     grave = [words for category, words in STALLS.items() if category in categories]
     return grave[0] if grave else "the network did not serve all users in time"
 

@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 from msgspec.structs import replace
+from rich.console import Console
 
 from chainsim.explore.mutants import Planted
 from chainsim.explore.sweep.chunks import CHUNK, Chunk, run_chunk
@@ -16,7 +17,7 @@ from chainsim.explore.sweep.executors import opened
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.journal import job_digest
 from chainsim.explore.sweep.pools import Here
-from chainsim.explore.sweep.report import report
+from chainsim.explore.sweep.report import _sweep, report
 from chainsim.explore.sweep.runner import Sweep, sweep
 from tests.cases import sized
 from tests.unit.cli.conftest import Chainsim
@@ -115,3 +116,20 @@ def test_explore_twice_passes_correct_code_with_an_unchanged_digest(
     assert (once.returncode, twice.returncode) == (0, 0), twice.stderr
     digests = [json.loads(done.stdout)["sweeps"][0]["digest"] for done in (once, twice)]
     assert digests[0] == digests[1]
+
+
+def test_a_digest_mismatch_is_not_offered_for_shrinking_and_names_no_faults() -> None:
+    passed = Chunk(
+        first=0, runs=1, failures=0, outcomes=(), failing=(), digest="", coverage={}, deliveries=0,
+        deliveries_by_bucket={}, busy_ns=0, digests=("one",),
+    )  # fmt: skip
+    found = Sweep()
+    found.merge(compared(passed, replace(passed, digests=("another",))))
+    done = report(a_job(), 0, {}, found)
+    done.groups[0].run_dir = "runs/timed"
+    console = Console(width=200)
+    with console.capture() as printed:
+        console.print(_sweep(done, "chainsim", ""))
+    assert "first with seed 0 (run twice)" in printed.get()
+    assert "repeat this sweep with --twice" in printed.get()
+    assert "runs/timed" not in printed.get()

@@ -3,6 +3,7 @@
 import json
 import shutil
 from collections import Counter
+from dataclasses import dataclass
 
 import pytest
 
@@ -16,7 +17,7 @@ from chainsim.timeline import selection
 from chainsim.timeline.collector import Collector
 from chainsim.trace.recorder import Recorder, read_trace
 from chainsim.trace.records import Executed, Violation
-from scenarios.loader import load
+from scenarios.loader import load, resolved_toml
 from scenarios.schedule_spec import Deliver
 from tests.stored.releases import STORED
 from tests.unit.cli.kinds_of_run import Mute, Selfish
@@ -168,3 +169,48 @@ def test_when_has_the_time_of_a_fork_and_only_there_every_rerun_fails():
     assert original.failed_us == chainsim.open_run(PAXOS_FORK).summary.first_violation.at_us
     task = Task(scenario=scenario, failure=original.failure, tries=6)
     assert measure(task, 0).fails < measure(task, original.failed_us).fails == 6
+
+
+class Numbered(Mute):
+    """Sends a message of round 7, and reports a leader of term 2 only at n2."""
+
+    def on_submit(self, token):
+        if self.id == "n2":
+            self.set_leader(2, self.id)
+        self.send(self.others, Ballot(7))
+
+
+@dataclass
+class Ballot:
+    round: int
+
+
+def test_the_view_of_a_node_in_a_find_is_the_term_that_it_has_reported(monkeypatch):
+    monkeypatch.setattr("chainsim.protocol_run.replay.HEALTHY_EVENTS", 20)
+    steps = ", ".join(f'{{ kind = "submit", node = "n{n}", token = {n} }}' for n in (1, 2))
+    run = chainsim.run(scheduled(f"{__name__}:Numbered", steps))
+    assert run.summary.views == {"n1": 0, "n2": 2, "n3": 0, "n4": 0}
+
+
+def test_a_forked_find_has_no_fork_of_a_ledger_and_counts_its_conflict():
+    run = chainsim.run(scheduled(SELFISH, FORK))
+    assert (run.fork, run.summary.first_violation.check) == (None, "agreement")
+    assert run.result.metrics["reverted_blocks"] == 1
+
+
+def test_the_account_of_a_saved_find_says_that_it_is_recorded(tmp_path, capsys):
+    run = chainsim.run(scheduled(SELFISH, FORK), out=tmp_path)
+    assert cli("replay", str(run.folder), "--timeline") == 0
+    assert "This is the recorded account" in capsys.readouterr().err
+
+
+def test_vary_warns_of_unknown_names_and_does_not_blame_its_settings(tmp_path, monkeypatch, capsys):
+    monkeypatch.setattr("chainsim.protocol_run.replay.HEALTHY_EVENTS", 20)
+    monkeypatch.setenv("COLUMNS", "200")
+    step = '{ kind = "deliver", node = "n3", message = { from = "n1", type = "Put" } }'
+    file = tmp_path / "steps.toml"
+    file.write_text(resolved_toml(scheduled(f"{Mute.__module__}:Mute", step)))
+    assert cli("run", str(file), "--vary", "network.loss=0,0.5", "--jobs", "1") == 0
+    printed = capsys.readouterr().out
+    assert "1 of 1 step (skipped as impossible)" in printed
+    assert 'warning in 2 of 2 runs: no node sent a message of the type "Put"' in printed

@@ -264,8 +264,12 @@ def _span(low: str, high: str) -> str:
 def _senders(messages: Iterable[LastMessage]) -> str:
     """Name the senders, with the term and index of their last messages where they have any."""
     slots = _grouped(((last.view, last.sequence), last.sender) for last in messages)
-    listed = [
-        names(sorted(nodes)) + f" (term {view}, index {sequence})" * bool(view or sequence)
-        for (view, sequence), nodes in slots.items()
-    ]
+    listed = []
+    for (view, sequence), nodes in slots.items():
+        position = ""
+        if view:
+            position = f" (term {view}, index {sequence})"
+        elif sequence:  # a protocol without terms has term 0 throughout
+            position = f" (index {sequence})"
+        listed.append(names(sorted(nodes)) + position)
     return ", ".join(_limited(listed))
