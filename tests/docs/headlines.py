@@ -54,8 +54,8 @@ def rows() -> list[tuple[str, str, str]]:
             search,
         ),
         (
-            f"markets in which it finds {near} of the largest failure",
-            starts[f"markets that reach {near} of their largest failure"],
+            f"targets for which it finds {near} of the largest failure",
+            starts[worst_starts.NEAR_FAILURE],
             search,
         ),
         (
