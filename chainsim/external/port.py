@@ -101,6 +101,11 @@ class Port:
         else:
             self._ready.append(action)
 
+    @property
+    def is_waiting(self) -> bool:
+        """Whether any action waits for a sync."""
+        return any(self._held)
+
     def on_synced(self) -> None:
         """Release the effects that waited for the oldest sync."""
         self._ready += self._held.popleft()

@@ -88,6 +88,11 @@ class NodeInstance:
         self._host: Final = host
         self._codec = host.codec
 
+    @property
+    def is_waiting(self) -> bool:
+        """Whether any of the node's actions waits for its disk."""
+        return self._port.is_waiting
+
     def refuse_sends(self, congestion: str) -> None:
         self._port.congestion = congestion
 

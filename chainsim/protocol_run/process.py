@@ -40,11 +40,18 @@ class Process(NodeRules):
         self.last_state: dict[str, Any] = {}
         """The node's attributes when it last crashed, if the kernel keeps a journal."""
 
+    @property
+    def first_timer(self) -> str:
+        """The name of the running timer that is due first; empty if none runs."""
+        while self.expiries:
+            due, name = self.expiries[0]
+            if self.timers.get(name) == due:
+                return name
+            heappop(self.expiries)
+        return ""
+
     def take_first_timer(self) -> tuple[str, int]:
         """Stop the running timer that is due first, and return its name and time."""
-        while True:
-            due, name = heappop(self.expiries)
-            if self.timers.get(name) == due:
-                del self.timers[name]
-                self.count_expiry(name)
-                return name, due[0]
+        name = self.first_timer
+        self.count_expiry(name)
+        return name, self.timers.pop(name)[0]

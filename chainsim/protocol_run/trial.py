@@ -29,7 +29,7 @@ COPY_EVENTS: Final = 4
 
 def image_of(process: Process) -> NodeImage | None:
     """The present state of a process, for any number of trials; None if it can't be copied."""
-    if not isinstance(process.instance, NodeInstance) or process.disk.is_slow:
+    if not isinstance(process.instance, NodeInstance) or process.instance.is_waiting:
         return None
     return process.instance.image()
 
@@ -72,16 +72,23 @@ class Trial:
         self._follow(self._running().timer(self._now_us, name))
 
     def restart(self) -> None:
-        """Crash, and boot from the disk with all writes so far."""
+        """Crash, boot from the disk, and let a timer expire that is due at once."""
         if self.has_failed:
             return
-        records = records_after(self._process.disk.records, self.writes)
+        disk = self._process.disk
+        if self._copy is None:
+            self._decided = disk.decided
+            records = disk.records
+        else:  # a trial syncs at once
+            records = records_after(disk.records, [*disk.pending, *self.writes])
         boot = replace(
             self._image.boot, now_us=self._now_us, decided=self._decided, disk=tuple(records)
         )
         self.timers = {}
         self._copy = NodeCopy(self._image)
         self._follow(self._copy.boot(boot))
+        if self.timers and min(self.timers.values()) <= self._now_us:
+            self.expire(self._now_us)
 
     def _running(self) -> NodeCopy:
         if self._copy is None:

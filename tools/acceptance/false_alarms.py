@@ -13,7 +13,7 @@ from typing import Final
 
 from chainsim.examples import tendermint
 from tests.etcd import TARGET, adapter
-from tests.unseen import CORRECT, name_of
+from tests.known_bugs import CORRECT, name_of
 from tools.acceptance import generated
 from tools.acceptance.command import ROOT, Scale, Verdict, chainsim_json
 from tools.journal import Journal, Result, Step

@@ -1,4 +1,4 @@
-"""Tracks which processes are hidden or cut off, across the rounds of one schedule."""
+"""Tracks which processes are hidden or cut off, across the rounds of one blind run."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Makes the moves of one schedule, as a network between the nodes of a kernel.
+"""Makes the moves of one blind run, as a network between the nodes of a kernel.
 
 No move knows a protocol. Each is defined by decisions and by *phases*: all messages of one kind in
 one round. The moves that lose messages last for a few rounds, the *storm*.
@@ -33,14 +33,14 @@ from scenarios.rng import Stream
 
 EVENTS: Final = 25
 ROUND_EVENTS: Final = 4
-"""For each pair of validators: the events in which a schedule must decide, and the further ones for
+"""For each pair of validators: the events in which a run must decide, and the further ones for
 each stormy round."""
 HIDDEN_TIMEOUTS: Final = 3
 """The delay of a hidden node's messages, unless they are lost."""
 
 
 class Adversary(FaultyMachines):
-    """Runs one schedule on a kernel that has started."""
+    """Makes one blind run on a kernel that has started."""
 
     def __init__(
         self, kernel: Kernel, moves: Moves, allowed: frozenset[str], stream: Stream
@@ -149,10 +149,6 @@ class Adversary(FaultyMachines):
         self.kernel.deliver(process, message, crash_after)
         if process.disk.syncs:
             self._after_step(process)
-        if process.is_byzantine and self._liar is not None and self._moves.echoes:
-            echo = self._liar.echo(process, message, self._keeper is not None)
-            if echo is not None:
-                self._plan_lie(echo, ~self._absent.cut_off)
 
     def _deliver_late(self, process: Process, message: Message) -> None:
         sender = self.kernel.processes[message.sender]

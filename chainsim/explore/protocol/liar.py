@@ -1,4 +1,4 @@
-"""Draws the lies of the Byzantine nodes in one schedule.
+"""Draws the lies of the Byzantine nodes in one blind run.
 
 A random value is nearly always refused by a receiver's first test. So a lie mostly *joins* the
 liar's message with parts of an earlier true one: a new proposal gets an old certificate, or a
@@ -27,9 +27,7 @@ from nodes.byzantine.signed_parts import containers
 from scenarios.rng import Stream
 
 MAX_PHASES: Final = 3
-"""The phases of one kind in which a schedule lies. A lie costs as much as tens of deliveries."""
-MAX_ECHOES: Final = 6
-"""The messages of one kind that it echoes."""
+"""The phases of one kind in which a run lies. A lie costs as much as tens of deliveries."""
 BUILDS: Final = ("own-repeated", "own-alone", "own-added", "own-first", "below-quorum")
 
 Told = tuple[Message, int]
@@ -47,18 +45,13 @@ class Liar:
         self._affected: Final[dict[str, bool]] = {}
         self._told: Final[dict[tuple[str, int, int, str], tuple[list[Told], bool]]] = {}
         self._phases: Final[Counter[str]] = Counter()
-        self._latest: Final[dict[tuple[str, str], Message]] = {}
-        self._echoed: Final[set[tuple[str, int, int, str]]] = set()
-        self._echoes: Final[Counter[str]] = Counter()
 
     def renew(self) -> None:
         """Allow as many lies again."""
         self._phases.clear()
-        self._echoes.clear()
 
     def before(self, liar: Process, true: Message, has_secret: bool) -> tuple[list[Told], bool]:
         """The lies that precede a message, and whether their receivers miss the true one."""
-        self._latest[liar.id, true.kind] = true
         stream, moves = self._stream, self._moves
         if not moves.lying or (moves.waits_for_secret and not has_secret):
             return [], False
@@ -81,30 +74,6 @@ class Liar:
         self._told[phase] = told, stream.chance(25 * PERCENT)
         return self._told[phase]
 
-    def echo(self, liar: Process, heard: Message, has_secret: bool) -> Message | None:
-        """A message of the liar that says what an honest node has just said. Each side of a split
-        then counts the liar's vote for itself."""
-        own = self._latest.get((liar.id, heard.kind))
-        phase = heard.id, heard.index, heard.round, heard.kind
-        if (
-            own is None
-            or not self._is_affected(heard.kind)
-            or heard.id in self._kernel.byzantine
-            or phase in self._echoed
-        ):
-            return None
-        if self._moves.waits_for_secret and not has_secret:
-            return None
-        if self._echoes[heard.kind] >= MAX_ECHOES:
-            return None
-        self._echoed.add(phase)
-        self._echoes[heard.kind] += 1
-        reading = self._lies.read(own)
-        changes: list[Change] = [(name, heard) for name in self._differing(reading, heard)]
-        if self._stream.chance(30 * PERCENT):
-            changes += self._new_tokens(reading, changes)
-        return self._lies.tell(liar, own, changes) if changes else None
-
     def _mildness(self, true: Message, changes: list[Change]) -> tuple[bool, int]:
         """Orders lies. A receiver takes the first valid one, so a harmless one must not come first:
         those go ahead that change a whole part, and that take it from the oldest message."""
@@ -114,7 +83,7 @@ class Liar:
         return not changes_part, min(ages, default=true.step)
 
     def _is_affected(self, kind: str) -> bool:
-        """Whether this schedule lies in messages of a kind. The others keep the run going."""
+        """Whether this run lies in messages of a kind. The others keep the run going."""
         if kind not in self._affected:
             self._affected[kind] = self._stream.chance(60 * PERCENT)
         return self._affected[kind]

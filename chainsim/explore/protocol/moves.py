@@ -1,6 +1,6 @@
-"""The moves of one schedule, and how often it makes each.
+"""The moves of one blind run, and how often it makes each.
 
-Each schedule makes only a few kinds of move (swarm testing; Groce et al., ISSTA 2012). A fork needs
+Each run makes only a few kinds of move (swarm testing; Groce et al., ISSTA 2012). A fork needs
 several decisions, and a run in which everything goes wrong reaches none.
 """
 
@@ -50,7 +50,7 @@ SHARES: Final = {
 }
 """The percentage of the short storms that have each move."""
 LONG: Final = 30
-"""The percentage of schedules with a long storm."""
+"""The percentage of runs with a long storm."""
 LASTING: Final = ("partition", "partition", "damage", "hide", "delay", "slow")
 """The moves of which a long storm always has one, and seldom more."""
 
@@ -66,7 +66,7 @@ def allowed_moves(model: FaultModel, *, is_byzantine: bool) -> frozenset[str]:
 
 
 class Moves(msgspec.Struct, frozen=True, kw_only=True):
-    """The odds of one schedule, in parts per million. A *phase* is all messages of one kind in one
+    """The odds of one blind run, in parts per million. A *phase* is all messages of one kind in one
     round."""
 
     partitioning: int
@@ -92,14 +92,12 @@ class Moves(msgspec.Struct, frozen=True, kw_only=True):
     """That a new round changes a partition, or the copy of a twin that is heard."""
     lying: int
     """That a Byzantine node lies in a phase of one of a few kinds."""
-    echoes: bool
-    """Whether it also answers a message with one of its own that says the same."""
     waits_for_secret: bool
     """Whether lies begin only after the secret decision."""
     keeps_secret: bool
     """Whether the first decision of ``index`` stays secret."""
     index: int
-    """The schedule ends once this index is decided and known."""
+    """The run ends once this index is decided and known."""
     starts_late: bool
     """Whether the storm begins only once the index before is decided."""
     slowness: int
@@ -114,8 +112,8 @@ class Moves(msgspec.Struct, frozen=True, kw_only=True):
     """The time-outs without a new round or decision after which all moves are drawn again."""
 
 
-def draw_moves(allowed: frozenset[str], stream: Stream) -> Moves:
-    """Draw the moves of one schedule."""
+def draw_moves(allowed: frozenset[str], stream: Stream, rounds: int = 1) -> Moves:
+    """Draw the moves of one run, for a protocol whose decision takes this many ``rounds``."""
     # Without Byzantine nodes, a fork takes more changes of the leader, and more often a restart.
     is_long = stream.chance((LONG if TWINS in allowed else 2 * LONG) * PERCENT)
     shares = SHARES if TWINS in allowed else SHARES | {"restart": 50}
@@ -142,13 +140,12 @@ def draw_moves(allowed: frozenset[str], stream: Stream) -> Moves:
         twins=TWINS in chosen,
         switching=stream.pick((10, 50, 100, 100)) * PERCENT,
         lying=odds(ALTER, 50, 100, 100),
-        echoes=ALTER in chosen and stream.chance(25 * PERCENT),
         waits_for_secret="secret" in chosen and stream.chance(60 * PERCENT),
         keeps_secret="secret" in chosen,
         index=index,
         starts_late=index > 1 and stream.chance(60 * PERCENT),
         slowness=stream.pick((8, 16)) if "slow" in chosen else 1,
-        stormy=12 if is_long else stream.pick((1, 1, 1, 2, 2, 2, 3, 5)),
+        stormy=12 if is_long else stream.pick((1, 1, 1, 2, 2, 2, 3, 5)) + rounds - 1,
         is_quiet="quiet" in chosen,
         period=stream.pick((0, 1, 1, 1, 2)) if is_long else 0,
         patience=stream.pick((2, 3, 5)),

@@ -43,7 +43,7 @@ def mask_of(processes: Iterable[Process]) -> int:
 
 
 class Rounds:
-    """The choices of one schedule. Each is drawn when a message first needs it."""
+    """The choices of one blind run. Each is drawn when a message first needs it."""
 
     def __init__(
         self,

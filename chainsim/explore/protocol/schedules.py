@@ -1,52 +1,163 @@
-"""Draws and runs one schedule of a protocol alone."""
+"""Draws and makes the runs of a protocol alone: blind ones, and directed ones."""
 
 from __future__ import annotations
 
+from bisect import bisect_right
+from collections.abc import Callable, Iterator
+from itertools import accumulate, count
 from typing import Final
 
 from msgspec.structs import replace
 
 from chainsim.explore.generate.model import FaultModel, resized
 from chainsim.explore.protocol.adversary import Adversary
-from chainsim.explore.protocol.moves import allowed_moves, draw_moves
+from chainsim.explore.protocol.directed.choices import Choices
+from chainsim.explore.protocol.directed.habits import Habits
+from chainsim.explore.protocol.directed.plot import Plot, learn_depth
+from chainsim.explore.protocol.moves import TWINS, allowed_moves, draw_moves
 from chainsim.protocol_run.kernel import Kernel
 from chainsim.protocol_run.replay import Recovery
 from chainsim.protocol_run.run import PROTOCOL_ERRORS, Finished
 from consensus.types import max_byzantine
-from scenarios.rng import Stream
+from scenarios.faults.byzantine import ALTER
+from scenarios.rng import Stream, derive
 from scenarios.schema import Scenario, declared
 
-SIZE_DRAWS: Final = 3
-"""A schedule takes the smallest of this many sizes. Its cost grows with the square of the size, and
-few bugs need a large one."""
+SETUP_EVENTS: Final = 50
+"""The events that count for the start of a run, so that an idle protocol ends its seed too."""
+BLIND_PERCENT: Final = {"byzantine": 20, "crash": 45}
+"""The share of the events for blind runs, which alone find exceptions and some bugs of a pipelined
+log. Directed runs need less time where they have no forgeries to try."""
+BLIND_PERCENT_WITHOUT_TRIALS: Final = 65
+"""The same if nodes can't be copied. Only blind runs then restart them, and forge freely."""
+SIZE_EXPONENTS: Final = {"byzantine": 3, "crash": 1}
+"""The odds of a size fall with this power of it, since the cost of a run grows with its square.
+Runs without an attacker are short, and some of their bugs need five nodes."""
+SIZE_WEIGHT: Final = 10**9
+ATTACKED: Final = 80
+"""The percentage of a Byzantine protocol's directed runs that have an attacker."""
+ATTACKER_TURNS: Final = (0, 0, 1, None, None)
+"""The place of a Byzantine node after the first proposer; None for any place. An attacker can do
+most as the leader, and runs are too short to wait for its turn."""
 
 
-class Schedule:
-    """One schedule, whose kernel is ready to start. Its seed determines it."""
+class Runs:
+    """The runs of one seed. They share what they learn about the protocol."""
 
     def __init__(self, base: Scenario, model: FaultModel, seed: int) -> None:
-        stream = self._stream = Stream(seed, "explore/protocol")
-        if model.sizes:
-            base = resized(base, min(stream.pick(model.sizes) for _ in range(SIZE_DRAWS)))
-        ids = [validator.id for validator in base.validators]
-        faulty = max_byzantine(len(ids), declared(base).fault_bound)
-        self._allowed: Final = allowed_moves(model, is_byzantine=faulty > 0)
-        self.moves: Final = draw_moves(self._allowed, stream)
-        has_attacker = self.moves.twins or self.moves.lying or self.moves.echoes
-        byzantine = sorted(stream.sample(ids, faulty), key=ids.index) if has_attacker else []
-        self.kernel: Final = Kernel(replace(base, seed=seed), tuple(byzantine))
+        self._base: Final = base
+        self._model: Final = model
+        self._seed: Final = seed
+        self._habits: Final = Habits()
 
-    def run(self) -> Finished:
-        """Run until a check fails, or nothing more is to be learnt."""
-        kernel = self.kernel
-        try:
-            with kernel.program.running(lambda: kernel.events):
-                kernel.start()
-                Adversary(kernel, self.moves, self._allowed, self._stream).run()
-                # A runaway node reaches its limit only in a run that is as long as a full run.
-                if kernel.work > kernel.events and not kernel.judge.has_failed:
-                    Recovery(kernel).decides()
-        except PROTOCOL_ERRORS as error:
-            kernel.drop_records()
-            return Finished(kernel, error)
-        return Finished(kernel)
+    def within(self, events: int) -> Iterator[Finished]:
+        """Study the protocol, and then make runs until they have cost these events."""
+        yield from self.study()
+        blind_events = events * self._blind_percent() // 100
+        yield from _until(self.blind, blind_events)
+        yield from _until(self.directed, events - blind_events)
+
+    def _blind_percent(self) -> int:
+        # A directed run needs a decision to keep secret, and a way to cut its keeper off.
+        can_cut_off = "secret" in allowed_moves(self._model, is_byzantine=False)
+        if not (self._habits.decides and can_cut_off):
+            return 100
+        if not self._habits.allows_trials:
+            return BLIND_PERCENT_WITHOUT_TRIALS
+        return BLIND_PERCENT[declared(self._base).fault_model]
+
+    def study(self) -> Iterator[Finished]:
+        """Make the two runs without faults that show the protocol's habits."""
+        stream = self._stream("study")
+        scenario = self._scenario(min(self._model.sizes, default=0), "study")
+        yield _finished(Kernel(scenario, ()), self._habits.learn_chatter)
+        choices = Choices(stream)
+        yield _finished(Kernel(scenario, ()), lambda run: learn_depth(run, self._habits, choices))
+
+    def blind(self, number: int) -> Finished:
+        """Make a run whose moves are drawn without regard to their effect."""
+        stream, scenario, allowed = self._draw(f"blind/{number}")
+        moves = draw_moves(allowed, stream, self._habits.rounds)
+        byzantine: tuple[str, ...] = ()
+        if moves.twins or moves.lying:
+            byzantine = _byzantine(scenario, stream, first="")
+        return _finished(
+            Kernel(scenario, byzantine), lambda run: Adversary(run, moves, allowed, stream).run()
+        )
+
+    def directed(self, number: int) -> Finished:
+        """Make a run that pursues a fork."""
+        stream, scenario, allowed = self._draw(f"directed/{number}")
+        choices = Choices(stream)
+        byzantine: tuple[str, ...] = ()
+        if allowed & {TWINS, ALTER} and choices.chance(ATTACKED):
+            ids = [validator.id for validator in scenario.validators]
+            turn = choices.pick(ATTACKER_TURNS)
+            first = ""
+            if turn is not None and self._habits.first_proposer in ids:
+                first = ids[(ids.index(self._habits.first_proposer) + turn) % len(ids)]
+            byzantine = _byzantine(scenario, stream, first)
+        return _finished(
+            Kernel(scenario, byzantine), lambda run: Plot(run, self._habits, allowed, choices).run()
+        )
+
+    def _draw(self, name: str) -> tuple[Stream, Scenario, frozenset[str]]:
+        """The random stream of a run, its scenario, and the moves that it may make."""
+        stream = self._stream(name)
+        scenario = self._scenario(self._size(stream), name)
+        allowed = allowed_moves(self._model, is_byzantine=_faulty(scenario) > 0)
+        return stream, scenario, allowed
+
+    def _size(self, stream: Stream) -> int:
+        """Draw a number of validators; 0 if the fault model keeps that of the base."""
+        sizes = self._model.sizes
+        if not sizes:
+            return 0
+        exponent = SIZE_EXPONENTS[declared(self._base).fault_model]
+        limits = list(accumulate(SIZE_WEIGHT // size**exponent for size in sizes))
+        return sizes[bisect_right(limits, stream.below(limits[-1]))]
+
+    def _stream(self, name: str) -> Stream:
+        return Stream(self._seed, f"explore/protocol/{name}")
+
+    def _scenario(self, size: int, name: str) -> Scenario:
+        """The base with a seed of its own, and with ``size`` validators unless that is 0."""
+        scenario = resized(self._base, size) if size else self._base
+        return replace(scenario, seed=int.from_bytes(derive(self._seed, name, 4), "big"))
+
+
+def _until(make: Callable[[int], Finished], max_events: int) -> Iterator[Finished]:
+    """Make numbered runs until they have cost some events."""
+    events = 0
+    for number in count(1):
+        if events >= max_events:
+            return
+        finished = make(number)
+        events += SETUP_EVENTS + finished.kernel.work + finished.kernel.trial_events
+        yield finished
+
+
+def _faulty(scenario: Scenario) -> int:
+    return max_byzantine(len(scenario.validators), declared(scenario).fault_bound)
+
+
+def _byzantine(scenario: Scenario, stream: Stream, first: str) -> tuple[str, ...]:
+    """Draw as many Byzantine validators as the protocol tolerates, with ``first`` among them."""
+    ids = [validator.id for validator in scenario.validators]
+    candidates = sorted(stream.sample(ids, len(ids)), key=lambda id_: id_ != first)
+    return tuple(sorted(candidates[: _faulty(scenario)], key=ids.index))
+
+
+def _finished(kernel: Kernel, drive: Callable[[Kernel], None]) -> Finished:
+    """Start a kernel, and let ``drive`` take its steps."""
+    try:
+        with kernel.program.running(lambda: kernel.events + kernel.trial_events):
+            kernel.start()
+            drive(kernel)
+            # A runaway node reaches its limit only in a run that is as long as a full run.
+            if kernel.work > kernel.events and not kernel.judge.has_failed:
+                Recovery(kernel).decides()
+    except PROTOCOL_ERRORS as error:
+        kernel.drop_records()
+        return Finished(kernel, error)
+    return Finished(kernel)

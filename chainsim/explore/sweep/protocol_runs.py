@@ -1,4 +1,4 @@
-"""The strategy ``protocol``: each seed runs many schedules of the protocol alone."""
+"""The strategy ``protocol``: each seed makes many runs of the protocol alone."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from chainsim.explore.generate.budget import CantDraw
 from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.protocol.moves import KINDS, allowed_moves
-from chainsim.explore.protocol.schedules import Schedule
+from chainsim.explore.protocol.schedules import Runs
 from chainsim.explore.sweep.coverage import MUTABLE
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.outcome import (
@@ -28,20 +28,17 @@ from chainsim.stopping import checkpoint
 from consensus.external import Packet, command_of
 from consensus.protocol import is_external
 from scenarios.loader import resolved_toml
-from scenarios.rng import derive
 from scenarios.schema import Scenario, declared
 
-EVENTS: Final = 20_000
-"""A seed starts no schedule after this many events, which take about as long as a full run.
-Every schedule is fresh: continuing many times from a secret decision finds fewer bugs per event."""
-PIPE_EVENTS: Final = 2_500
+EVENTS: Final = 40_000
+"""A seed starts no run after this many events, trials included. They take twice as long as a full
+run. Each run is fresh: continuing many times from a secret decision finds fewer bugs per event."""
+PIPE_EVENTS: Final = 4_000
 """The limit on a seed's events for a protocol behind the pipe, where each event costs more."""
-SETUP_EVENTS: Final = 50
-"""The events that count for the start of a schedule, so that an idle protocol ends its seed too."""
 
 
 def protocol_base(base: Scenario, model: FaultModel, seed: int) -> Scenario:
-    """The scenario from which a seed's schedules take their settings. Raises ``CantDraw``."""
+    """The scenario from which a seed's runs take their settings. Raises ``CantDraw``."""
     if not is_external(base.consensus.protocol):
         raise CantDraw("only a chainsim.Node or an external protocol can run alone")
     if not allowed_moves(model, is_byzantine=declared(base).fault_model == "byzantine"):
@@ -51,18 +48,16 @@ def protocol_base(base: Scenario, model: FaultModel, seed: int) -> Scenario:
 
 
 def run_schedules(job: Job, seed: int, base: Scenario) -> Outcome:
-    """Run a seed's schedules until one fails, and return their joint outcome."""
+    """Make a seed's runs until one fails, and return their joint outcome."""
     budget = EVENTS if command_of(base.consensus.protocol) is None else PIPE_EVENTS
     digest, coverage = sha256(), set[str]()
     unjudged: tuple[str, ...] = PROPERTY_KINDS
-    events = deliveries = number = cost = 0
+    events = deliveries = number = 0
     survey = Survey(seed)
-    while True:
+    last: Outcome | None = None
+    for finished in Runs(base, job.model, seed).within(budget):
         number += 1
         checkpoint()
-        own_seed = int.from_bytes(derive(seed, f"schedule/{number}", 4), "big")
-        schedule = Schedule(base, job.model, own_seed)
-        finished = schedule.run()
         survey.add(finished)
         outcome = outcome_of_steps(finished)
         digest.update(outcome.digest.encode())
@@ -70,11 +65,13 @@ def run_schedules(job: Job, seed: int, base: Scenario) -> Outcome:
         events += finished.kernel.events
         unjudged = tuple(kind for kind in unjudged if kind in outcome.unjudged)
         deliveries += outcome.deliveries
-        cost += SETUP_EVENTS + finished.kernel.work
-        if outcome.found or cost >= budget:
+        last = outcome
+        if outcome.found:
+            last = _confirmed(finished, outcome)
             break
+    assert last is not None
     return replace(
-        _confirmed(finished, outcome) if outcome.found else outcome,
+        last,
         seed=seed,
         digest=digest.hexdigest(),
         coverage=tuple(sorted(coverage)),
@@ -87,7 +84,7 @@ def run_schedules(job: Job, seed: int, base: Scenario) -> Outcome:
 
 
 def _faults_seen(kernel: Kernel) -> set[str]:
-    """Return a schedule's lies and restarts, under the coverage names that full runs use."""
+    """Return a run's lies and restarts, under the coverage names that full runs use."""
     seen = {MUTABLE + (message.kind or Packet.TYPE) for message in kernel.sent if message.is_lie}
     if any(process.boots > 1 for process in kernel.honest):
         seen |= {"crash", "restart"}

@@ -11,7 +11,7 @@ from chainsim.api.sweep_plan import Plan, job_for
 from chainsim.examples import tendermint
 from chainsim.exit_codes import Refused
 from chainsim.explore.generate.model import FaultModel
-from chainsim.explore.protocol.schedules import Schedule
+from chainsim.explore.protocol.schedules import Runs
 from chainsim.explore.sweep import protocol_runs
 from chainsim.explore.sweep.chunks import run_chunk
 from chainsim.explore.sweep.outcome import run_scenario
@@ -45,7 +45,7 @@ def repeats(finished):
 def test_a_correct_protocol_raises_no_alarm_and_each_kind_of_step_replays():
     kinds = set()
     for seed in range(sized(40, 30_000)):
-        finished = Schedule(base(REPAIRED), FaultModel(), seed).run()
+        finished = Runs(base(REPAIRED), FaultModel(), 0).blind(seed)
         assert not finished.error
         assert not finished.kernel.judge.has_failed
         if new := {kind for kind, *_ in finished.kernel.taken} - kinds:
@@ -59,7 +59,7 @@ def test_a_correct_protocol_raises_no_alarm_and_each_kind_of_step_replays():
 def test_the_pipe_finds_a_forgotten_lock_and_replays_it():
     command = shlex.join([sys.executable, "-S", tendermint.__file__, "volatile-lock"])
     scenario = load("explore-protocol", [commands.setting(command)])
-    runs = (Schedule(scenario, FaultModel(), seed).run() for seed in range(200))
+    runs = (Runs(scenario, FaultModel(), 0).blind(seed) for seed in range(200))
     found = next(it for it in runs if it.kernel.judge.has_failed)
     assert run_scenario(scenario_of(found.kernel)).worst.category == "lock"
 
@@ -76,7 +76,7 @@ def test_the_pipe_finds_a_forgotten_lock_and_replays_it():
 def test_kinds_restrict_the_moves(kinds, expected):
     taken, byzantine = set(), set()
     for seed in range(8):
-        kernel = Schedule(base(REPAIRED), FaultModel(kinds=kinds), seed).run().kernel
+        kernel = Runs(base(REPAIRED), FaultModel(kinds=kinds), 0).blind(seed).kernel
         taken |= {kind for kind, *_ in kernel.taken}
         byzantine |= {*kernel.byzantine}
     assert taken & {spec.Reboot, spec.Lie} == expected

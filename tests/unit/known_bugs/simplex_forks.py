@@ -1,7 +1,7 @@
 """Schedules that fork Simplex: node v leads view v."""
 
-from tests.unit.unseen.stand_in import A, B, C, Net
-from tests.unseen import simplex
+from tests.known_bugs import simplex
+from tests.unit.known_bugs.stand_in import A, B, C, Net
 
 
 def finalizes_after_timeout(cls):

@@ -1,7 +1,7 @@
 """Schedules that fork QBFT: at height 1, node r + 1 proposes in round r."""
 
-from tests.unit.unseen.stand_in import A, B, Net
-from tests.unseen import qbft
+from tests.known_bugs import qbft
+from tests.unit.known_bugs.stand_in import A, B, Net
 
 
 def any_certificate(cls):

@@ -11,7 +11,7 @@ from tools.acceptance import false_alarms, unseen
 from tools.acceptance.command import Scale
 from tools.journal import Journal, Step
 
-LONGEST_LOG = "tests.unseen.vr:LongestLog"
+LONGEST_LOG = "tests.known_bugs.vr:LongestLog"
 
 
 @pytest.mark.slow

@@ -1,7 +1,7 @@
 """Schedules that fork Multi-Paxos: ballot b belongs to node b mod 3."""
 
-from tests.unit.unseen.stand_in import A, B, C, Net
-from tests.unseen import paxos
+from tests.known_bugs import paxos
+from tests.unit.known_bugs.stand_in import A, B, C, Net
 
 
 def elect(net, leader, voters):

@@ -1,7 +1,7 @@
 """Schedules that fork Viewstamped Replication: node v is the primary of view v."""
 
-from tests.unit.unseen.stand_in import A, B, C, Net
-from tests.unseen import vr
+from tests.known_bugs import vr
+from tests.unit.known_bugs.stand_in import A, B, C, Net
 
 CHANGE = "StartViewChange DoViewChange"
 

@@ -1,10 +1,11 @@
-"""Each bug of ``tests/unseen/`` is real: one schedule forks it, and not its correct class."""
+"""Each bug of ``tests/known_bugs/`` is real: one schedule forks it, and not its correct class."""
 
 import copy
 
 import pytest
 
-from tests.unit.unseen import (
+from tests.known_bugs import FLAWED, name_of
+from tests.unit.known_bugs import (
     basic_hotstuff_forks,
     paxos_forks,
     pbft_forks,
@@ -12,7 +13,6 @@ from tests.unit.unseen import (
     simplex_forks,
     vr_forks,
 )
-from tests.unseen import FLAWED, name_of
 
 MODULES = qbft_forks, simplex_forks, vr_forks, paxos_forks, pbft_forks, basic_hotstuff_forks
 FORKS = {flawed: fork for module in MODULES for flawed, fork in module.FORKS.items()}

@@ -1,7 +1,7 @@
 """Schedules that fork PBFT: node v is the primary of view v."""
 
-from tests.unit.unseen.stand_in import A, B, Net
-from tests.unseen import pbft
+from tests.known_bugs import pbft
+from tests.unit.known_bugs.stand_in import A, B, Net
 
 
 def new_view_token_not_checked(cls):

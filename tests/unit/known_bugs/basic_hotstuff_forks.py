@@ -1,7 +1,7 @@
 """Schedules that fork Basic HotStuff: node v mod 4 leads view v, and the first view is 1."""
 
-from tests.unit.unseen.stand_in import A, B, C, Net
-from tests.unseen import basic_hotstuff as hs
+from tests.known_bugs import basic_hotstuff as hs
+from tests.unit.known_bugs.stand_in import A, B, C, Net
 
 UNTIL_DECIDE = "NewView Prepare Vote PreCommit Commit"
 

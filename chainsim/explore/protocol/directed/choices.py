@@ -1,0 +1,30 @@
+"""Draws the choices of one directed run."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import Any, Final, TypeVar
+
+from scenarios.rng import Stream
+
+T = TypeVar("T")
+
+
+class Choices:
+    """A stream of random numbers, with odds in percent."""
+
+    def __init__(self, stream: Stream) -> None:
+        self._stream: Final = stream
+        self.pick: Final = stream.pick
+        self.sample: Final = stream.sample
+        self.between: Final = stream.between
+
+    def chance(self, percent: int) -> bool:
+        return self._stream.below(100) < percent
+
+    def shuffled(self, items: Sequence[T]) -> list[T]:
+        return self.sample(items, len(items))
+
+    def best_of(self, items: Sequence[T], draws: int, rank: Callable[[T], Any]) -> T:
+        """The item of the highest rank among a few random ones."""
+        return max([self.pick(items) for _ in range(draws)], key=rank)

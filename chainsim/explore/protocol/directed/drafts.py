@@ -1,0 +1,145 @@
+"""Edits a message's JSON part by part. The edited documents share all parts that stay the same."""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterator, Mapping
+from typing import Any, Final, NamedTuple
+
+import msgspec
+
+from chainsim.external.forging import KIND_FIELDS
+from chainsim.external.values import COLLECTIONS, MARK
+from consensus.external import Path, field_at
+from nodes.byzantine.signed_parts import Key, Layout, parts
+
+MAX_DEPTH: Final = 5
+"""The length of the longest path at which a forgery changes something."""
+
+Followers = dict[Hashable, Any]
+"""The new value for each old one, which ``key_of`` identifies."""
+
+
+class Place(NamedTuple):
+    """A part of a message that its sender can change."""
+
+    path: Path
+    slot: Hashable
+    """The class and the field in which it stands."""
+    value: Any
+    is_bound: bool = False
+    """Whether it stands beside votes of other validators, which are probably about it."""
+
+
+def slot_of(outer: Hashable, holder: Any, key: Key) -> Hashable:
+    """The slot of a part: its class and field, or else its place in the slot around it."""
+    if type(holder) is dict:
+        return holder.get(MARK, outer), key
+    # A message that is a tuple has fields, but the items of a nested list are all alike.
+    return outer, key if outer == () else "item"
+
+
+def places_in(document: Any, mutable: Mapping[str, Path], layout: Layout, own: str) -> list[Place]:
+    """The mutable fields, and their parts as far as no validator but ``own`` has signed them."""
+    places: list[Place] = []
+    # The path of a list or set leads into its wrapper, such as {"@list": …}.
+    paths = dict.fromkeys(
+        path[:-1] if path[-1] in COLLECTIONS else path for path in mutable.values()
+    )
+    for path in paths:
+        if any(path[:length] in paths for length in range(1, len(path))):
+            continue
+        slot: Hashable = ()
+        try:
+            for length in range(len(path)):
+                slot = slot_of(slot, field_at(document, path[:length]), path[length])
+            value = field_at(document, path)
+        except LookupError:  # a program may list a field that only some of its messages have
+            continue
+        places += places_from(Place(path, slot, value), layout, own)
+    return places
+
+
+def places_from(place: Place, layout: Layout, own: str) -> Iterator[Place]:
+    """A place, and those inside it."""
+    yield place
+    members = parts(place.value)
+    signer_key = layout.signer_key(place.value)
+    is_foreign = signer_key is not None and members[signer_key] != own
+    if not members or is_foreign or len(place.path) >= MAX_DEPTH:
+        return
+    is_bound = any(signer != own for signer, _ in layout.signatures(place.value))
+    for key, part in members.items():
+        voter = parts(part).get(layout.signer_key(part), own)  # type: ignore[arg-type]
+        is_foreign_item = type(place.value) is list and voter != own
+        if key not in (MARK, signer_key, *KIND_FIELDS) and not is_foreign_item:
+            slot = slot_of(place.slot, place.value, key)
+            yield from places_from(Place((*place.path, key), slot, part, is_bound), layout, own)
+
+
+class Draft:
+    """A forgery in the making."""
+
+    def __init__(self, document: Any, places: list[Place]) -> None:
+        self.document = document
+        self.places = list(places)
+        """The places that can still change."""
+
+    def put(self, place: Place, new: Any) -> None:
+        """Replace a part, which then is no place any more, and neither are its own parts."""
+        self.document = _replaced(self.document, place.path, new)
+        length = len(place.path)
+        self.places = [other for other in self.places if other.path[:length] != place.path]
+
+    def follow(self, followers: Followers, origin: Path = ()) -> None:
+        """Replace each value for which ``followers`` has one. A bound value follows only a change
+        at an ``origin`` beside it."""
+        if not followers:
+            return
+        for place in list(self.places):
+            key = key_of(place.path[-1], place.value)
+            is_free = not place.is_bound or origin[: len(place.path) - 1] == place.path[:-1]
+            if key in followers and is_free and place in self.places:
+                self.put(place, followers[key])
+                if not parts(place.value):
+                    self.places.append(place._replace(value=followers[key]))
+
+
+def _replaced(document: Any, path: Path, new: Any) -> Any:
+    if not path:
+        return new
+    copy = document.copy()
+    copy[path[0]] = _replaced(document[path[0]], path[1:], new)
+    return copy
+
+
+def key_of(field: Key, value: Any) -> Hashable:
+    """Identifies a value in other places. Equal numbers mean the same only in equal fields."""
+    if type(value) is int:
+        return field, value
+    return value if type(value) is str else msgspec.json.encode(value)
+
+
+def followers_of(field: Key, old: Any, new: Any) -> Followers:
+    """Map the parts of ``old`` to the different ones in their place in ``new``."""
+    if old == new or type(old) is not type(new):
+        return {}
+    followers: Followers = {}
+    for key, part in parts(old).items():
+        if key in parts(new):
+            followers = followers_of(key, part, new[key]) | followers
+    if type(old) is not list:
+        followers[key_of(field, old)] = new
+    return followers
+
+
+def items_of(value: Any) -> list[Any]:
+    """The items of a tuple, list or set; empty for any other value."""
+    if type(value) is dict and len(value) == 1:
+        key, inner = next(iter(value.items()))
+        return inner if key.startswith(MARK) and type(inner) is list else []
+    return value if type(value) is list else []
+
+
+def with_items(like: Any, items: list[Any]) -> Any:
+    """A collection of the same type as ``like``."""
+    return {next(iter(like)): items} if type(like) is dict else items

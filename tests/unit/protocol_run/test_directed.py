@@ -1,0 +1,128 @@
+"""Directed runs find the forks that need a goal, repeat as steps, and keep to the allowed kinds."""
+
+import shlex
+import sys
+
+import pytest
+
+from chainsim.examples import tendermint
+from chainsim.explore.generate.model import FaultModel
+from chainsim.explore.protocol.directed.choices import Choices
+from chainsim.explore.protocol.directed.driver import Driver
+from chainsim.explore.protocol.directed.habits import Habits
+from chainsim.explore.protocol.directed.scene import Manner, Scene, Search
+from chainsim.explore.protocol.schedules import Runs
+from chainsim.external import commands
+from scenarios import schedule_spec as spec
+from scenarios.loader import load
+from scenarios.rng import Stream
+from tests.cases import sized
+from tests.known_bugs import basic_hotstuff, paxos, qbft, simplex
+from tests.unit.protocol_run.bench import base, started
+from tests.unit.protocol_run.test_search import repeats
+
+
+def studied(scenario, **model):
+    runs = Runs(scenario, FaultModel(**model), 0)
+    assert not any(run.error for run in runs.study())
+    return runs
+
+
+def kinds_of_step(run):
+    return {kind for kind, *_ in run.kernel.taken}
+
+
+@pytest.mark.parametrize(
+    ("protocol", "phases", "chatter"),
+    [(qbft.QBFT, 3, {"Request", "Status"}), (basic_hotstuff.BasicHotStuff, 6, {"Status"})],
+)
+def test_a_healthy_run_shows_the_depth_and_the_chatter_of_a_protocol(protocol, phases, chatter):
+    habits = studied(base(protocol))._habits
+    assert (habits.phases, habits.chatter, habits.first_proposer) == (phases, chatter, "n2")
+
+
+def secret_of(kernel):
+    """A search that has played until the first decision."""
+    habits = Habits()
+    habits.chatter = frozenset({"Request", "Status"})
+    search = Search(Driver(kernel, habits), Choices(Stream(0, "test")))
+    Scene(search, Manner()).play(100, patience=1)
+    assert search.goal.keeper is not None
+    return search
+
+
+def test_a_second_node_gets_no_phase_that_would_repeat_the_secret():
+    with started(qbft.QBFT) as kernel:
+        search = secret_of(kernel)
+        search.driver.queue = list(search.driver.held_back)
+        Scene(search, Manner()).play(100, patience=1)
+        assert [node for node in kernel.honest if node.decided] == [search.goal.keeper]
+
+
+def test_a_vote_for_an_id_has_the_colour_of_the_proposal_that_caused_it():
+    with started(basic_hotstuff.BasicHotStuff) as kernel:
+        driver = secret_of(kernel).driver
+        colours = {message.kind: driver.colour(message) for message in kernel.sent}
+        decided = driver.colours.of_token(kernel.log[1])
+        assert (colours["Prepare"], colours["Vote"], colours["Status"]) == (decided, decided, 0)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("flawed", "step"),
+    [
+        (basic_hotstuff.ParentNotChecked, spec.Lie),
+        (basic_hotstuff.VotesNotStored, spec.Reboot),
+        (paxos.PromiseNotStored, spec.Reboot),
+        (simplex.FinalizesAfterTimeout, spec.Timer),
+    ],
+)
+def test_a_directed_run_finds_a_fork_that_repeats_from_its_file(flawed, step):
+    runs = studied(base(flawed), sizes=(3 if flawed.fault_model == "crash" else 4,))
+    fork = next(run for run in map(runs.directed, range(400)) if run.kernel.judge.has_failed)
+    assert step in kinds_of_step(fork)
+    assert repeats(fork)
+
+
+@pytest.mark.slow
+def test_trials_leave_no_mark_and_a_correct_protocol_raises_no_alarm():
+    runs = studied(base(simplex.Simplex))
+    for run in map(runs.directed, range(sized(8, 2000))):
+        assert not run.error
+        assert not run.kernel.judge.has_failed
+        assert repeats(run)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("kinds", "expected"),
+    [(("isolate",), set()), (("isolate", "restart"), {spec.Reboot})],
+)
+def test_kinds_restrict_the_moves_of_directed_runs(kinds, expected):
+    runs = studied(base(paxos.PromiseNotStored), kinds=kinds, sizes=(3,))
+    taken = set().union(*(kinds_of_step(runs.directed(number)) for number in range(30)))
+    assert taken & {spec.Reboot, spec.SlowDisk, spec.Lie} == expected
+
+
+class Uncopyable(paxos.Paxos):
+    def on_boot(self, records):
+        self.rank = lambda vote: vote.ballot
+        super().on_boot(records)
+
+
+def test_a_node_that_cannot_be_copied_gets_directed_runs_without_trials():
+    runs = studied(base(Uncopyable), sizes=(3,))
+    run = runs.directed(1)
+    assert (run.error, run.kernel.trial_events, len(run.kernel.log)) == (None, 0, 1)
+    assert not runs._habits.allows_trials
+
+
+@pytest.mark.slow
+@commands.temporary_permissions()
+def test_the_goal_keeps_a_decision_secret_behind_the_pipe():
+    command = shlex.join([sys.executable, "-S", tendermint.__file__])
+    runs = studied(load("explore-protocol", [commands.setting(command)]), sizes=(4,))
+    kernels = [runs.directed(number).kernel for number in range(10)]
+    knowing = [sum(node.decided == len(k.log) > 0 for node in k.honest) for k in kernels]
+    # Without trials, the search learns only from a lost secret which other kinds give it away.
+    assert knowing.count(1) >= len(knowing) / 2
