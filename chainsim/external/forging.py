@@ -62,6 +62,7 @@ class Fields:
         self._codec: Final = codec
         self._layout: Final = layout
         self._sender: Final = sender
+        self.signer_keys: Final = tuple(layout.keys)
 
     def of(self, document: Any, listed: Mutable | None) -> dict[str, Path]:
         """The name and path of each mutable field. Raises ``ValueError``."""

@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import pickle
-from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Container, Hashable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from functools import cache
 from typing import Any, Final, NamedTuple, NoReturn, TypeGuard
@@ -29,6 +29,7 @@ from consensus.external import Path
 from nodes.byzantine.signed_parts import Layout
 
 _NO_DATA: Final = msgspec.Raw(b"0")
+_examined: Final[set[Hashable]] = set()
 
 
 class NodeProgram:
@@ -229,8 +230,18 @@ class ObjectPort(Port):
         index = own_index if index is None else index
         if mutable is not None and not isinstance(mutable, str | Mapping):
             mutable = tuple(mutable)  # it may be a generator, and is read only for a lie
+        if self._is_byzantine:
+            self._examine(message, kind, mutable)
         round_ = term if _is_count(term) else UNLABELLED
         return Message(payload, kind, index if _is_count(index) else 0, round_, mutable)
+
+    def _examine(self, message: object, kind: str, mutable: Mutable | None) -> None:
+        """Refuse wrong signers and mutable fields, as a full run does. That is slow, so only the
+        first message of each sort in this process is examined."""
+        sort = self._fields.signer_keys, type(message), kind, mutable is None
+        if sort not in _examined:
+            self._fields.of(self.codec.encode(message, "message"), mutable)
+            _examined.add(sort)
 
     def _labels(self, message: Any, payload: Packed) -> tuple[str, Any, Any]:
         """A message's kind, and the values of its fields for the round and the index."""

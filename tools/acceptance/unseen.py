@@ -47,21 +47,28 @@ def _protocols(scale: Scale) -> list[str]:
     return [name_of(flawed) for flawed in FLAWED[: scale.sample]]
 
 
-def steps(scale: Scale) -> list[Step]:
-    """One search for each bug and first seed."""
+def searches(protocols: list[str]) -> list[Step]:
+    """One search for each protocol and first seed."""
     return [
         Step(f"{protocol}/{first}", partial(search, protocol, first))
-        for protocol in _protocols(scale)
+        for protocol in protocols
         for first in FIRST_SEEDS
     ]
 
 
+def finds_of(protocol: str, journal: Journal) -> int:
+    """The number of a protocol's searches that found its bug."""
+    return sum(bool(journal[f"{protocol}/{first}"]["found_by"]) for first in FIRST_SEEDS)
+
+
+def steps(scale: Scale) -> list[Step]:
+    """One search for each bug and first seed."""
+    return searches(_protocols(scale))
+
+
 def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
     """The sweeps that found their bug, and the bugs that every sweep or no sweep found."""
-    finds = [
-        sum(bool(journal[f"{protocol}/{first}"]["found_by"]) for first in FIRST_SEEDS)
-        for protocol in _protocols(scale)
-    ]
+    finds = [finds_of(protocol, journal) for protocol in _protocols(scale)]
     each = len(FIRST_SEEDS)
     return [
         Verdict.without_target(figure, f"{part} of {whole}")

@@ -15,7 +15,9 @@ from chainsim.protocol_run.turns import is_node
 from consensus.protocol import find_protocol
 
 TRACED_SEEDS: Final = 10
-"""One seed in this many has its first runs traced."""
+"""One seed in this many has some of its runs traced."""
+TRACED_RUNS: Final = 8
+"""Such a seed traces one run in this many, so that the sample has blind and directed runs."""
 TRACED_EVENTS: Final = 2_500
 """The maximum number of events that such a seed traces."""
 
@@ -74,7 +76,8 @@ class Survey:
             runs_by_round={max(rounds): 1} if rounds else {},
         )
         has_passed = finished.error is None and not kernel.judge.has_failed
-        if has_passed and kernel.work <= self._events_left and is_node(kernel):
+        is_due = self._reach.runs % TRACED_RUNS == 2  # the second run is the healthy one
+        if has_passed and is_due and kernel.work <= self._events_left and is_node(kernel):
             self._events_left -= kernel.work
             self._trace(kernel)
 

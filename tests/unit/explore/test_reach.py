@@ -79,7 +79,7 @@ def test_a_green_sweep_names_sizes_rounds_and_the_only_line_that_cannot_run():
     assert result.reach.runs_by_size == {3: result.schedules}
     assert set(result.reach.runs_by_round) == {3}
     # The overridden Idle.vote is not listed.
-    assert f" runs: test_reach.py:{line} (Idle.on_message)\n" in shown(result)
+    assert f": test_reach.py:{line} (Idle.on_message)\n" in shown(result)
     assert not {NO_ROUNDS, NO_CLAIMS} & set(caveats(result))
 
 

@@ -8,10 +8,10 @@ import pytest
 from msgspec.structs import replace
 
 import chainsim as api
-from chainsim.examples.paxos import Paxos
 from chainsim.explore.sweep import protocol_runs, strategies
 from chainsim.explore.sweep.chunks import run_chunk
 from chainsim.explore.sweep.outcome import Outcome
+from tests.known_bugs.paxos import Paxos
 from tests.unit.explore.support import a_job
 
 

@@ -153,6 +153,7 @@ def test_a_byzantine_node_over_a_limit_only_falls_silent(host, act, monkeypatch)
     [
         (lambda n: n.set_leader(1, "nobody"), "misuse", 'the leader "nobody", which is not a peer'),
         (lambda n: n.send("r1", 1, term=-1), "panic", "invalid argument"),
+        (lambda n: n.send("r1", ("vote", 1)), "panic", "must list the fields of plain data"),
         (lambda n: 1 / 0, "panic", "ZeroDivisionError at node r0"),
     ],
 )
