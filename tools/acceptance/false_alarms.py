@@ -64,7 +64,7 @@ KINDS: Final[dict[str, tuple[int, Callable[..., Result]]]] = {
         100,
         partial(_PROGRAM, shlex.join([sys.executable, "-S", tendermint.__file__])),
     ),
-    "the correct protocols of the unseen bugs": (CHUNK * len(CORRECT), _explore_nodes),
+    "the correct protocols of the known bugs": (CHUNK * len(CORRECT), _explore_nodes),
     "the ledger's rules": (100, partial(_explore, "explore-money")),
     "generated scenarios, with and without skipping idle time": (
         50,

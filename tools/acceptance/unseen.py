@@ -1,4 +1,4 @@
-"""Scores the default search on the bugs of ``tests/known_bugs/``, which it was not developed on.
+"""Scores the default search on the bugs of ``tests/unseen/``, which it was not developed on.
 
 Each bug gets three sweeps of ``chainsim explore explore-protocol``, of 45 CPU seconds each.
 ``--sample N`` takes N bugs.
@@ -15,7 +15,8 @@ from chainsim import wall_clock
 from chainsim.api.sweep_plan import Plan, job_for
 from chainsim.explore.sweep.chunks import run_chunk
 from scenarios.loader import load
-from tests.known_bugs import FLAWED, name_of
+from tests.known_bugs import name_of
+from tests.unseen import FLAWED
 from tools.acceptance.command import Scale, Verdict
 from tools.journal import Journal, Step
 

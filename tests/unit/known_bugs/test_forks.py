@@ -1,10 +1,11 @@
-"""Each bug of ``tests/known_bugs/`` is real: one schedule forks it, and not its correct class."""
+"""Each known or unseen bug is real: one schedule forks it, and not its correct class."""
 
 import copy
 
 import pytest
 
-from tests.known_bugs import FLAWED, name_of
+from tests import known_bugs, unseen
+from tests.known_bugs import name_of
 from tests.unit.known_bugs import (
     basic_hotstuff_forks,
     paxos_forks,
@@ -13,8 +14,20 @@ from tests.unit.known_bugs import (
     simplex_forks,
     vr_forks,
 )
+from tests.unit.unseen import rabia_forks, raft_forks, tendermint_forks
 
-MODULES = qbft_forks, simplex_forks, vr_forks, paxos_forks, pbft_forks, basic_hotstuff_forks
+FLAWED = (*known_bugs.FLAWED, *unseen.FLAWED)
+MODULES = (
+    qbft_forks,
+    simplex_forks,
+    vr_forks,
+    paxos_forks,
+    pbft_forks,
+    basic_hotstuff_forks,
+    tendermint_forks,
+    raft_forks,
+    rabia_forks,
+)
 FORKS = {flawed: fork for module in MODULES for flawed, fork in module.FORKS.items()}
 LATER = "d" * 16
 
