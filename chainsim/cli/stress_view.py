@@ -20,6 +20,7 @@ from chainsim.stress_testing.findings.notes import notes
 from chainsim.stress_testing.findings.statements import statements
 from chainsim.stress_testing.findings.verdicts import losses_without_outage
 from chainsim.stress_testing.findings.wording import Wording, wordings
+from chainsim.stress_testing.page.grid import Grid
 from chainsim.stress_testing.page.method import limits
 from chainsim.text.prose import sentences
 
@@ -50,7 +51,7 @@ def show_findings(
         console.print(sentence)
     if first.section.worst:
         console.print()
-        _show_targets(console, first)
+        _show_targets(console, analysis, first)
     if clauses := limits(findings):
         console.print(sentences(clauses))
     for gap in gaps:
@@ -76,7 +77,7 @@ def show_provisional(analysis: Analysis, page: Path) -> None:
         emoji=False,
     )
     with console.capture() as table:
-        _show_targets(console, first)
+        _show_targets(console, analysis, first)
     setting = " before the change" if analysis.findings.remedies else ""
     output.note(
         f"Provisional ranking{setting}, which full runs may correct:\n{table.get().rstrip()}"
@@ -99,11 +100,26 @@ def _show_remedies(console: Console, analysis: Analysis, wording: Wording) -> No
     console.print(" ".join(losses_without_outage(settings, wording.money)))
 
 
-def _show_targets(console: Console, wording: Wording) -> None:
-    headings, lines = wording.targets(TARGETS)
-    names, *columns = zip(headings, *lines, strict=True)
+def _show_targets(console: Console, analysis: Analysis, wording: Wording) -> None:
+    """Print the page's grid without its single starts, and say which targets are left out."""
+    grid = Grid(analysis, wording, TARGETS)
+    lines = grid.lines
+    names = (f"In {grid.unit}" if grid.unit else "Target", *(line.target for line in lines))
+    columns = [
+        ("worst start", *(line.worst.start or "-" for line in lines)),
+        (grid.figure_heading, *(line.worst.number for line in lines)),
+    ]
+    if grid.shows_waits:
+        columns.append(("average wait", *(line.wait for line in lines)))
+    if grid.shows_failures:
+        columns.append(("largest failure", *(line.failure.number for line in lines)))
     # The first heading has the unit of all amounts, so it is never cut.
     room = console.width - sum(width_of(column) + 1 for column in columns)
     console.print(
         table_of([*shortened([names], max(room, len(names[0]), 12)), *columns], left=(0, 1))
     )
+    remarks = [grid.rest] if grid.rest else []
+    if any(line.failure.start not in ("", line.worst.start) for line in lines):
+        remarks.insert(0, "A target's largest failure can have another start.")
+    if remarks:
+        console.print(" ".join(remarks))

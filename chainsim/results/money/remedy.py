@@ -292,7 +292,7 @@ def _shift(shift: Shift, show: ShowAmount, *, names_asset: bool) -> str:
             noun += f" in {shift.asset}"
         before, after = map(_delay, (shift.before, shift.after))
         if before == after:  # both were rounded to the same minute
-            before, after = map(seconds, (shift.before, shift.after))
+            before, after = map(exact_delay, (shift.before, shift.after))
     else:
         before = show(shift.before, shift.asset)
         after = show(shift.after, shift.asset)
@@ -309,11 +309,20 @@ def _delay(us: int) -> str:
     return f"{minutes} min {rest} s" if rest else f"{minutes} min"
 
 
+def exact_delay(us: int) -> str:
+    """A delay to the second, ``1 h 2 min 5 s``, which hides no difference that counts."""
+    minutes, rest = divmod((us + 500_000) // 1_000_000, 60)
+    if not minutes:
+        return seconds(us)
+    parts = zip((*divmod(minutes, 60), rest), ("h", "min", "s"), strict=True)
+    return " ".join(f"{count} {unit}" for count, unit in parts if count)
+
+
 def _bounded(text: str, at_least: bool) -> str:
     return f"at least {text}" if at_least else text
 
 
-def losses(harm: Harm, show: ShowAmount) -> str:
+def losses(harm: Harm, show: ShowAmount, show_delay: Callable[[int], str] = _delay) -> str:
     """One setting's losses: ``5.00 EUR unsettled and a mean delay of at least 2 h``. It is empty
     if nothing is unsettled, late or owed overnight, and the mean delay is at most a second."""
     words = []
@@ -328,7 +337,7 @@ def losses(harm: Harm, show: ShowAmount) -> str:
             debt = _bounded(show(part.overnight_credit, part.asset), bool(part.credit_at_least))
             words.append(f"{debt} of overnight credit")
         if part.mean_delay_us and part.mean_delay_us > DELAY_TOLERANCE_US:
-            delay = _bounded(_delay(part.mean_delay_us), part.delay_at_least)
+            delay = _bounded(show_delay(part.mean_delay_us), part.delay_at_least)
             asset = f" in {part.asset}" if len(harm) > 1 else ""
             words.append(f"a mean delay of {delay}{asset}")
     return listed(words)

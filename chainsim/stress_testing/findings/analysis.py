@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from datetime import datetime
 from typing import Final
 
@@ -231,16 +231,10 @@ class Analysis:
         validators = seats(scenario)
         lost = [seat for seat in validators if hit & {seat.id, f"city:{seat.city}"}]
         needed = quorum_size(len(validators), declared(scenario).fault_bound)
-        largest = row.money.amount(asset, HELD_UP) or 0
-        equals = {}
-        for other in self.rows:
-            if 100 * other.money.lasting_hold_up(asset) >= 99 * largest:
-                equals[self._target(other)] = other
-        del equals[self._target(row)]
         if self.ranking.outage(row).is_institution:
             institution = None
         return LargestHoldUp(
-            equals=tuple(equals),
+            equals=self._equals(row, lambda other: other.money.lasting_hold_up(asset)),
             outage=self.outage(row, asset),
             quorum=Quorum(len(validators), needed, len(lost)),
             setbacks=_setbacks(row, asset),
@@ -254,7 +248,14 @@ class Analysis:
             setbacks=tuple(part for part in _setbacks(row, asset) if part.result in FAILURES),
             failing_outages=len(failing),
             are_all_at_auctions=all(map(self._is_at_auction, failing)),
+            equals=self._equals(row, lambda other: other.money.amount(asset, "value_failed") or 0),
         )
+
+    def _equals(self, row: Row, harm: Callable[[Row], int]) -> tuple[str, ...]:
+        """The other targets with an outage that does the ``harm`` of ``row``, to within 1 %."""
+        largest = harm(row)
+        targets = [self._target(other) for other in self.rows if 100 * harm(other) >= 99 * largest]
+        return tuple(target for target in dict.fromkeys(targets) if target != self._target(row))
 
     def _is_at_auction(self, row: Row) -> bool:
         times = auction_times(self.scenarios[row.point])

@@ -44,7 +44,7 @@ def has_many_parties(setback: Setback) -> bool:
 
 def of_failure(setback: Setback, money: Money, *, is_brief: bool = False) -> tuple[str, str]:
     """A clause on who did not receive what, and one on why; the second may be empty."""
-    absence = _absence_behind(setback, is_brief=is_brief)
+    link = _absence_behind(setback, is_brief=is_brief) or _outage_behind(setback)
     if is_brief:
         setback = replace(setback, payers=_counted(setback.payers), payees=_counted(setback.payees))
     amount = money.spoken(setback.value, setback.asset)
@@ -66,7 +66,7 @@ def of_failure(setback: Setback, money: Money, *, is_brief: bool = False) -> tup
     why = ledger_reason(money.settlements, setback)
     if setback.ground == "winners-missing":
         why = "bids that would have won did not arrive in time"
-    return what, "; ".join(filter(None, (why, absence)))
+    return what, "; ".join(filter(None, (why, link)))
 
 
 def _absence_behind(setback: Setback, *, is_brief: bool) -> str:
@@ -76,10 +76,24 @@ def _absence_behind(setback: Setback, *, is_brief: bool) -> str:
         return ""
     who = few(cause.parties, "participant") if is_brief else listed(list(cause.parties))
     entry = f" while the {entry_failure(dict(cause.entry_nodes))}" if cause.entry_nodes else ""
-    lacked_cash = setback.ground == "queued" or setback.code in (E_FUNDS, E_FREE_BAL)
-    if lacked_cash and set(cause.parties).isdisjoint(setback.payers.largest):
+    if _lacked_cash(setback) and set(cause.parties).isdisjoint(setback.payers.largest):
         return f"this is a knock-on effect of what {who} could not send{entry}"
     return f"{who} could not send{entry}" if entry else ""
+
+
+def _outage_behind(setback: Setback) -> str:
+    """Link a lack of cash to the outage, since the ledger's reason alone would blame the payer.
+    A setback records only its root cause, so the receipt that the payer missed is not named."""
+    if not _lacked_cash(setback):
+        return ""
+    if setback.cause is None or setback.cause.kind != "outage":
+        return "it does not fail without the outage"
+    payer = "payer" if setback.payers.count == 1 else "payers"
+    return f"it does not fail without the outage, so the cause is the halt and not the {payer}"
+
+
+def _lacked_cash(setback: Setback) -> bool:
+    return setback.ground == "queued" or setback.code in (E_FUNDS, E_FREE_BAL)
 
 
 def stop(outage: Outage) -> str:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
 from chainsim.results.money.summary.row_wording import hours
@@ -67,6 +67,14 @@ def _named(outage: Outage, remark: str = "") -> str:
     return words + remark
 
 
+def _ties(equals: Sequence[str], of_many: str, of_one: str) -> str:
+    """The end of a label, which names or counts the targets that do equal harm. ``of_many`` and
+    ``of_one`` are the predicate in the plural and in the singular."""
+    if len(equals) > reasons.MAX_NAMES:
+        return f"; {len(equals):,} other targets {of_many}"
+    return f"; an outage of {' or '.join(equals)} {of_one}" if equals else ""
+
+
 def _nothing(wording: Wording, heading: str, predicate: str) -> Statement:
     return Statement(heading, "none", summary=f"{wording.no_outage} {predicate}")
 
@@ -77,12 +85,8 @@ def _hold_up(wording: Wording) -> Statement:
     if finding is None or (held := finding.outage.hold_up) is None:
         predicate = f"delays a settlement{wording.shortest_wait()}"
         return _nothing(wording, heading, predicate)._replace(remark=_halts(wording))
-    remark = ""
-    if len(finding.equals) > reasons.MAX_NAMES:
-        remark = f"; {len(finding.equals):,} other targets hold up as much"
-    elif finding.equals:
-        remark = f"; an outage of {' or '.join(finding.equals)} holds up as much"
-    elif wording.findings.scope.starts > 1 and finding.outage.when:
+    remark = _ties(finding.equals, "hold up as much", "holds up as much")
+    if not remark and wording.findings.scope.starts > 1 and finding.outage.when:
         remark = ", the worst of the tested starts"
     return Statement(
         heading,
@@ -178,6 +182,8 @@ def _failure(wording: Wording) -> Statement:
             details += reasons.of_failure(setback, wording.money)
     if rest := sum(setback.count for setback in setbacks[len(main) :]):
         details.append(f"the rest is in {plural(rest, 'further settlement')}")
+    if len(finding.equals) > reasons.MAX_NAMES:
+        details.append(f"an outage of {' or '.join(finding.equals)} makes as much fail")
     outages = plural(wording.findings.scope.outages, "outage")
     details.append(f"something fails in {finding.failing_outages:,} of the {outages}")
     if finding.are_all_at_auctions:
@@ -185,7 +191,7 @@ def _failure(wording: Wording) -> Statement:
 
     halt = f"; {reasons.stop(outage)}" if outage.halt_us >= HALT_US else ""
     amount = wording.largest_failure(outage)
-    named = _named(outage, halt)
+    named = _named(outage, halt + _ties(finding.equals, "make as much fail", "makes as much fail"))
     return Statement(heading, amount, named, summary, remark, tuple(details), is_loss=True)
 
 

@@ -80,6 +80,8 @@ class LargestFailure(msgspec.Struct, frozen=True, kw_only=True):
     failing_outages: int
     are_all_at_auctions: bool
     """Whether each failing outage overlaps an auction's bidding or settlement."""
+    equals: tuple[str, ...] = ()
+    """The other targets whose outage makes as much fail, to within 1 %."""
 
 
 class LateFinish(msgspec.Struct, frozen=True, kw_only=True):

@@ -61,6 +61,8 @@ def verdict_on(
             reasons[0] = f"{_scope(first, setting)}, {reasons[0]}"
         if normal_day.verdict == "no-difference":
             reasons.insert(0, "it changes nothing on a day without an outage")
+    if has_effect and judgement.improved and not is_brief:
+        reasons += _caveat(min(judgement.improved, key=_importance))
     reasons += _halts(first, setting)
     # An average can hide that one outage has become worse, and it doesn't say which.
     if rise := setting.largest_rise:
@@ -69,6 +71,15 @@ def verdict_on(
         reasons.append(f"an outage of {outage} now leaves {amount} more unsettled")
     reasons += _other_business(first, setting, money)
     return sentences([verdict, _lost_safety(first, setting)]), sentences(reasons)
+
+
+def _caveat(gain: Shift) -> Iterator[str]:
+    """Yield the reason why the size of the main gain is not exact, if it isn't."""
+    if _depends_on_duration(gain):
+        yield (
+            "what never settles counts as waiting until the run ends, so the percentage depends "
+            "on the scenario's duration"
+        )
 
 
 def _scope(first: Setting, setting: Setting) -> str:
@@ -117,6 +128,11 @@ def _percent_less(gain: Shift) -> int:
     return min(99, round(100 * (1 - gain.after / gain.before))) if gain.after else 100
 
 
+def _depends_on_duration(shift: Shift) -> bool:
+    """Whether a mean delay includes value that never settles, which counts until the run ends."""
+    return shift.figure == "mean_delay" and (shift.before_at_least or shift.after_at_least)
+
+
 def rank_of_gain(judgement: Judgement) -> tuple[bool, int, int, int]:
     """A key that sorts helpful changes by their main gain, the best first."""
     gain = min(judgement.improved, key=_importance)
@@ -128,7 +144,8 @@ def _main_effect(shifts: Sequence[Shift], judgement: Judgement) -> str:
     if shift.after > shift.before:
         size = "longer" if shift.figure == "mean_delay" else "more"
     elif shift.after or shift.figure == "mean_delay":
-        size = f"{_percent_less(shift)} % less"
+        about = "about " if _depends_on_duration(shift) else ""
+        size = f"{about}{_percent_less(shift)} % less"
     else:
         size = "no"
     money = "urgent money" if shift.is_urgent else "money"

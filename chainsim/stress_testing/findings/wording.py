@@ -113,15 +113,9 @@ class Wording:
             failure = f"{amount} ({outage.target}, {outage.when})"
         return hold_up, failure
 
-    def targets(self, limit: int | None = None) -> tuple[list[str], list[list[str]]]:
-        """The headings and lines of a table with each target's worst outage. Below the first
-        ``limit`` of them comes the largest failure, unless their lines show it."""
-        outages = list(self.section.targets[:limit])
-        if limit and self.section.failure:
-            failure = self.section.failure.outage
-            shown = {(outage.target, outage.value_failed) for outage in outages}
-            if (failure.target, failure.value_failed) not in shown:
-                outages.append(failure)
+    def targets(self) -> tuple[list[str], list[list[str]]]:
+        """The headings and lines of a table with each target's worst outage and largest failure."""
+        outages = self.section.targets
         held = [outage.hold_up.value_held_up for outage in outages if outage.hold_up]
         is_scaled = bool(held) and self._metric.unit == "money"
         ranked = [outage.value or 0 for outage in outages if is_scaled]
@@ -136,8 +130,7 @@ class Wording:
             headings.append(self._metric.heading or self.figure_name)
         if held:
             headings += ["held up", "average wait", "failed"]
-        # Only the page, which lists all targets, has room for a second outage of each.
-        failures = {} if limit else {outage.target: outage for outage in self.section.failures}
+        failures = {outage.target: outage for outage in self.section.failures}
         if held and failures:
             headings.append("largest failure")
         lines = []

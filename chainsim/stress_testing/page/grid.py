@@ -1,5 +1,5 @@
 """The grid of the first sheet: the worst targets at each start of the worst day, and the worst
-outage and the largest failure of each on any day."""
+outage and the largest failure of each on any day. The terminal shows these extremes too."""
 
 from __future__ import annotations
 
@@ -33,7 +33,9 @@ class Cell(NamedTuple):
 class Line(NamedTuple):
     """One target's cells on the worst day, and its extremes in the whole test."""
 
+    target: str
     name: str
+    """The target with its kind, if that is a city or an entry node."""
     cells: list[Cell]
     worst: Cell
     wait: str
@@ -68,6 +70,10 @@ class Grid:
         if self._metric.unit == "money":
             amounts += values
         self._scale: Final = wording.money.scale(amounts, section.asset)
+        self.unit: Final = self._scale.label if amounts else ""
+        """The unit of all amounts; empty if the grid has none."""
+        heading = self._metric.heading or wording.figure_name
+        self.figure_heading: Final = "held up" if self.shows_waits else heading
 
         worst_day = _day(analysis, analysis.row(worst), worst)
         common = [
@@ -122,7 +128,8 @@ class Grid:
             if largest.is_beyond_budget:
                 number += " or more"
             failure = Cell(number, start=largest.when)
-        return Line(name, list(map(self._cell, columns)), overall, mean_wait(worst), failure)
+        cells = list(map(self._cell, columns))
+        return Line(worst.target, name, cells, overall, mean_wait(worst), failure)
 
     def _cell(self, outages: Sequence[Outage]) -> Cell:
         if not outages:

@@ -9,6 +9,7 @@ from markupsafe import Markup
 from msgspec.structs import replace
 
 from chainsim import __version__
+from chainsim.planning.money import Money
 from chainsim.planning.variation import Row
 from chainsim.report.curve import curve_figure
 from chainsim.report.templates import environment
@@ -69,7 +70,7 @@ def stress_page(
         without_outage=opening.without_outage(findings, money),
         waiting_for_cash=opening.waiting_for_cash(findings, money),
         verdicts=list(opening.verdicts(findings, money)),
-        losses=lambda harm: remedy.losses(harm, money.spoken) or ("no harm" if harm else "unknown"),
+        losses=lambda harm: _losses(harm, money),
         notes=list(notes(ranking)),
         gaps=[*gaps, *method.assumed_cities(analysis)],
         auctions=method.auctions(analysis),
@@ -85,6 +86,12 @@ def stress_page(
         summary=opening.best_remedy([own.setting for own in findings.remedies], money),
         version=__version__,
     )
+
+
+def _losses(harm: remedy.Harm, money: Money) -> str:
+    """A cell of the table of remedies. Whole minutes could hide the gain behind a verdict."""
+    words = remedy.losses(harm, money.spoken, remedy.exact_delay)
+    return words or ("no harm" if harm else "unknown")
 
 
 def _sheet(analysis: Analysis, wording: Wording) -> Sheet:

@@ -14,7 +14,7 @@ import pytest
 import chainsim as api
 from chainsim.stress_testing.confirmation import ScreenedRuns
 from tests.sources import ROOT
-from tests.unit.cli.stress_market import MARKET, RATE
+from tests.unit.cli.stress_market import MARKET, RATE, log
 
 pytestmark = pytest.mark.usefixtures("shared_runs")
 
@@ -99,11 +99,22 @@ def test_a_changed_data_file_starts_the_test_again_and_keeps_the_earlier_page(ch
 
 
 @pytest.mark.slow
-def test_the_table_of_the_worst_targets_ends_with_the_largest_failure(chainsim, monkeypatch):
-    monkeypatch.setattr("chainsim.cli.stress_view.TARGETS", 1)
-    deadline = "workload[1].steps[4].body.deadline=2027-03-11T15:45:00"
-    done = chainsim(*STRESS, "--targets", "cedar,birch", "--every", "6h", "--set", deadline)
-    assert re.search(r"\ncedar .* ~?0\nbirch +15:29:59 .* 3,500.00\n", done.stdout)
+def test_the_table_has_each_largest_failure_and_says_what_it_leaves_out(chainsim, monkeypatch):
+    monkeypatch.setattr("chainsim.cli.stress_view.TARGETS", 2)
+    _, day = log(
+        ("10:30:00", "birch", "alder", 200, "10:45:00"),
+        ("11:00:00", "cedar", "alder", 50, "11:15:00"),
+        ("13:30:00", "birch", "alder", 700),
+        ("13:30:00", "alder", "birch", 900),
+    )
+    targets = ("--targets", "alder.desk,birch,cedar")
+    table = chainsim(*STRESS, *targets, "--every", "6h", "--set", day).stdout.partition("In EUR")[2]
+    # Nothing fails at the worst start of Birch, which still gets only one line.
+    assert re.fullmatch(r"birch +13:\S+ +~?700.00 +2 h +200.00", table.splitlines()[2])
+    assert (
+        "can have another start. Not shown: 1 other target, whose largest hold-up is 50.00 EUR, "
+        "and whose largest failure is 50.00 EUR."
+    ) in " ".join(table.split())
 
 
 @pytest.mark.slow

@@ -6,7 +6,7 @@ from html import unescape
 import pytest
 
 import chainsim
-from tests.unit.cli.stress_market import MARKET, RATE
+from tests.unit.cli.stress_market import MARKET, RATE, log
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 MINUTE_US = 60_000_000
@@ -202,3 +202,40 @@ def test_the_page_states_the_rules_of_the_queue_if_a_payment_uses_it(tmp_path, k
     market = MARKET.replace("PAYMENT_QUEUE", kind)
     page = chainsim.stress(market, [RATE], out=tmp_path, targets=["cedar"]).page.read_text("utf-8")
     assert ("can offset each other" in page) == (kind == "PAYMENT_QUEUE")
+
+
+def test_a_target_that_makes_as_much_fail_is_named_and_one_with_less_is_not(stress):
+    _, day = log(
+        ("10:30:00", "birch", "alder", 200, "10:45:00"),
+        ("13:30:00", "cedar", "alder", 200, "13:45:00"),
+        ("13:30:00", "alder", "birch", 190, "13:45:00"),
+    )
+    section, sheet = stress(day, targets=["alder.desk", "birch", "cedar"])
+    [other] = section.failure.equals
+    assert {section.failure.outage.target, other} == {"birch", "cedar"}
+    assert f"; an outage of {other} makes as much fail." in sheet
+
+
+def test_a_payer_that_lacks_cash_because_of_a_halt_is_not_blamed(stress):
+    _, day = log(
+        ("11:00:00", "alder", "birch", 3000, "11:45:00"),
+        unqueued=[("11:30:00", "birch", "cedar", 3500)],
+    )
+    _, sheet = stress(day, targets=["city:north"])
+    assert (
+        "birch lacked the cash; it does not fail without the outage, so the cause is the halt and "
+        "not the payer."
+    ) in sheet
+
+
+def test_a_small_gain_in_delay_shows_in_the_table_and_is_not_exact_if_something_fails(stress):
+    _, day = log(
+        ("10:30:00", "alder", "birch", 200, "10:45:00"),
+        ("14:00:00", "alder", "birch", 2000),
+    )
+    standby = {"genesis.parties[1].standby": ["none", {"city": "south", "after": "117m"}]}
+    _, sheet = stress(day, vary=standby)
+    assert re.search(r"helped: money waits about \d % less", sheet)
+    assert "so the percentage depends on the scenario's duration" in sheet
+    before, after = re.findall(r"a mean delay of at least ([\d hmin]+ s)", sheet)
+    assert before != after
