@@ -8,7 +8,9 @@ from msgspec.structs import replace
 
 from chainsim import Node
 from chainsim.protocol_run.kernel import Kernel
-from scenarios.loader import load, load_text
+from chainsim.protocol_run.replay import scenario_of
+from chainsim.protocol_run.run import run_steps
+from scenarios.loader import load, load_text, resolved_toml
 from scenarios.schedule_spec import Schedule
 
 
@@ -89,3 +91,11 @@ def scheduled(protocol, steps, more=""):
         {more}
         """
     )
+
+
+def repeats(finished):
+    """Whether a run's file takes the same steps, with the same decisions."""
+    scenario = scenario_of(finished.kernel)
+    again = run_steps(load_text(resolved_toml(scenario)), recovers=False)
+    same_decisions = again.kernel.judge.decisions == finished.kernel.judge.decisions
+    return not again.skipped and same_decisions and scenario_of(again.kernel) == scenario

@@ -18,8 +18,7 @@ from scenarios.loader import load
 from scenarios.rng import Stream
 from tests.cases import sized
 from tests.known_bugs import basic_hotstuff, paxos, qbft, simplex
-from tests.unit.protocol_run.bench import base, started
-from tests.unit.protocol_run.test_search import repeats
+from tests.unit.protocol_run.bench import base, repeats, started
 
 
 def studied(scenario, **model):

@@ -18,12 +18,11 @@ from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.shares import parts_of
 from chainsim.external import commands
 from chainsim.protocol_run.replay import scenario_of
-from chainsim.protocol_run.run import run_steps
 from chainsim.runs import patience
 from scenarios import schedule_spec as spec
-from scenarios.loader import load, load_text, resolved_toml
+from scenarios.loader import load
 from tests.cases import sized
-from tests.unit.protocol_run.bench import base
+from tests.unit.protocol_run.bench import base, repeats
 
 REPAIRED = "chainsim.examples.hotstuff:Repaired"
 
@@ -31,14 +30,6 @@ REPAIRED = "chainsim.examples.hotstuff:Repaired"
 def job(scenario, tmp_path, strategy="swarm", **options):
     plan = Plan(first=0, last=1, strategy=strategy, out=tmp_path, **options)
     return job_for(scenario, plan, fixed_size=False)
-
-
-def repeats(finished):
-    """Whether a schedule's file takes the same steps, with the same decisions."""
-    scenario = scenario_of(finished.kernel)
-    again = run_steps(load_text(resolved_toml(scenario)), recovers=False)
-    same_decisions = again.kernel.judge.decisions == finished.kernel.judge.decisions
-    return not again.skipped and same_decisions and scenario_of(again.kernel) == scenario
 
 
 @pytest.mark.slow
