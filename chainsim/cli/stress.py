@@ -44,7 +44,7 @@ if TYPE_CHECKING:
     metavar="A,B,C",
     default="",
     help="What to take down: each party, city, validator or owner; pairs of the five most "
-    "critical institutions; or single targets by id or name.  "
+    "critical institutions; software (all validators); or single targets by id or name.  "
     "[default: cities, parties and entry nodes]",
 )
 @click.option("--full", is_flag=True, help="Simulate consensus in every outage, which is slower.")

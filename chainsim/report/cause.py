@@ -241,13 +241,14 @@ class Causes:
         members, found = self._members(at_us), dict[str, str]()
         for fault in self._active(at_us, at_us + 1):
             hit = self._split_off(fault, members)
-            why = self._observed.scenario.faults[fault.index].inability()
+            planned = self._observed.scenario.faults[fault.index]
+            why = planned.inability()
             if why or fault.kind == "isolate":
                 hit = dict.fromkeys(fault.nodes, why or "cut off")
             # A node that has moved to its standby site has left the fault behind.
-            found |= {
-                it: how for it, how in hit.items() if at_us in self._history.at_site(fault, it)
-            }
+            for node, how in hit.items():
+                if at_us in self._history.at_site(fault, node, hits_both=planned.hits_both_sites):
+                    found[node] = how
         for node, stops in self._history.stops.items():
             found.update((node, it.state) for it in stops if it.from_us <= at_us < it.until_us)
         return {node.id: found[node.id] for node in members if node.id in found}

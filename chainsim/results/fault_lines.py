@@ -15,6 +15,7 @@ from chainsim.results.transactions.requests import Requests
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Partition
 from scenarios.faults.process import Crash
+from scenarios.places.sites import nodes_with_standby
 from scenarios.schema import Scenario
 
 
@@ -28,6 +29,8 @@ def fault_lines(scenario: Scenario, requests: Requests) -> tuple[FaultLine, ...]
         line = replace(line, hostile=fault.makes_hostile(), targets=tuple(fault.selectors()))
         if (leader := history.leader_before(line.from_us)) in line.nodes:
             line = replace(line, leader=leader)
+        if fault.hits_both_sites:
+            line = replace(line, standbys=nodes_with_standby(scenario, line.nodes))
         if isinstance(fault, Partition):
             return replace(line, groups=_sides(fault, validators))
         if isinstance(fault, ByzantineFault):

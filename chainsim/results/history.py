@@ -167,9 +167,11 @@ class History:
         periods = zip(routes, ends_us, strict=False)
         return Spans.merged((it.at_us, until_us) for it, until_us in periods if it.via == node)
 
-    def at_site(self, fault: FaultLine, node: NodeId) -> Spans:
-        """The part of a fault's period in which one of its nodes was at the site that it hit."""
+    def at_site(self, fault: FaultLine, node: NodeId, *, hits_both: bool) -> Spans:
+        """The part of a fault's period in which one of its nodes was at a site that it hit."""
         until_us = fault.until_us or NEVER_US
+        if hits_both:
+            return Spans([(fault.from_us, until_us)])
         moves = [it for it in self.moves if it.node == node and fault.from_us < it.at_us < until_us]
         edges_us = [fault.from_us, *(move.at_us for move in moves), until_us]
         return Spans(zip(edges_us[::2], edges_us[1::2], strict=False))

@@ -253,7 +253,7 @@ def _nodes(summary: RunSummary, nodes: Sequence[NodeLine], marks: Marks, *, wide
 def _faults(faults: Iterable[FaultLine], clock: Clock) -> Table:
     table = grid("fault", "nodes", ">from", ">until")
     for fault in faults:
-        nodes = Text(fault.who)
+        nodes = Text(fault.who + fault.at_standbys)
         if fault.no_effect:
             nodes.append("\n" if nodes else "").append(f"did nothing: {fault.no_effect}", "yellow")
         if fault.places:

@@ -7,7 +7,7 @@ pure method ``primitives()`` returns the actions that the simulator carries out.
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Annotated, ClassVar, Final
+from typing import Annotated, ClassVar, Final, Literal
 
 import msgspec
 
@@ -18,14 +18,15 @@ from scenarios.units import Duration, Time
 Selector = Annotated[
     str,
     msgspec.Meta(
-        pattern="^([a-z0-9]+([.-][a-z0-9]+)*|random:(f|[1-9][0-9]*)|role:[a-z-]+|(city|owner):.+)$",
+        pattern="^([a-z0-9]+([.-][a-z0-9]+)*|random:(f|[1-9][0-9]*)|role:[a-z-]+|"
+        "(city|owner):.+|all:validators)$",
         max_length=80,
         description="an id, primary, random:f, random:1, role:exchange, city:karachi or owner:NAME",
     ),
 ]
 """Picks nodes at the moment when the fault begins: a node's id; ``primary``, of the highest
 active view; ``random:f`` or ``random:N`` validators; all of a role; all of a city; the
-validators and clients of an owner."""
+validators and clients of an owner; ``all:validators``."""
 
 Whole = Annotated[int, msgspec.Meta(ge=0, le=10**9)]
 
@@ -109,6 +110,9 @@ class Fault(
     """The interval between the starts of repetitions."""
     when: When | None = None
     """An event that triggers the fault; an alternative to ``at``."""
+    sites: Literal["one", "both"] | None = None
+    """With ``both``, the fault also hits the standby sites of its nodes, as a bug does. With
+    ``one``, the default, a node that moves to its standby leaves the fault behind."""
 
     PHRASE: ClassVar[str] = "{who} had a fault ({kind})"
     """A plain-language template for the fault; ``{was}`` is "was" or "were". Required."""
@@ -132,8 +136,12 @@ class Fault(
     """Whether the fault begins at time 0 if it has neither ``at`` nor ``when``."""
     ENDS_THEN: ClassVar[bool] = False
     """Whether the fault begins at time 0, with ``at`` or ``when`` marking its end."""
+    WHY_NO_SITES: ClassVar[str] = ""
+    """The reason why this kind of fault refuses ``sites``; empty if it takes the field."""
 
     def __post_init__(self) -> None:
+        if self.sites is not None and self.WHY_NO_SITES:
+            raise ValueError(f"{self.kind} {self.WHY_NO_SITES}; remove the field `sites`")
         if self.at is not None and self.when is not None:
             raise ValueError("expected exactly one of the fields `at` and `when`")
         if self.at is None and self.when is None and not self.ALWAYS_BY_DEFAULT:
@@ -162,6 +170,11 @@ class Fault(
     def kind(self) -> str:
         """The fault's name in a scenario file."""
         return str(self.__struct_config__.tag)
+
+    @property
+    def hits_both_sites(self) -> bool:
+        """Whether the fault also hits the standby sites of the nodes that it selects."""
+        return self.sites == "both"
 
     def begins_us(self) -> int | None:
         """The fault's first start time; None if an event triggers it."""

@@ -17,6 +17,7 @@ class CommitteeChange(NodeFault, frozen=True, kw_only=True):
     """Base class of faults that change one node's membership or key at a given time."""
 
     SUDDEN = True
+    WHY_NO_SITES = "changes the ledger, which is the same at all sites"
     CHANGE: ClassVar[Change]
     CALLED: ClassVar[str] = "a reconfiguration"
     """The fault's name in error messages."""
@@ -94,6 +95,7 @@ class ProactiveRecovery(Fault, frozen=True, kw_only=True, tag="proactive-recover
     """
 
     PHRASE = "validators were restarted in turn with new keys"
+    WHY_NO_SITES = "follows the validators to any site"
     SUDDEN = True
     REBOOTS = True
 

@@ -27,6 +27,7 @@ class Partition(Fault, frozen=True, kw_only=True, tag="partition"):
     """
 
     PHRASE = "{who} {was} cut off from the others"
+    WHY_NO_SITES = "places standby sites by their cities (isolate can cut off both sites)"
     OUTAGE = True
     CUTS_LINKS = True
 

@@ -23,6 +23,7 @@ class Stage(Fault, frozen=True, kw_only=True, tag="stage"):
     """
 
     PHRASE = "some connections were cut in the middle of the work"
+    WHY_NO_SITES = "follows its nodes to any site"
     CUTS_LINKS = True
 
     when: When | None = AFTER_STAGE

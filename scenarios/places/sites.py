@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Final
 
 from msgspec.structs import replace
@@ -56,6 +56,14 @@ def party_standbys(scenario: Scenario) -> dict[str, Standby]:
             del standbys[party]
     stated = {**standbys, **own}
     return {party: standby for party, standby in stated.items() if isinstance(standby, Standby)}
+
+
+def nodes_with_standby(scenario: Scenario, nodes: Iterable[str]) -> tuple[str, ...]:
+    """The validators, observers and clients among ``nodes`` that have a standby site."""
+    servers = {node.id: node.second_site for node in ledger_nodes(scenario)}
+    parties = party_standbys(scenario)
+    # A client has its party's id, with ".desk" if a server has that id too.
+    return tuple(it for it in nodes if servers.get(it, parties.get(it.removesuffix(".desk"))))
 
 
 def stated_standbys(scenario: Scenario) -> Iterator[tuple[str, Validator | PartySpec, Standby]]:

@@ -1,5 +1,5 @@
-"""Who owns a validator, for expectations, ``seats`` and the selector ``owner:NAME``, which the
-loader replaces with the ids of an institution's nodes."""
+"""Who owns a validator, for expectations, ``seats`` and the selector ``owner:NAME``. The loader
+replaces that selector, and ``all:validators``, with the ids of their nodes."""
 
 from __future__ import annotations
 
@@ -15,6 +15,7 @@ from scenarios.schema import Scenario, Validator, followers, seats
 from scenarios.syntax.conversion import entries
 
 OWNER: Final = "owner:"
+ALL_VALIDATORS: Final = "all:validators"
 
 
 def owner_of(validator: Validator) -> str:
@@ -39,14 +40,16 @@ def owners(scenario: Scenario) -> dict[str, list[str]]:
 
 def with_owners_resolved(scenario: Scenario) -> Scenario:
     """Let faults on an owner hit its validators, and the clients of the parties with their ids. An
-    unknown owner stays, for validation to report."""
-    if not any(name.startswith(OWNER) for it in scenario.faults for name in it.selectors()):
+    unknown owner stays, for validation to report. ``all:validators`` spares all clients."""
+    selectors = (name for fault in scenario.faults for name in fault.selectors())
+    if not any(name.startswith((OWNER, ALL_VALIDATORS)) for name in selectors):
         return scenario
     clients = {party: node for node, party in client_parties(scenario).items()}
     nodes_of = {
         OWNER + owner: (*ids, *(clients[it] for it in ids if it in clients))
         for owner, ids in owners(scenario).items()
     }
+    nodes_of[ALL_VALIDATORS] = tuple(id_ for ids in owners(scenario).values() for id_ in ids)
 
     def resolved(fault: Fault) -> Fault:
         if not isinstance(fault, NodeFault) or nodes_of.keys().isdisjoint(fault.selectors()):

@@ -37,7 +37,7 @@ from scenarios.places.sites import standby_cities, stated_standbys
 from scenarios.plan.attackers import busy_problems, client_parties, client_problems
 from scenarios.plan.clients import fault_selectors
 from scenarios.plan.membership import council_secretary
-from scenarios.plan.owners import OWNER, owners
+from scenarios.plan.owners import ALL_VALIDATORS, OWNER, owners
 from scenarios.plan.submissions import context_of, revocation_problems, submissions
 from scenarios.schema import (
     MatrixLatency,
@@ -377,12 +377,15 @@ def _fault_nodes(scenario: Scenario) -> Iterator[ScenarioError]:
     nodes = (*ledger_nodes(scenario), *light_observers(scenario))
     names = [*(node.id for node in nodes), *client_parties(scenario)]
     for path, selector in fault_selectors(scenario):
-        if not selector.startswith(OWNER):
+        if not selector.startswith((OWNER, ALL_VALIDATORS)):
             if problem := _selector_problem(selector, scenario, names):
                 yield ScenarioError(path, problem)
         elif not re.fullmatch(r"faults\[\d+\]\.nodes?(\[\d+\])?", path):
-            yield ScenarioError(path, "only node and nodes can name an owner; list its validators")
-        else:
+            group = "an owner; list its validators"
+            if selector == ALL_VALIDATORS:
+                group = f"{ALL_VALIDATORS}; list their ids"
+            yield ScenarioError(path, f"only node and nodes can name {group}")
+        elif selector != ALL_VALIDATORS:
             yield from unknown(path, "owner", selector.removeprefix(OWNER), owners(scenario))
 
 

@@ -58,6 +58,8 @@ class Facts:
         self.moves: list[records.Moved] = []
         self._stops: dict[str, list[list[int]]] = defaultdict(list)
         self._faults: dict[int, list[int]] = {}
+        self.hit: dict[int, tuple[str, ...]] = {}
+        """The nodes that each fault selected when it began."""
         for kind in (records.Submitted, records.Final, records.NodeChanged, records.FaultChanged):
             recorder.subscribe(kind, self._follow)
         recorder.subscribe(records.Moved, self.moves.append)
@@ -70,6 +72,7 @@ class Facts:
                 self.answered_us.setdefault((record.node, record.number), record.at_us)
             case records.FaultChanged(active=True):
                 self._faults[record.index] = [record.at_us, NEVER_US]
+                self.hit[record.index] = record.nodes
             case records.FaultChanged():
                 self._faults[record.index][1] = record.at_us
             case records.NodeChanged():
@@ -331,6 +334,8 @@ def stranded_party_moves(trial: Trial) -> Iterator[str]:
     start_us, length_us = parse_duration(fault["at"]), parse_duration(fault["for"])
     targets = fault["groups"][0] if "groups" in fault else fault.get("nodes", [])
     validators = trial.market["validators"]
+    if fault.get("sites") == "both":
+        return
     if 2 * sum(f"city:{node['city']}" in targets for node in validators) >= len(validators):
         return
     for party in trial.market["genesis"]["parties"]:
@@ -342,6 +347,28 @@ def stranded_party_moves(trial: Trial) -> Iterator[str]:
             times_us = [move.at_us for move in trial.facts.moves if move.node == party["id"]]
             is_served = due_us - 1 not in trial.absent(party["id"])
             yield _unless(is_served or due_us in times_us, f"{party['id']} stays at {due_us}")
+
+
+def both_sites_leave_no_escape(trial: Trial) -> Iterator[str]:
+    """A node that is crashed, paused or isolated at both sites stays where it is for the whole
+    fault. The summary names the standby sites that the fault hit."""
+    market = trial.market
+    servers = {node["id"]: node for node in (*market["validators"], *market["observers"])}
+    for line in trial.summary.faults:
+        fault = market["faults"][line.index]
+        if fault.get("sites") != "both" or fault["kind"] not in ("crash", "pause", "isolate"):
+            continue
+        start_us = parse_duration(fault["at"])
+        end_us = start_us + parse_duration(fault["for"])
+        for node in trial.facts.hit[line.index]:
+            times_us = [move.at_us for move in trial.facts.moves if move.node == node]
+            escapes = any(start_us < at_us < end_us for at_us in times_us)
+            if escapes or node in line.standbys:
+                yield _unless(not escapes, f"{node} escapes from fault {line.index}")
+            if node in servers:
+                is_right = (node in line.standbys) == ("standby" in servers[node])
+                if not is_right:
+                    yield f"fault {line.index} is wrong about the standby of {node}"
 
 
 def harmless_fault_leaves_recovery(trial: Trial) -> Iterator[str]:
@@ -377,6 +404,7 @@ OF_ONE_RUN = (
     harm_has_a_cause,
     completion_is_true,
     stranded_party_moves,
+    both_sites_leave_no_escape,
     idle_standby_changes_nothing,
     harmless_fault_leaves_recovery,
 )

@@ -57,7 +57,15 @@ def site_market(seed: int) -> Table:
     if not draw.below(5):
         market["network"]["transport"] = "tcp"
     market["faults"] = _faults(draw, market, has_slow_timers=has_slow_timers)
+    _extend_to_standbys(Stream(seed, "both sites"), market["faults"])
     return market
+
+
+def _extend_to_standbys(draw: Stream, faults: list[Table]) -> None:
+    """Let one fault in three hit both sites of its nodes. A partition refuses that."""
+    for fault in faults:
+        if not draw.below(3) and fault["kind"] != "partition":
+            fault["sites"] = "both"
 
 
 def _network(draw: Stream) -> Table:

@@ -72,7 +72,8 @@ def _censors(requests: Requests, faults: Sequence[Fault]) -> Iterator[_Censor]:
         for node in period.nodes:
             terms = zip(history.leads, ends, strict=True)
             leading = Spans((it.at_us, end) for it, end in terms if it.node == node)
-            active = history.at_site(period, node) & has_quorum & ~history.downtime(node)
+            at_site = history.at_site(period, node, hits_both=fault.hits_both_sites)
+            active = at_site & has_quorum & ~history.downtime(node)
             yield _Censor(node, parties, fault.transactions, active, leading & active)
 
 

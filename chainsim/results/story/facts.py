@@ -23,7 +23,7 @@ from chainsim.results.story.network import aftermath, defences
 from chainsim.results.story.parties import PartyTable, party_tables
 from chainsim.results.story.recovery import Recovery, interruptions, recovery_of
 from chainsim.results.story.setbacks import named_setbacks
-from chainsim.results.story.sites import cut_off_by, entry_failures, moves
+from chainsim.results.story.sites import cut_off_by, entry_failures, moves, spared_standbys
 from chainsim.results.summary import RunSummary
 from chainsim.text.prose import first_few
 from scenarios.schema import Scenario
@@ -76,6 +76,8 @@ class Story(msgspec.Struct, frozen=True, kw_only=True):
     fork: ForkAccount | None = None
     cut_off_by: str = ""
     """The cause of the longest outage, if no party could reach the ledger in it."""
+    hint: str = ""
+    """Advice on a setting whose default may flatter the result."""
 
 
 def story_of(
@@ -138,6 +140,7 @@ def story_of(
         cut_off_by=cut_off_by(longest, names) if longest else "",
         caveats=tuple(caveats(summary, outcome)),
         fork=_fork(summary, names),
+        hint=spared_standbys(summary, scenario),
     )
 
 

@@ -86,7 +86,7 @@ def fault_clauses(summary: RunSummary, names: Names, scenario: Scenario | None) 
     planned = _simultaneous(it for it in summary.faults if it.began and not it.no_effect)
     done = [line for fault in planned for line in _as_done(fault)]
     for line in sorted(done, key=lambda line: line.from_us):
-        by_deed.setdefault(_deed(line, names, scenario), []).append(line)
+        by_deed.setdefault(_deed(line, names, scenario) + line.at_standbys, []).append(line)
     if len(by_deed) > MAX_SENTENCES:
         by_deed = _by_kind(by_deed, names)
     # If some must be left out, a validator that cheats matters more than one that fails.
@@ -103,9 +103,10 @@ def _simultaneous(lines: Iterable[FaultLine]) -> Iterator[FaultLine]:
     groups: dict[object, list[FaultLine]] = {}
     for line in lines:
         key = (line.kind, line.behaviour, line.from_us, line.until_us, line.groups)
+        hits_both = line.standbys is not UNSET
         # Faults on messages differ in their settings, and not only in their nodes.
         own = line.index if line.kind in ("mangle", "link") else None
-        groups.setdefault((key, own), []).append(line)
+        groups.setdefault((key, own, hits_both), []).append(line)
     return map(_merged, groups.values())
 
 
@@ -116,7 +117,9 @@ def _merged(lines: Sequence[FaultLine]) -> FaultLine:
     # The settings of one fault don't describe the others, so a merged line refers to none.
     index = lines[0].index if is_one_fault else -1
     deeds = tuple(each for line in lines for each in line.deeds or ())
-    return replace(lines[0], nodes=nodes, targets=targets, index=index, deeds=deeds or UNSET)
+    standbys = tuple(node for line in lines for node in line.standbys or ())
+    merged = replace(lines[0], nodes=nodes, targets=targets, index=index)
+    return replace(merged, deeds=deeds or UNSET, standbys=standbys or UNSET)
 
 
 def _as_done(line: FaultLine) -> Iterator[FaultLine]:

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from chainsim.results.service.periods import OUTAGE_STATES, Outage, spans_of
+from chainsim.results.spans import NEVER_US
 from chainsim.results.story.faults import moment
 from chainsim.results.story.names import Names, city_name, own_system, party_of
 from chainsim.results.story.recovery import interruptions
@@ -14,6 +15,8 @@ from chainsim.results.summary_parts.highlight_values import Move
 from chainsim.text.prose import MAX_NAMED, first_few, listed
 from chainsim.text.quantities import long_duration, plural
 from chainsim.trace.entry_access import ObstacleKind
+from scenarios.faults import NodeFault
+from scenarios.schema import Scenario
 
 _NOTABLE_US: Final = 1_000_000
 """A client that only passes a dead node, after a time-out that had another cause, loses less."""
@@ -40,6 +43,25 @@ def moves(summary: RunSummary, names: Names) -> Iterator[str]:
         yield f"at {moment(summary, at_us)}, {listed(first_few(who))} resumed at {where}"
     if rest := sum(len(group) for _, group in groups[MAX_NAMED:]):
         yield f"{plural(rest, 'further move')} between sites followed"
+
+
+def spared_standbys(summary: RunSummary, scenario: Scenario | None) -> str:
+    """A hint at ``sites`` if a standby replaced one of several nodes that a fault names together.
+    Unlike a city, such nodes usually fail for a reason that their standbys share."""
+    moved = (summary.highlights and summary.highlights.moves) or ()
+    if scenario is None or not moved:
+        return ""
+    faults = dict(enumerate(scenario.faults))
+    for line in summary.effective_faults:
+        fault = faults.get(line.index)
+        if not isinstance(fault, NodeFault) or fault.sites or not fault.is_outage():
+            continue
+        if line.places or len(line.nodes) < 2:
+            continue
+        until_us = line.until_us or NEVER_US
+        if any(it.node in line.nodes and line.from_us < it.at_us < until_us for it in moved):
+            return 'if the standby sites would fail too, give the fault sites = "both"'
+    return ""
 
 
 def entry_failures(summary: RunSummary, names: Names) -> Iterator[str]:

@@ -49,6 +49,7 @@ def sentences_of(
     shows those itself."""
     objectives = [] if has_objectives else _objectives(story.recovery)
     closing = [*objectives, wording.extension(story.money), *story.caveats, _amber(story)]
+    closing.append(story.hint)
     cost = list(added_by_faults(story))
     if len(cost) == 1:  # too little for a paragraph
         closing.insert(0, cost.pop())

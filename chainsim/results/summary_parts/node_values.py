@@ -122,6 +122,8 @@ class FaultLine(msgspec.Struct, frozen=True, kw_only=True):
     deeds: tuple[Deeds, ...] | msgspec.UnsetType = msgspec.UNSET
     """The number and times of the acts of each validator that this fault made Byzantine. Unset for
     other kinds of fault, and in runs stored by releases up to 0.9.0."""
+    standbys: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
+    """The ``nodes`` whose standby site the fault hit too, because it has ``sites = "both"``."""
 
     @property
     def no_effect(self) -> str:
@@ -165,6 +167,14 @@ class FaultLine(msgspec.Struct, frozen=True, kw_only=True):
     def who(self) -> str:
         """The affected nodes: ``a, b``, or ``a, b | c`` for a partition."""
         return " | ".join(map(", ".join, self.sides))
+
+    @property
+    def at_standbys(self) -> str:
+        """A remark to follow a phrase on the fault, if it hit any standby site; else empty."""
+        count = len(set(self.standbys or ()).intersection(self.nodes))
+        if not count:
+            return ""
+        return " (standby sites included)" if count > 1 else " (standby site included)"
 
     @property
     def label(self) -> str:

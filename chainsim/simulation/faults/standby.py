@@ -89,6 +89,8 @@ class Standbys:
         if self._due_us[host] < now_us:
             for window in self._outages_of_spare(host):
                 is_first = not window.touched.counts
+                if window.planned.fault.hits_both_sites and not is_first:
+                    continue  # its tally already says what it does to the node
                 window.stops(host)
                 if is_first and window.rules:
                     # A fault's links count as impaired from its first effect on, whatever that is.

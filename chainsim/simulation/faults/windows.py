@@ -80,7 +80,8 @@ class Window:
     """One activation of a fault, with its selectors resolved at the start.
 
     A fault hits sites, and not nodes: a node that moves to its standby leaves the fault behind. It
-    meets the faults that take down or cut off the new city, even if they began earlier.
+    meets the faults that take down or cut off the new city, even if they began earlier. A fault
+    with ``sites = "both"`` hits the two sites of each of its nodes.
     """
 
     def __init__(self, planned: Planned, world: Cluster, now_us: int) -> None:
@@ -188,6 +189,8 @@ class Window:
             return self._sites[selector]
         sites = [(host, host.city) for host in self.selection.one(selector)]
         fault = self.planned.fault
+        if fault.hits_both_sites:
+            sites += [(host, host.spare_city) for host, _ in sites if host.standby]
         # The checks must know in advance whose clock, disk or conduct a fault changes.
         if fault.is_outage() or fault.CUTS_LINKS:
             sites += [(host, host.spare_city) for host in self.selection.spare_sites(selector)]

@@ -6,6 +6,8 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from datetime import datetime
 from typing import Final
 
+from msgspec.structs import replace
+
 from chainsim.planning.variation import Point, Row
 from chainsim.results.money.queued import mean_queued
 from chainsim.results.money.summary.obligations import FAILURES
@@ -15,6 +17,7 @@ from chainsim.stress_testing.findings.remedies import (
     HALT_US,
     baselines,
     compare_settings,
+    favours_redundancy,
     without_outage,
 )
 from chainsim.stress_testing.findings.values import (
@@ -38,6 +41,7 @@ from chainsim.text.prose import first_few, listed
 from consensus.types import quorum_size
 from scenarios.faults.base import Fault
 from scenarios.faults.process import Crash
+from scenarios.places.sites import stated_standbys
 from scenarios.schema import Scenario, declared, seats
 
 
@@ -158,6 +162,8 @@ class Analysis:
         targets = {ranking.outage(row).target: ranking.outage(row) for row in rows}
         cities = sum(outage.is_city for outage in targets.values())
         pairs = sum(outage.is_pair for outage in targets.values())
+        has_software = any(outage.is_software for outage in targets.values())
+        has_standbys = any(any(stated_standbys(it)) for it in self.scenarios.values())
         faults = [self._fault(row) for row in rows]
         lengths_us = {fault.for_ if isinstance(fault, Crash) else None for fault in faults}
         is_uniform = len(lengths_us) == 1 and all(targets) and not self._names_remedy
@@ -167,7 +173,7 @@ class Analysis:
             outages=len(rows),
             peaks=len(rows) - len(grid),
             cities=cities,
-            institutions=len(targets) - cities - pairs,
+            institutions=len(targets) - cities - pairs - has_software,
             starts=len(set(map(self.start_us, samples[0]))),
             days=len({start.date() for row in samples[0] if (start := self._start(row))}),
             samples=len(samples),
@@ -176,6 +182,8 @@ class Analysis:
             hours=str(hours) if hours else None,
             has_real_days=self.clock(rows[0].point).is_real,
             pairs=pairs,
+            has_software=has_software,
+            hits_standbys=has_standbys and any(it.sites for it in ranking.outages.values()),
             entry_nodes=len(self._entry_nodes.intersection(targets)),
             starts_tried=ranking.background.sketched,
             has_equal_seeds=ranking.background.has_equal_seeds,
@@ -286,8 +294,10 @@ class Analysis:
         asset = self.ranking.assets[0]
         for setting, rows in zip(compare_settings(self.ranking), self._settings, strict=False):
             own = quoted(self.ranking, rows, asset)
+            markets = self.scenarios[self.rows[0].point], self.scenarios[rows[0].point]
+            is_favoured = favours_redundancy(setting.judgement, *markets)
             yield Remedy(
-                setting=setting,
+                setting=replace(setting, favours_redundancy=is_favoured),
                 hold_up=self._optional(own.hold_up, asset),
                 failure=self._optional(own.failure, asset),
                 is_beyond_budget=any(map(self.ranking.is_beyond_budget, rows)),

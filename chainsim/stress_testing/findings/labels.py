@@ -14,6 +14,7 @@ from chainsim.results.story.settings import Settings, noun
 from chainsim.stress_testing.outages.planned import DAY_PATH, path_of
 from chainsim.stress_testing.outages.ranges import START_PATH, TARGET_PATH
 from chainsim.stress_testing.ranking import Ranking
+from scenarios.plan.owners import ALL_VALIDATORS
 from scenarios.syntax.overrides import parse_value
 from scenarios.units import parse_duration, parse_moment
 
@@ -55,6 +56,9 @@ def _outage_label(ranking: Ranking, path: str, text: str) -> str:
 
 
 def _target(ranking: Ranking, selector: str) -> str:
+    if selector == ALL_VALIDATORS:
+        # Only the grid of ``chainsim stress`` is sure to hit the standby sites too.
+        return "the validators' software" if ranking.outages else "all validators"
     city = selector.removeprefix("city:")
     return ranking.node_label(selector) if city == selector else city_name(city)
 

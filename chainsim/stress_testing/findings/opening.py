@@ -30,6 +30,8 @@ def tested(findings: Findings) -> str:
     who = listed(targets)
     if scope.cities + scope.institutions > 1:
         who = f"each of {who}"
+    if scope.has_software:
+        who = f"{who}, and also the validators' software," if who else "the validators' software"
     when = f", at {scope.starts:,} different times" if scope.starts > 1 else ""
     if scope.days > 1:
         when += f" on {scope.days:,} days"
@@ -43,7 +45,10 @@ def tested(findings: Findings) -> str:
             f"a search tried {plural(scope.starts_tried, 'further start')}, and the worst "
             f"{'one is' if scope.peaks == 1 else f'{scope.peaks:,} are'} among these outages"
         )
-    return sentences([f"{who} was taken down for {length}{when}: {outages}", search])
+    standbys = ""
+    if scope.hits_standbys:
+        standbys = "an outage that involves an owner or the software includes the standby sites"
+    return sentences([f"{who} was taken down for {length}{when}: {outages}", standbys, search])
 
 
 def without_outage(findings: Findings, money: Money) -> str:

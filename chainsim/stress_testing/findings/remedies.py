@@ -25,6 +25,8 @@ from chainsim.stress_testing.outages.planned import PlannedOutage, path_of
 from chainsim.stress_testing.ranking import Ranking
 from chainsim.stress_testing.selection import by_sample
 from chainsim.text.prose import listed
+from scenarios.places.sites import stated_standbys
+from scenarios.schema import Scenario, seats
 from scenarios.syntax.overrides import parse_value
 
 HALT_US: Final = 60_000_000
@@ -70,6 +72,8 @@ class Setting(msgspec.Struct, frozen=True, kw_only=True):
     """The number of validators that can be dishonest without being able to fork the ledger."""
     cuts_off_all: bool = False
     """Whether in some halt the ledger worked, but no party could reach it."""
+    favours_redundancy: bool = False
+    """Whether the verdict favours the setting with a further standby site or more validators."""
 
 
 class _Harms(NamedTuple):
@@ -131,6 +135,19 @@ def compare_settings(ranking: Ranking) -> list[Setting]:
             )
         settings.append(setting)
     return settings
+
+
+def favours_redundancy(judgement: Judgement | None, first: Scenario, other: Scenario) -> bool:
+    """Whether the verdict on ``other`` speaks for more validators, or for a standby site that only
+    one of the two markets has. A remedy whose removal makes things worse is favoured too."""
+    if judgement is None or judgement.verdict not in ("helps", "trade-off", "worse"):
+        return False
+    worse, better = (other, first) if judgement.verdict == "worse" else (first, other)
+
+    def standbys(market: Scenario) -> set[object]:
+        return {(holder.id, standby) for _, holder, standby in stated_standbys(market)}
+
+    return len(seats(better)) > len(seats(worse)) or bool(standbys(better) - standbys(worse))
 
 
 def _change(ranking: Ranking, first: Row, other: Row, remark: str = "") -> str:

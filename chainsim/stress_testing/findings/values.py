@@ -160,6 +160,10 @@ class Scope(msgspec.Struct, frozen=True, kw_only=True):
     """The scenario's ``calendar.held_up_after``, if it has one."""
     entry_nodes: int = 0
     """The number of the ``institutions`` that are entry nodes."""
+    has_software: bool = False
+    """Whether one target is all validators together."""
+    hits_standbys: bool = False
+    """Whether the outage of any target includes its standby sites."""
 
 
 class Findings(msgspec.Struct, frozen=True, kw_only=True):

@@ -64,6 +64,8 @@ def verdict_on(
     if has_effect and judgement.improved and not is_brief:
         reasons += _caveat(min(judgement.improved, key=_importance))
     reasons += _halts(first, setting)
+    if setting.favours_redundancy:
+        reasons.append("standby sites and more validators don't help if the software fails")
     # An average can hide that one outage has become worse, and it doesn't say which.
     if rise := setting.largest_rise:
         outage = " from ".join(filter(None, (rise.target, rise.start)))

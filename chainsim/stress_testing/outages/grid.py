@@ -20,7 +20,7 @@ from chainsim.stress_testing.outages.key_times import (
     closes,
     with_covering_starts,
 )
-from chainsim.stress_testing.outages.planned import CITY, DAY_PATH, PlannedOutage, Target
+from chainsim.stress_testing.outages.planned import DAY_PATH, PlannedOutage, Target
 from chainsim.stress_testing.outages.ranges import EVERY, open_periods, starts_us
 from chainsim.stress_testing.outages.targets import (
     PAIRED,
@@ -208,7 +208,7 @@ class OutageGrid:
         if any(is_pairs(market, word) for word in words):
             self.has_pairs = True
             # Only their own outages show which institutions are the most critical.
-            if sum(not selector.startswith(CITY) for selector in selectors) < 2:
+            if sum(PlannedOutage(target=(it,)).is_institution for it in selectors) < 2:
                 selectors = selectors_of(market, [*words, "party"])
         return selectors
 

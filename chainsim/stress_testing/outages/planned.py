@@ -11,6 +11,7 @@ import msgspec
 
 from chainsim.planning.variation import MAX_GRID, Point
 from chainsim.stress_testing.outages.ranges import START_PATH, TARGET_PATH, as_value
+from scenarios.plan.owners import ALL_VALIDATORS, OWNER
 from scenarios.syntax.overrides import parse_value
 from scenarios.syntax.toml_writer import inline
 from scenarios.units import parse_duration, parse_moment
@@ -40,13 +41,25 @@ class PlannedOutage(msgspec.Struct, frozen=True, kw_only=True):
         return any(selector.startswith(CITY) for selector in self.target)
 
     @property
+    def is_software(self) -> bool:
+        return self.target == (ALL_VALIDATORS,)
+
+    @property
     def is_pair(self) -> bool:
         return len(self.target) == 2 and not self.is_city
 
     @property
     def is_institution(self) -> bool:
-        """Whether this is no more than one institution, unlike a city or a pair."""
-        return len(self.target) <= 1 and not self.is_city
+        """Whether this is no more than one institution, unlike a city, a pair or all validators."""
+        return len(self.target) <= 1 and not (self.is_city or self.is_software)
+
+    @property
+    def sites(self) -> Point:
+        """The override with which ``chainsim stress`` takes the target's standby sites down too.
+        These share their owner and their software with the first sites."""
+        if self.is_software or any(selector.startswith(OWNER) for selector in self.target):
+            return ("faults[0].sites=both",)
+        return ()
 
     @property
     def settings(self) -> Point:

@@ -17,6 +17,7 @@ from scenarios.places.cities import node_cities, party_cities
 from scenarios.places.sites import entry_nodes
 from scenarios.plan.attackers import client_parties
 from scenarios.plan.clients import active_parties
+from scenarios.plan.owners import ALL_VALIDATORS
 from scenarios.plan.submissions import plan_of
 from scenarios.schema import Scenario, ledger_nodes, light_observers
 from scenarios.units import UnitError
@@ -25,6 +26,8 @@ from scenarios.validation.placement import occupied_cities
 PAIRS: Final = "pairs"
 PAIRED: Final = 5
 """The number of most critical institutions of which ``pairs`` takes down any two together."""
+SOFTWARE: Final = "software"
+"""The word for all validators together, at both their sites."""
 _DRAWN: Final = "primary"
 """The only selector without a prefix that is no id."""
 
@@ -94,9 +97,12 @@ def _named(market: Scenario, word: str) -> str:
         raise Refused(f'--targets: "{word}" is the name of {" and ".join(matches)}; give one id')
     if matches:
         return matches[0]
+    if word == SOFTWARE:  # only now, so that a node or a city of that name keeps its meaning
+        return ALL_VALIDATORS
     if ":" in word:  # the loader checks cities, owners and the other kinds of selector
         return word
-    hint = did_you_mean(word, [*ids, *TARGETS, PAIRS]) or did_you_mean(word.casefold(), names)
+    hint = did_you_mean(word, [*ids, *TARGETS, PAIRS, SOFTWARE])
+    hint = hint or did_you_mean(word.casefold(), names)
     raise Refused(f'--targets: {market.name} has no party, validator or city "{word}"{hint}')
 
 

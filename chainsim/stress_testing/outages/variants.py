@@ -74,7 +74,7 @@ class Variants:
         self.outages: Final = {outage.point(): outage for outage in outages}
         """The outage of each combination, if they were given as such."""
         points = list(self.outages or (_points(load, varied) if self._has_ranges else grid(varied)))
-        first = self._first(load, points[0])
+        first = self._first(load, (*points[0], *self._sites(points[0])))
         if rank is not None:
             require_figure("--rank", rank, first)
         default = BY_MONEY if has_assets(first) else BY_WAIT
@@ -83,12 +83,12 @@ class Variants:
         compares = self.is_stress_test or is_comparison(rank or "")
         self._implied: Final = (BESIDE,) if compares and not first.expect.beside else ()
         if self._implied:
-            first = load((*points[0], *self._implied))
+            first = load((*points[0], *self._sites(points[0]), *self._implied))
         self.scenarios: Final = {points[0]: first}
         self.points: Final = points
         """The combinations in the user's order, in which one may occur twice."""
         on_size(self)
-        self._loaded: Final = {_loading_key(points[0]): first}
+        self._loaded: Final = {(_loading_key(points[0]), self._sites(points[0])): first}
         for point in points[1:]:
             progress(len(self.scenarios), len(points))
             self._build(point)
@@ -103,10 +103,17 @@ class Variants:
 
     def _build(self, point: Point) -> None:
         settings = market_settings(point)
-        like = None if self._reloads else self._loaded.get(_loading_key(point))
+        sites = self._sites(point)
+        key = _loading_key(point), sites
+        like = None if self._reloads else self._loaded.get(key)
         moved = like and with_moved_outages(like, [it for it in point if it not in settings])
-        self.scenarios[point] = moved or self._load((*point, *self._implied))
-        self._loaded.setdefault(_loading_key(point), self.scenarios[point])
+        self.scenarios[point] = moved or self._load((*point, *sites, *self._implied))
+        self._loaded.setdefault(key, self.scenarios[point])
+
+    def _sites(self, point: Point) -> Point:
+        """The overrides that follow from a grid's target. They are not part of its combination,
+        since all combinations must have the same settings."""
+        return self.outages[point].sites if point in self.outages else ()
 
     def _first(self, load: Callable[[Point], Scenario], point: Point) -> Scenario:
         try:
@@ -156,7 +163,8 @@ class Variants:
     def command(self, start: str, fixed: Sequence[str], row: Row, *, seeded: bool) -> str:
         """The command line that repeats one run. ``start`` ends with the scenario's name, and
         ``fixed`` are the overrides of all runs."""
-        settings = (f"--set {shlex.quote(it)}" for it in (*fixed, *row.point, *self._implied))
+        overrides = (*fixed, *row.point, *self._sites(row.point), *self._implied)
+        settings = (f"--set {shlex.quote(it)}" for it in overrides)
         words = " ".join((start, *settings, *[f"--seed {row.seed}"] * seeded))
         return words + flag(self.scenarios[row.point].consensus.protocol)
 

@@ -102,6 +102,8 @@ class Probe:
 
     def _moves_us(self, faults: Sequence[Fault]) -> list[int]:
         """The sorted times at which the faults may make a node move to its standby site."""
+        if all(fault.hits_both_sites for fault in faults):
+            return []
         world, times_us = self._market.world, set()
         for fault in faults:
             hosts = world.faults.standbys.hosts

@@ -12,7 +12,7 @@ from chainsim.results.money.held_up import HoldUpRule
 from chainsim.results.money.valuation import Valuation
 from chainsim.results.spans import Spans
 from chainsim.runs.forks import Forks
-from chainsim.stress_testing.outages.planned import CITY, Target
+from chainsim.stress_testing.outages.planned import PlannedOutage, Target
 from chainsim.stress_testing.outages.variants import MINUTE_US
 from chainsim.stress_testing.screening.rows import Screening
 from chainsim.stress_testing.search.own_starts import (
@@ -273,6 +273,6 @@ def _leaders(results: Mapping[Target, _Tried], key: tuple[Measure, str]) -> list
         return max((harm.get(key, 0) for harm in results[target].harms.values()), default=0)
 
     order = sorted(results, key=largest, reverse=True)
-    cities = [target for target in order if target[0].startswith(CITY)]
-    others = [target for target in order if target not in cities]
-    return cities[:LEADERS] + others[:LEADERS]
+    institutions = [target for target in order if PlannedOutage(target=target[:1]).is_institution]
+    wider = [target for target in order if target not in institutions]
+    return wider[:LEADERS] + institutions[:LEADERS]
