@@ -120,6 +120,7 @@ class Analysis:
             value_late=row.money.amount(asset, "value_late"),
             halt_us=row.halt_us,
             is_pair=self.ranking.outage(row).is_pair,
+            is_software=self.ranking.outage(row).is_software,
             is_beyond_budget=self.ranking.is_beyond_budget(row),
             is_brief=row.money.is_briefly_held_up(asset),
             is_entry_node=self.ranking.outage(row).target in self._entry_nodes,

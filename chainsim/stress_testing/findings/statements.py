@@ -62,6 +62,8 @@ def statements(wording: Wording) -> Iterator[Statement]:
 
 def _named(outage: Outage, remark: str = "") -> str:
     words = f"{outage.target}, from {outage.when}" if outage.when else outage.target
+    if outage.is_software:  # this target has no name, and its phrase begins a sentence
+        words = words[0].upper() + words[1:]
     if not outage.is_confirmed:
         words += " (an estimate)"
     return words + remark
