@@ -23,10 +23,11 @@ from chainsim.protocol_run.messages import Message
 from chainsim.protocol_run.notation import Notation
 from chainsim.protocol_run.process import Process
 from chainsim.results.summary_parts.schedule_values import Arrival, FalseField, Line
-from nodes.byzantine.signed_parts import Layout
+from nodes.byzantine.signed_parts import Layout, parts
 
 MAX_ENTRIES: Final = 20_000
 """A longer journal is told only from this many entries before its end."""
+PHASE_FIELDS: Final = ("phase", "step", "stage")
 MAX_FORGOTTEN: Final = 3
 """The number of lost attributes that a restart shows, the shortest first."""
 
@@ -198,9 +199,13 @@ class Teller:
         )
         if number < self._last_of[process.name] or is_repeated:
             subject = "false " * message.is_lie + (message.kind or "message")
+            document = self._kernel.program.document(message.payload)
+            # One class may serve several phases of a round.
+            for field_name in PHASE_FIELDS:
+                if field_name in parts(document):
+                    subject += f"({field_name}={self.notation.value(document[field_name])})"
             round_ = message.round if message.is_labelled else None
             line = Line(action="late", nodes=(), subject=subject, index=message.index, round=round_)
-            document = self._kernel.program.document(message.payload)
             line = replace(line, carried=self.notation.blocks_in(document))
             number = self._last_alike.get(line, -1)
             if number < self._last_of[process.name]:

@@ -65,6 +65,8 @@ def without_times(scenario: Scenario) -> Iterator[Scenario]:
 
 def fewer_validators(scenario: Scenario) -> Iterator[Scenario]:
     """Remove the last validator. Validation refuses this if too many are then Byzantine."""
+    if len(scenario.validators) == 1:
+        return
     last = scenario.validators[-1].id
     steps = (it for it in steps_of(scenario) if not {last, last + TWIN} & {*nodes_in(it)})
     yield replace(with_steps(scenario, steps), validators=scenario.validators[:-1])

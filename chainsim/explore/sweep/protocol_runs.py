@@ -88,6 +88,8 @@ def _faults_seen(kernel: Kernel) -> set[str]:
     seen = {MUTABLE + (message.kind or Packet.TYPE) for message in kernel.sent if message.is_lie}
     if any(process.boots > 1 for process in kernel.honest):
         seen |= {"crash", "restart"}
+    if kernel.byzantine:
+        seen.add("fault:byzantine")
     return seen
 
 

@@ -18,9 +18,9 @@ _NO_CLAIMS: Final = (
     "{} where a node records its own vote (after {}), not beside the send, so that a boot repeats "
     "the claim from the disk (docs/reference/claims.md)"
 )
-NO_CLAIMS: Final = _NO_CLAIMS.format('self.claim(f"vote/{round}", block_id)', "store")
+NO_CLAIMS: Final = _NO_CLAIMS.format('self.claim(f"{phase}/{index}/{round}", block_id)', "store")
 NO_PIPE_CLAIMS: Final = _NO_CLAIMS.format(
-    '{"type": "claim", "key": "vote/ROUND", "value": "BLOCK"}', "the sync"
+    '{"type": "claim", "key": "PHASE/INDEX/ROUND", "value": "BLOCK"}', "the sync"
 )
 
 

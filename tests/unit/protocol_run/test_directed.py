@@ -72,6 +72,7 @@ def test_a_vote_for_an_id_has_the_colour_of_the_proposal_that_caused_it():
     [
         (basic_hotstuff.ParentNotChecked, spec.Lie),
         (basic_hotstuff.VotesNotStored, spec.Reboot),
+        (qbft.RepeatedSeals, spec.Lie),
         (paxos.PromiseNotStored, spec.Reboot),
         (simplex.FinalizesAfterTimeout, spec.Timer),
     ],

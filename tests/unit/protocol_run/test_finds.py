@@ -113,6 +113,16 @@ def test_shrinking_drops_a_needless_byzantine_node_and_leaves_no_step_that_can_g
         assert not outcome_of_steps(run_steps(fewer, recovers=False)).found
 
 
+class Raising(Ordered):
+    def on_submit(self, token):
+        raise KeyError(token)
+
+
+def test_an_exception_that_needs_no_peer_shrinks_to_one_validator():
+    find = scheduled(f"{__name__}:Raising", '{ kind = "submit", node = "n1", token = 1 }')
+    assert len(shrink(find).scenario.validators) == 1
+
+
 class Forgetful(Signing):
     def on_submit(self, token):
         self.seen = 7

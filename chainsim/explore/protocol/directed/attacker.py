@@ -59,7 +59,9 @@ class Attacker:
         self._falsified: Final[set[tuple[str, Phase]]] = set()
         self._seconded: Final[set[tuple[str, Statement]]] = set()
         self._questions: list[Message] = []
-        self._answer_kinds: Final[set[str]] = set()
+        """The polls that the Byzantine nodes have made at the start."""
+        self.answer_kinds: Final[set[str]] = set()
+        """The kinds of message with which the keeper has answered those polls."""
 
     # Asking for the secret
 
@@ -80,7 +82,7 @@ class Attacker:
             driver.deliver(Mail(question, keeper.id))
             for answer in driver.kernel.sent[start:]:
                 if question.id in answer.to:
-                    self._answer_kinds.add(answer.kind)
+                    self.answer_kinds.add(answer.kind)
                     driver.deliver(Mail(answer, question.id))
         driver.hold_back()
 
@@ -219,7 +221,7 @@ class Attacker:
         labelled = [kind for kind in kinds if forgeries.models[kind][0].is_labelled]
         if labelled and not choices.chance(ANY_KIND):
             kinds = labelled
-        deciding = [kind for kind in kinds if kind in driver.habits.deciding | self._answer_kinds]
+        deciding = [kind for kind in kinds if kind in driver.habits.deciding | self.answer_kinds]
         if deciding and (least == Gain.DECISION or choices.chance(DECIDING_KIND)):
             kinds = deciding
         model = choices.best_of(forgeries.models[choices.pick(kinds)], 2, lambda new: new.step)

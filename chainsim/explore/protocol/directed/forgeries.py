@@ -8,7 +8,7 @@ kernel verifies each forgery that is sent; nothing here needs to be exact.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Hashable
+from collections.abc import Hashable, Iterable
 from itertools import islice
 from typing import Any, Final
 
@@ -39,10 +39,12 @@ from chainsim.protocol_run.process import Process
 from consensus.external import field_at
 from nodes.byzantine.signed_parts import parts
 
-RIVAL_TOKEN: Final = 60
-"""The forgeries in which the attacker's own token finally replaces the favourite's."""
+RIVAL: Final = 60
+"""The forgeries in which a rival finally replaces the favourite."""
+KNOWN_RIVAL: Final = 50
 SELF_CERTIFIED: Final = 30
-"""Of those, the ones whose certificates then have only the attacker's own vote."""
+"""Of those, the ones whose rival is not a token of the attacker's own, and the ones whose
+certificates then have only the attacker's own vote."""
 BOUND_PLACE: Final = 15
 """The changes that may hit a value beside other validators' votes. Few receivers overlook one."""
 FOLLOW: Final = 80
@@ -135,17 +137,40 @@ class Forgeries:
             draft.places = [place for place in draft.places if place.path not in labels]
         for _ in range(changes):
             self._change(draft)
-        if self._choices.chance(RIVAL_TOKEN):
-            tokens = [place.value for place in draft.places if self._sort(place.value) == "token"]
-            favourites = [token for token in tokens if not self._shuns_favourite(token)]
-            draft.follow(dict.fromkeys(favourites, own_token(self._sender)))
-            if favourites and self._choices.chance(SELF_CERTIFIED):
-                self._certify_alone(draft)
+        if self._choices.chance(RIVAL):
+            rival = self._rival()
+            followers = self._towards(rival, [place.value for place in draft.places])
+            draft.follow(followers)
+            if followers and self._choices.chance(SELF_CERTIFIED):
+                self._certify_alone(draft, rival)
         return draft.document
 
-    def _certify_alone(self, draft: Draft) -> None:
-        """Replace the certificates for the favourite by the attacker's own vote for what stands
-        beside them, once or repeated."""
+    def _rival(self) -> dict[Hashable, str]:
+        """Choose a rival, and return its token and its id by their sorts. The attacker can't
+        compute an id, so only a rival that some node has voted for has one."""
+        colours = self._driver.colours
+        ids = [
+            id_ for id_ in self._parts["id"].values() if self._goal.is_rival(colours.of_part(id_))
+        ]
+        if ids and self._choices.chance(KNOWN_RIVAL):
+            id_ = self._choices.pick(ids)
+            # The last token of a child's colour is its own.
+            for token in reversed(self._parts["token"].values()):
+                if colours.of_token(token) & colours.of_part(id_):
+                    return {"token": token, "id": id_}
+        return {"token": own_token(self._sender)}
+
+    def _towards(self, rival: dict[Hashable, str], values: Iterable[Any]) -> Followers:
+        """Map the favourite's token and id among some values to those of a rival."""
+        followers: Followers = {}
+        for value in values:
+            if self._sort(value) in rival and not self._shuns_favourite(value):
+                followers[value] = rival[self._sort(value)]
+        return followers
+
+    def _certify_alone(self, draft: Draft, rival: dict[Hashable, str]) -> None:
+        """Replace the certificates for the favourite by the attacker's own vote for a rival, once
+        or repeated."""
         quorum = self._driver.kernel.judge.committee.quorum
         copies = self._choices.pick((1, quorum, quorum))
         for place in list(draft.places):
@@ -154,13 +179,14 @@ class Forgeries:
             if signer_key is None or place not in draft.places or self._shuns_favourite(votes):
                 continue
             own = self._signed(votes[0])
-            if type(own) is dict:
-                beside = parts(field_at(draft.document, place.path[:-1]))
-                own |= {
-                    key: beside[key]
-                    for key in own
-                    if key in beside and key not in (MARK, signer_key)
-                }
+            # The vote must agree with what stands beside it, such as the round.
+            beside = parts(field_at(draft.document, place.path[:-1]))
+            followers = self._towards(rival, parts(own).values())
+            for key, value in list(parts(own).items()):
+                if type(value) is str and value in followers:
+                    own[key] = followers[value]
+                elif type(key) is str and key in beside and key not in (MARK, signer_key):
+                    own[key] = beside[key]
             draft.put(place, with_items(place.value, [own] * copies))
 
     def _change(self, draft: Draft) -> None:

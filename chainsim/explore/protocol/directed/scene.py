@@ -163,6 +163,8 @@ class Scene:
             search.time_outs.resend(insists=nudge == "insist")
         elif manner.forges and self._keeper and self._choices.chance(OTHER_FORGERIES):
             driver.queue += search.attacker.volunteer(Gain.ANSWER)
+        elif manner.forges and search.attacker.answer_kinds:
+            driver.queue += search.attacker.volunteer(Gain.DECISION)
         if nudge == "time-out" and manner.resends_first and not driver.queue:
             search.time_outs.resend(insists=False)
         if driver.queue:
