@@ -23,6 +23,7 @@ class Cause(StrEnum):
     JOINED_VIEW_CHANGE = "{count} others changed view"
     JOINED_ROUND_CHANGE = "{count} others changed round"
     AMNESIA = "{damage}: amnesia, so its key may never vote again (rule 25)"
+    DIVERGED = "own state at {number} differs from a quorum's"
 
     @property
     def is_timeout(self) -> bool:

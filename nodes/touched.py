@@ -32,6 +32,7 @@ DISTORTED: Final = "messages distorted"
 """Label for messages that a Byzantine validator added, dropped or changed."""
 IGNORED: Final = "requests ignored"
 ATTACKS: Final = "messages of an attack"
+MISCALCULATED: Final = "balances miscalculated"
 SEATS: Final = "changes of the committee"
 LICENCES: Final = "licences revoked"
 

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container, Iterable
+from collections.abc import Callable, Container, Iterable, Iterator
 from typing import Final
 
 import msgspec
 
 from chainsim.checks.base import Check
-from chainsim.trace.records import Executed, Record
+from chainsim.trace.records import Diverged, Executed, Record
 from consensus.messages import Request
 from consensus.types import NodeId, Sequence
 from nodes.block import Block
@@ -104,6 +104,13 @@ def all_receipts(block: Block) -> tuple[Receipt, ...]:
     before = (receipt for receipt in block.system_receipts if receipt.type not in CYCLE_TYPES)
     after = (receipt for receipt in block.system_receipts if receipt.type in CYCLE_TYPES)
     return (*before, *block.receipts, *after)
+
+
+def miscalculated(record: Diverged) -> Iterator[Outcome]:
+    """The results in a diverged validator's block that differ from the correct ones."""
+    for own, correct in zip(record.block.receipts, record.correct.receipts, strict=True):
+        if (own.code, own.detail) != (correct.code, correct.detail):
+            yield Outcome(own.code, own.height, own.index, own.detail)
 
 
 def body_in(request: Request) -> Body | None:

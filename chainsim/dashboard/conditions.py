@@ -6,6 +6,7 @@ from typing import Final
 
 from chainsim.dashboard.probe import NodeProbe
 from chainsim.dashboard.scene import Scene
+from chainsim.trace.availability import MISCALCULATING
 from nodes.touched import Deeds
 
 MAX_LAG: Final = 2
@@ -18,8 +19,9 @@ def faults_of(scene: Scene, node: NodeProbe | None) -> list[str]:
         return ["down"]
     states = {
         "halted": node.halted,
+        "diverged": node.unable == MISCALCULATING,
         "frozen": node.paused,
-        "out of disk space": node.unable and not node.byzantine,
+        "out of disk space": node.unable not in ("", MISCALCULATING) and not node.byzantine,
         "cut off": node.id in scene.cut_off,
         "losing writes": node.loses_fsyncs,
         f"slow (x{node.slow})": node.slow > 1,

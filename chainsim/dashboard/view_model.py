@@ -103,7 +103,7 @@ class ViewModel:
                 self.stable = record.sequence
                 if not self.info.has_market:
                     self.news.append(record)
-        else:
+        elif event != trace.STILL_DIVERGED:
             self._mark_notable(record)
 
     def _on_view(self, record: Reached) -> None:

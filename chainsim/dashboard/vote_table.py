@@ -98,6 +98,13 @@ def executed(scene: Scene, ballot: Ballot) -> Column:
     """The column of the version that each node has executed."""
     letters = letters_of(scene, ballot)
     cells = {node: letters[version] for node, version in ballot.block.executed.items()}
+    if (
+        scene.fork
+        and scene.fork.inquiry == "diverged"
+        and ballot.block.sequence >= scene.fork.height
+    ):
+        for branch in scene.fork.branches:  # they executed one batch, with different results
+            cells |= dict.fromkeys(cells.keys() & branch.validators, branch.name)
     return Column("executed", dict.fromkeys(scene.info.ids, NOTHING) | cells)
 
 

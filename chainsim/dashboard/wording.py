@@ -31,6 +31,7 @@ _STATES: Final = {
 
 _REACHED: Final = {
     "pre-prepare-accepted": "accepted the proposal for height {0}, view {1}",
+    "diverged": "holds a wrong state at height {0}",
     "prepared": "prepared height {0}, view {1}",
     "committed": "committed height {0}, view {1}",
     "checkpoint-stable": "checkpoint {0} is stable",

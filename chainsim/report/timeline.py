@@ -11,6 +11,7 @@ from chainsim.results.history import History
 from chainsim.text.names import shown_node
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import (
+    STILL_DIVERGED,
     Accused,
     Executed,
     FaultChanged,
@@ -31,7 +32,7 @@ VIEW_EVENTS: Final = {"view-change-started": "wants view {}", "new-view-entered"
 EVENTS: Final = {**VIEW_EVENTS, LEADER_ELECTED: "is elected in term {}"}
 ROUTINE: Final = frozenset(
     ("pre-prepare-accepted", "prepared", "committed", "checkpoint-stable", "disk-repaired")
-)
+) | {STILL_DIVERGED}
 """Milestones that are left out of the event list."""
 
 MAX_MOMENTS: Final = 2_000

@@ -8,6 +8,7 @@ from itertools import pairwise
 from typing import get_args
 
 from msgspec import UNSET
+from msgspec.structs import replace
 
 from chainsim.results.history import History
 from chainsim.results.measures import wait_of
@@ -23,6 +24,7 @@ from chainsim.results.summary_parts.highlight_values import (
     Attack,
     AttackWaits,
     Completion,
+    Divergence,
     Frozen,
     Highlights,
     Move,
@@ -72,6 +74,7 @@ def highlights_of(result: RunResult) -> Highlights:
         tolerated=history.committee.max_byzantine,
         completion=_completion(result),
         moves=tuple(moves) or UNSET,
+        divergences=tuple(_divergences(history, requests)) or UNSET,
         attack_waits=_attack_waits(result) or UNSET,
     )
 
@@ -221,3 +224,10 @@ def _judged(part: Portion, table: SettlementTable, stopped: Spans) -> Completion
     ground, code = ground_of(part.row, table)
     is_kept_out = ground == "not-received" or code == E_DEADLINE
     return "missed" if is_kept_out and _decided_us(part.row) - 1 in stopped else "unknown"
+
+
+def _divergences(history: History, requests: Requests) -> Iterator[Divergence]:
+    for line in history.divergences.lines.values():
+        until_us = line.noticed_us or line.replaced_us or requests.end_us
+        times_us = (row.final_us for row in requests.rows if row.final_us is not None)
+        yield replace(line, finals=sum(line.at_us <= at_us <= until_us for at_us in times_us))

@@ -13,6 +13,7 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
+from chainsim.results.fork.divergences import Divergences
 from chainsim.results.spans import NEVER_US, Spans
 from chainsim.results.summary import FaultLine
 from chainsim.trace.epochs import Epochs
@@ -90,6 +91,7 @@ class History:
         self.height: Sequence = 0
         self.stops: Final[dict[NodeId, list[Stop]]] = {}
         """The periods in which each node was down or paused, including before its first boot."""
+        self.divergences: Final = Divergences()
         self.halts: Final[dict[NodeId, Reached]] = {}
         """The last time at which each validator halted permanently."""
         self.failed_boots: Final[dict[NodeId, list[int]]] = {}
@@ -137,6 +139,7 @@ class History:
         subscribe(Routed, self._on_route)
         subscribe(Accused, self._on_accused)
         subscribe(Reached, self._on_halt, ("halted",))
+        self.divergences.listen(recorder)
         subscribe(Reached, self._on_repair, REPAIRS)
         subscribe(Reached, self._on_view, ("view-change-started", "new-view-entered"))
         subscribe(Reached, self._on_epoch, ("epoch-entered",))

@@ -107,7 +107,7 @@ class Measurement:
         )
         self._watchers: Final = Watchers(context.watchers)
         logs = Logs(world, context, self.history.epochs, scheme, scenario.consensus.protocol)
-        self.forks: Final = ForkFinder(scenario, suite, logs)
+        self.forks: Final = ForkFinder(scenario, suite, logs, self.history.divergences)
         self._chain: Final = self.forks.tree.chain
         self._sealed: Tables | None = None
         """The tables at the end of the measured run; None unless the run continued."""

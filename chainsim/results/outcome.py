@@ -45,6 +45,7 @@ def outcome_of(run: RunResult | RunSummary) -> Outcome:
     # Even a healthy network carries some transfers past the end of a compressed day.
     timed = money if run.clock.is_real or run.service.hours else run.obligations
     found = {
+        "diverged": bool(run.fork and run.fork.inquiry == "diverged"),
         "unpaid": money.count("unpaid") > 0,
         "failed": money.count("failed", "unsold") > 0,
         "late": timed.count("late") > 0,

@@ -10,6 +10,7 @@ from weakref import WeakSet
 from chainsim.exit_codes import Refused
 from chainsim.runs.settings import world_settings
 from chainsim.simulation.devices.key_ring import KeyRing
+from chainsim.simulation.faults.miscalculations import Miscalculations
 from chainsim.simulation.latency import QUANTILES
 from chainsim.simulation.place import NodeSpec
 from chainsim.simulation.world import World
@@ -84,6 +85,7 @@ class NodeFactories:
         self._memo_of: Final = memo_of
         self._ledger_nodes: Final = spec.directory
         self._created: Final[WeakSet[Validator]] = WeakSet()
+        self._miscalculations: Miscalculations | None = None
         self._spec: Final = spec
         self._machines: Final = world_settings(scenario)
         self.observe: Callable[[NodeId, bool, int, Event | None, list[Effect]], None] | None = None
@@ -98,6 +100,8 @@ class NodeFactories:
 
         Returns client id -> party. Raises ``Refused`` if there are too many nodes.
         """
+        self._miscalculations = world.faults.miscalculations
+        self._miscalculations.spec = self._spec
         self._add_validators(world)
         cosigners = self._cosigners(tuple(plan), world)
         if problem := room_problem(self._scenario, len(cosigners)):
@@ -122,6 +126,8 @@ class NodeFactories:
         )
         if self.observe is not None and isinstance(validator, _ObservedValidator):
             validator.observe = partial(self.observe, id_, is_twin)
+        if self._miscalculations is not None:
+            self._miscalculations.wrap(validator, is_twin=is_twin)
         self._created.add(validator)
         return validator
 

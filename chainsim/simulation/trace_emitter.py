@@ -14,7 +14,7 @@ from chainsim.simulation.cluster import Cluster
 from chainsim.simulation.effect_records import PROVEN, RECORDS, SignedMessages
 from chainsim.simulation.host import Host
 from chainsim.simulation.user import Answer
-from chainsim.trace.records import Proposed, Routed
+from chainsim.trace.records import Proposed, Record, Routed
 from consensus.declaration import LEADER_ELECTED, Declaration
 from consensus.effects import Effect, Milestone, Report, TimerKey
 from consensus.messages import Message, Request
@@ -25,13 +25,17 @@ from scenarios.faults.base import SENT
 class TraceEmitter:
     """Writes the trace records for the effects of all hosts."""
 
-    def __init__(self, world: Cluster, protocol: Declaration) -> None:
+    def __init__(
+        self, world: Cluster, protocol: Declaration, record: Callable[[Record], None]
+    ) -> None:
+        """``record`` writes the steps of nodes to the trace; a fault may have to explain them."""
         self._world = world
         self._recorder = world.recorder
         self._stable = self._term = 0
         self.elected: Host | None = None
         """The winner of the highest term, in protocols that report elections."""
         self._awaited = world.faults.awaited
+        self._record = record
         self._proposal = protocol.proposal
         self._messages = SignedMessages(protocol)
         self.effects: dict[type[Effect], Callable[[int, Host, Any], None]] = {
@@ -64,7 +68,7 @@ class TraceEmitter:
 
     def emit(self, now_us: int, host: Host, what: Effect | TimerKey) -> None:
         """Record an effect or a timer expiry that a crash can no longer undo."""
-        self._recorder.record(RECORDS[type(what)](now_us, host.id, what))
+        self._record(RECORDS[type(what)](now_us, host.id, what))
         if type(what) is Report:
             self._world.accused(now_us, what.misbehaviour)
 

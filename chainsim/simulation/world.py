@@ -80,7 +80,9 @@ class World:
         """A suffix for the names of all random streams; see ``reseed``."""
         self.network: Final = self._network(protocol is not None and protocol.links == "ordered")
         self.faults: Final[FaultScheduler] = FaultScheduler(self)
-        self.emitter: Final[TraceEmitter] = TraceEmitter(self, protocol or declaration_of(DEFAULT))
+        self.emitter: Final[TraceEmitter] = TraceEmitter(
+            self, protocol or declaration_of(DEFAULT), self.faults.miscalculations.record
+        )
         self.fault_bound: FaultBound = protocol.fault_bound if protocol else FaultBound()
         self.plain = False
         """Disables all fast paths; results are identical."""

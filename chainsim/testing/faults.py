@@ -57,10 +57,10 @@ def check_fault(base: Scenario, fault: Fault, now_us: int) -> None:
 
 
 def ended(fault: Fault, now_us: int) -> Fault | None:
-    """Return a copy of the fault that ends at ``now_us``; None if it is inactive, Byzantine, or has
-    its own schedule."""
+    """Return a copy of the fault that ends at ``now_us``; None if it is inactive, Byzantine or
+    endless, or has its own schedule."""
     begins_us = fault.begins_us()
-    if fault.kind == "byzantine" or fault.ENDS_THEN or fault.every is not None:
+    if fault.kind in ("byzantine", "diverge") or fault.ENDS_THEN or fault.every is not None:
         return None
     if begins_us is None or begins_us >= now_us:
         return None

@@ -15,6 +15,7 @@ from chainsim.trace.epochs import Epochs
 from chainsim.trace.quorums import Link, outside, voters
 from chainsim.trace.recorder import Recorder, Subscriber
 from chainsim.trace.records import (
+    Disqualified,
     Executed,
     FaultChanged,
     Hindered,
@@ -39,6 +40,8 @@ _EVENTS: Final = (
     "epoch-entered",
     LEADER_ELECTED,
 )
+MISCALCULATING: Final = "out with a diverged ledger"
+"""The reason why a validator can't vote after the fault ``diverge``."""
 _CUT_OFF: Final = Obstacle("cut-off")
 
 
@@ -87,6 +90,7 @@ class Availability:
         self._stopped: Final[dict[NodeId, str]] = {}
         """For each node that has booted: "down", "paused", or nothing while it runs."""
         self._halted: Final[set[NodeId]] = set()
+        self._diverged: Final[set[NodeId]] = set()
         self._hit: Final[dict[int, tuple[NodeId, ...]]] = {}
         """The nodes that the selectors of each active fault resolved to."""
         self._changing: Final[set[NodeId]] = set()
@@ -118,7 +122,7 @@ class Availability:
     @staticmethod
     def subscribe(recorder: Recorder, subscriber: Subscriber) -> None:
         """Subscribe ``subscriber`` to all records that it must pass to ``follow``."""
-        for kind in (NodeChanged, Hindered, FaultChanged, Moved, Executed, Installed):
+        for kind in (NodeChanged, Hindered, FaultChanged, Moved, Executed, Installed, Disqualified):
             recorder.subscribe(kind, subscriber)
         recorder.subscribe(Reached, subscriber, _EVENTS)
 
@@ -228,6 +232,9 @@ class Availability:
                     self._members_changed()
                 elif self._entry_nodes:
                     self._access_changed()
+            case Disqualified():
+                (self._diverged.add if record.active else self._diverged.discard)(record.node)
+                self._members_changed()
             case Moved():
                 self._on_move(record)
         return True
@@ -257,7 +264,8 @@ class Availability:
 
     def _on_milestone(self, record: Reached) -> None:
         if record.event == "halted":
-            if cause_of(record.cause) is not Cause.AMNESIA:  # that one ends, and may get a new key
+            # Amnesia may end with a new key, and a diverged validator still serves as entry node.
+            if cause_of(record.cause) is not Cause.AMNESIA and record.node not in self._diverged:
                 self._halted.add(record.node)
                 self._members_changed()
         elif record.event != "view-change-started":
@@ -309,6 +317,7 @@ class Availability:
         reasons = ((self._fault(index).inability(), nodes) for index, nodes in self._hit.items())
         unable = {node: why for why, nodes in reasons if why for node in nodes}
         unable |= dict.fromkeys(self._halted, "halted")
+        unable |= dict.fromkeys(self._diverged, MISCALCULATING)
         self.out = {
             node: why
             for node in committee.ids

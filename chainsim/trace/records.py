@@ -16,6 +16,7 @@ from consensus.misbehaviour import Misbehaviour
 from consensus.promises import Promises
 from consensus.types import Digest, NodeId, Sequence, View
 from nodes.block import Block, Header
+from nodes.ledger.receipts import Posting
 from nodes.touched import Deeds
 
 
@@ -70,6 +71,33 @@ class Installed(Record, frozen=True, tag="installed"):
     reply_root: Digest
     replayed: bool
     header: Header | None = None
+
+
+DIVERGED = "diverged"
+STILL_DIVERGED = "still-diverged"
+"""The events of the ``Reached`` records that give the hashes of a validator's first and further
+``Diverged`` blocks in files."""
+
+
+class Diverged(Record, frozen=True, tag="diverged"):
+    """A validator holds a wrong ``block`` that the fault ``diverge`` explains. Its next record,
+    ``Executed`` or ``Installed``, is of the ``correct`` one. For subscribers only."""
+
+    block: Block
+    correct: Block
+    error: Posting | None
+    """The miscalculation in this very block, which no receipt shows."""
+    since: Sequence
+    account: str
+    """The height and the account of the ledger's first miscalculation."""
+
+
+class Disqualified(Record, frozen=True, tag="disqualified"):
+    """A diverged validator can't help to decide further blocks: it has stopped voting, or no block
+    can follow without a checkpoint that it disputes. For subscribers only."""
+
+    active: bool
+    """False once a fetched state has replaced the wrong one, if the validator never noticed."""
 
 
 class TimerExpired(Record, frozen=True, tag="timer"):

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from msgspec.structs import force_setattr
 
+from consensus.causes import Cause
 from consensus.certificates import (
     Authentic,
     commit_certificate_is_valid,
@@ -355,7 +356,7 @@ class Core(ABC):
     def diverged(self, sequence: Sequence) -> None:
         """Stop voting for good, because a quorum has another state at ``sequence`` (rule 11). Keep
         following the chain if that state can be fetched."""
-        reason = f"own state at {sequence} differs from a quorum's"
+        reason = Cause.DIVERGED.text(number=sequence)
         if self.store is None:
             self.halt(reason)
             return

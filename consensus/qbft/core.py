@@ -139,6 +139,10 @@ class Core(core.Core):
     def installed(self, state: CheckpointState) -> None:
         self.last = state.proposer or ""
         self.schedule.follow(None)
+        # A diverged replica may have decided later heights. It must fetch their blocks again, and
+        # would ignore those of which it still has a decision.
+        self.agreement.decisions.clear()
+        self.agreement.early.drop_distant()
         self.agreement.begin_height()
 
     def vote_again(self) -> None:

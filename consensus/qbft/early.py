@@ -42,6 +42,11 @@ class EarlyMessages:
         if near and not self.kept.is_full(message.sender) and core.authentic(message):
             self.kept.add(message)
 
+    def drop_distant(self) -> None:
+        """Make room for the next heights after a diverged replica has gone back (rule 14)."""
+        last = self.core.height + self.core.limits.heights_ahead
+        self.kept.pick(lambda message: message.sequence <= last, lambda _message: False)
+
     def take(self) -> None:
         """Handle the buffered messages that are due at a new height or round."""
         height = self.core.height

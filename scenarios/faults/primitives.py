@@ -113,6 +113,17 @@ class Slow(Primitive, frozen=True, kw_only=True):
     factor_ppm: int
 
 
+class Miscalculate(Primitive, frozen=True, kw_only=True):
+    """Makes each validator among ``nodes`` err in the next block that moves money."""
+
+    IDLE = "no validator that it hit went on to execute a block that moves money"
+
+    nodes: tuple[str, ...]
+
+    def simulated_only(self) -> str:
+        return "the program of a real validator has no switch for wrong results"
+
+
 class Corrupt(OnLinks, frozen=True, kw_only=True):
     """Corrupts a random field in ``ppm`` per million messages from ``sources`` to ``targets``."""
 

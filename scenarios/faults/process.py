@@ -1,11 +1,11 @@
-"""Faults of a node's process: it is down, frozen or slow."""
+"""Faults of a node's process: it is down, frozen or slow, or it miscalculates."""
 
 from __future__ import annotations
 
 from typing import Final, Literal
 
 from scenarios.faults.base import NodeFault
-from scenarios.faults.primitives import Down, Freeze, Primitive, Slow
+from scenarios.faults.primitives import Down, Freeze, Miscalculate, Primitive, Slow
 from scenarios.units import Duration, Factor
 
 DOWNTIME_US = 100_000
@@ -122,4 +122,23 @@ class LateStart(NodeFault, frozen=True, kw_only=True, tag="late-start"):
         return (Down(nodes=self.selectors(), mode="durable"),)
 
 
-FAMILY: Final = (Crash, Restart, Pause, SlowCpu, LateStart)
+class Diverge(NodeFault, frozen=True, kw_only=True, tag="diverge"):
+    """A validator computes a balance differently from all others, as non-deterministic software
+    does. In the next block that moves money, it credits a few minor units too many.
+
+    The fault has no end, and the validator doesn't count as Byzantine. Under PBFT and QBFT it must
+    stop voting once a stable checkpoint contradicts it. Raft never compares states.
+    """
+
+    PHRASE = "{who} {was} hit by a software bug"
+    SUDDEN = True
+
+    def check(self) -> None:
+        if self.for_ is not None or self.until is not None or self.every is not None:
+            raise ValueError("diverge has no end; remove `for`, `until` and `every`")
+
+    def primitives(self) -> tuple[Primitive, ...]:
+        return (Miscalculate(nodes=self.selectors()),)
+
+
+FAMILY: Final = (Crash, Restart, Pause, SlowCpu, LateStart, Diverge)

@@ -4,13 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from consensus.protocol import PROTOCOLS
 from scenarios.errors import ScenarioError, did_you_mean, nearest, quoted, unknown
 from scenarios.faults import Fault, When
 from scenarios.faults.base import EVENTS
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.membership import MembershipFault, ProactiveRecovery, RotateKey
+from scenarios.faults.process import Diverge
+from scenarios.market.genesis import has_assets
 from scenarios.market.genesis_merge import merged
-from scenarios.schema import Scenario, declared, followers, light_observers, seats
+from scenarios.schema import Scenario, declared, followers, ledger_nodes, light_observers, seats
 from scenarios.syntax.conversion import entries, whole
 from scenarios.validation.fault_budget import budget_problems
 
@@ -20,6 +23,7 @@ def fault_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     yield from _protocol(scenario)
     yield from _opaque(scenario)
     yield from _byzantine_targets(scenario)
+    yield from _divergences(scenario)
     yield from _known_clients(scenario)
     yield from budget_problems(scenario)
     yield from _membership(scenario)
@@ -66,6 +70,24 @@ def _byzantine_targets(scenario: Scenario) -> Iterator[ScenarioError]:
                 field = "node" if fault.node is not None else "nodes"
                 message = f'"{selector}" is not a validator, so it cannot be byzantine'
                 yield ScenarioError(f"{path}.{field}", message)
+
+
+def _divergences(scenario: Scenario) -> Iterator[ScenarioError]:
+    """Report ``diverge`` faults that have no balance to spoil, or whose effect can't be judged."""
+    for path, fault in entries("faults", scenario.faults, Diverge):
+        if not whole(fault):
+            continue
+        if scenario.consensus.protocol not in PROTOCOLS:
+            yield ScenarioError(path, f"diverge needs one of {', '.join(PROTOCOLS)}; remove it")
+        elif len(seats(scenario)) == 1:
+            yield ScenarioError(path, "diverge needs other validators to differ from; add some")
+        elif not has_assets(scenario):
+            yield ScenarioError(path, "diverge needs a balance, but there are no assets; remove it")
+        for selector in fault.selectors():
+            ids = [node.id for node in ledger_nodes(scenario)]
+            if ":" not in selector and selector != "primary" and selector not in ids:
+                message = f'"{selector}" keeps no ledger, so it cannot diverge; name a validator'
+                yield ScenarioError(path, message)
 
 
 def _known_clients(scenario: Scenario) -> Iterator[ScenarioError]:

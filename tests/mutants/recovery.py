@@ -1,7 +1,8 @@
 """Mutants of recovery, replayed proofs, membership and round changes.
 
-Run ``python -m chainsim mutants --module tests.mutants.recovery --only ...``. 501 to 507 are in
-shared code, 518 and 519 in PBFT. 502 and 508 to 517 need ``--set consensus.protocol=qbft``.
+Run ``python -m chainsim mutants --module tests.mutants.recovery --only ...``. 501 to 507, 520 and
+521 are in shared code, 518 and 519 in PBFT. 502 and 508 to 517 need
+``--set consensus.protocol=qbft``.
 """
 
 from __future__ import annotations
@@ -13,6 +14,7 @@ from msgspec.structs import replace
 
 from chainsim.simulation.swaps import swapped
 from consensus import certificates
+from consensus.common.checkpoints import Checkpoints
 from consensus.common.core import Core as SharedCore
 from consensus.pbft.core import Core as PbftCore
 from consensus.qbft import justification
@@ -201,4 +203,23 @@ PBFT: tuple[Row, ...] = (
     ),
 )
 
-MUTANTS = table(501, (*SHARED, *QBFT, *PBFT))
+DIVERGENCE: tuple[Row, ...] = (
+    _edit(
+        "a stable checkpoint of another state is accepted",
+        "equal state roots",
+        Checkpoints,
+        "_adopt",
+        "state.digest != digest",
+        "False",
+    ),
+    _edit(
+        "a diverged validator fetches the state and votes on",
+        "equal state roots",
+        SharedCore,
+        "diverged",
+        "not self.muted",
+        "False",
+    ),
+)
+
+MUTANTS = table(501, (*SHARED, *QBFT, *PBFT, *DIVERGENCE))

@@ -63,6 +63,9 @@ class Facts:
         for kind in (records.Submitted, records.Final, records.NodeChanged, records.FaultChanged):
             recorder.subscribe(kind, self._follow)
         recorder.subscribe(records.Moved, self.moves.append)
+        self.divergences: list[records.Reached] = []
+        """The wrong blocks of validators, and their halts."""
+        recorder.subscribe(records.Reached, self.divergences.append, ("diverged", "halted"))
 
     def _follow(self, record: records.Record) -> None:
         match record:
@@ -390,14 +393,33 @@ def harmless_fault_leaves_recovery(trial: Trial) -> Iterator[str]:
     yield _unless(is_equal or before_us == after_us, f"recovery {before_us} becomes {after_us}")
 
 
+def divergence_is_told(trial: Trial) -> Iterator[str]:
+    """The story has each validator's first wrong block, its halt, and the results in between."""
+    lines = {line.node: line for line in trial.summary.highlights.divergences or ()}
+    steps = [it for it in trial.facts.divergences if it.at_us <= trial.end_us]
+    for node in sorted({it.node for it in steps if it.event == "diverged"} | lines.keys()):
+        first = next((it for it in steps if it.node == node), None)
+        halt_us = next((it.at_us for it in steps if (it.node, it.event) == (node, "halted")), None)
+        line = lines.get(node)
+        told = line and (line.at_us, line.height, line.noticed_us)
+        yield _unless(first and told == (first.at_us, first.sequence, halt_us), f"{node}: {line}")
+        if first and line:
+            until_us = halt_us or line.replaced_us or trial.end_us
+            answers = sum(first.at_us <= it <= until_us for it in trial.facts.answered_us.values())
+            # The central bank's probes are answered too, but are no transactions.
+            probes = len(trial.tables.requests.probes)
+            yield _unless(answers - probes <= line.finals <= answers, f"{answers} answers: {line}")
+
+
 def checks_pass(trial: Trial) -> Iterator[str]:
-    """All faults end, and no node is Byzantine."""
+    """All faults end, apart from one divergence, and no node is Byzantine."""
     for check in trial.summary.checks:
         yield _unless(check.ok, f"{check.name}: {check.detail}")
 
 
 OF_ONE_RUN = (
     checks_pass,
+    divergence_is_told,
     unserved_get_no_answer,
     served_get_an_answer,
     no_time_counts_twice,

@@ -58,6 +58,7 @@ def site_market(seed: int) -> Table:
         market["network"]["transport"] = "tcp"
     market["faults"] = _faults(draw, market, has_slow_timers=has_slow_timers)
     _extend_to_standbys(Stream(seed, "both sites"), market["faults"])
+    market["faults"] += _divergence(Stream(seed, "sites/diverge"), market)
     return market
 
 
@@ -66,6 +67,14 @@ def _extend_to_standbys(draw: Stream, faults: list[Table]) -> None:
     for fault in faults:
         if not draw.below(3) and fault["kind"] != "partition":
             fault["sites"] = "both"
+
+
+def _divergence(draw: Stream, market: Table) -> list[Table]:
+    """Sometimes a validator that diverges. Its own stream leaves the other draws as they are."""
+    if draw.below(4):
+        return []
+    node = draw.pick(market["validators"])["id"]
+    return [{"kind": "diverge", "node": node, "at": f"{draw.between(OPENS, CLOSES - 60)}m"}]
 
 
 def _network(draw: Stream) -> Table:

@@ -64,7 +64,7 @@ def residue(run: Run) -> list[str]:
 
 def test_every_temporary_fault_kind_has_a_healing_test() -> None:
     """Reconfigurations are permanent; ``test_membership`` covers them."""
-    assert {name.partition("/")[0] for name in DISTURBANCES} | LASTING == set(FAULTS)
+    assert {name.partition("/")[0] for name in DISTURBANCES} | LASTING | {"diverge"} == set(FAULTS)
 
 
 @pytest.mark.slow

@@ -36,6 +36,7 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import (
     Accused,
     Arrived,
+    Diverged,
     Executed,
     Installed,
     NodeChanged,
@@ -118,6 +119,7 @@ class FollowsSpecification(Check):
             Installed: self._installed,
             TimerExpired: self._timer,
             Accused: self._accused,
+            Diverged: self._diverged,
             NodeChanged: self._changed,
             Submitted: self._submitted,
             Confirmed: self._confirmed,
@@ -227,6 +229,12 @@ class FollowsSpecification(Check):
             state = (record.sequence, record.header_hash, roots)
             self._judge(record, record.sequence, self._specification.installs(tracked.node, *state))
             self._published(tracked)
+
+    def _diverged(self, record: Diverged) -> None:
+        """Stop judging a validator with a wrong state; the specification assumes determinism."""
+        self._tracked.pop(record.node, None)
+        self._validators.pop(record.node, None)
+        self._facts.justified.pop(record.node, None)
 
     def _changed(self, record: NodeChanged) -> None:
         tracked = self._tracked.get(record.node)

@@ -31,6 +31,7 @@ MIN_LOSS_PPM: Final = 10_000
 ABSENCES: Final = {
     "down": "not running",
     "cut-off": "cut off",
+    "diverged": "left with a diverged ledger",
     "wrong-clock": "too far off the right time",
     "byzantine": "Byzantine",
 }
@@ -142,12 +143,14 @@ class Causes:
         )
 
     def _absent(self) -> dict[NodeId, str]:
-        """Map each validator that is down, cut off or Byzantine to its key in ``ABSENCES``."""
+        """Map each validator that can't help a quorum to its key in ``ABSENCES``."""
         connectivity, group = self._connectivity, self._connectivity.largest_group()
         absent = {}
         for node in connectivity.committee.ids:
             if node not in connectivity.running:
                 absent[node] = "down"
+            elif node in connectivity.diverged:
+                absent[node] = "diverged"
             elif node not in group:
                 absent[node] = "cut-off"
             elif node not in self._context.honest:
@@ -166,6 +169,7 @@ class Causes:
         )
         faults = self._faults(absent, wait.now_us) or self._faults(absent, 0)
         name = "partition" if "cut-off" in groups else "validators-down"
+        name = "diverged" if "diverged" in groups else name
         name = "byzantine" if "byzantine" in groups else name
         return Cause(name, clause, "" if faults else "validators", faults)
 

@@ -112,6 +112,7 @@ class ClusterState:
         subscribe(Reached, self._on_view, VIEW_EVENTS)
         subscribe(Reached, self._on_proposal, ("pre-prepare-accepted", "committed"))
         subscribe(records.NodeChanged, self._on_process)
+        subscribe(records.Disqualified, self._on_disqualified)
         subscribe(records.Recovered, self._on_recovery)
         subscribe(records.Hindered, self._on_impairments)
         subscribe(records.FaultChanged, self._on_fault)
@@ -328,6 +329,10 @@ class ClusterState:
                 state.committed.clear()
                 if not self.context.conduct.remembers_votes:
                     state.view = 0
+
+    def _on_disqualified(self, record: records.Disqualified) -> None:
+        self._announce(record.at_us)
+        self.connectivity.disqualified(record)
 
     def _on_recovery(self, record: records.Recovered) -> None:
         """Follow a validator back to an earlier epoch, if a power cut erased its fetched state."""

@@ -12,7 +12,7 @@ from itertools import starmap
 from typing import Final, NamedTuple
 
 from chainsim.trace.quorums import unbridged
-from chainsim.trace.records import Hindered, NodeChanged
+from chainsim.trace.records import Disqualified, Hindered, NodeChanged
 from consensus.types import Committee, NodeId
 from nodes.chain_spec import Clients
 
@@ -49,6 +49,8 @@ class Connectivity:
         self._clients: Final = clients
         self._client_settings: Final = client_settings or Clients()
         self.running: Final[set[NodeId]] = set()
+        self.diverged: Final[set[NodeId]] = set()
+        """The validators that a wrong state keeps from voting; they may still follow the chain."""
         self._honest: Final = honest
         self._slow: frozenset[NodeId] = frozenset()
         self._impaired: frozenset[_Link] = frozenset()
@@ -69,6 +71,11 @@ class Connectivity:
             self.running.add(record.node)
         else:
             self.running.discard(record.node)
+        self._node_since[record.node] = self.changed_us = record.at_us
+        self._quorums = None
+
+    def disqualified(self, record: Disqualified) -> None:
+        (self.diverged.add if record.active else self.diverged.discard)(record.node)
         self._node_since[record.node] = self.changed_us = record.at_us
         self._quorums = None
 
@@ -207,7 +214,7 @@ class Connectivity:
         return min(times) if times and self.is_healthy(client) else None
 
     def _running_members(self) -> set[NodeId]:
-        return self.running.intersection(self.committee.ids)
+        return self.running.intersection(self.committee.ids) - self.diverged
 
     def _healthy_members(self) -> set[NodeId]:
         return self._running_members().intersection(self._honest) - self._slow

@@ -105,7 +105,9 @@ class Participation(ClusterCheck):
             self._transfer_us[node] = record.at_us
         elif record.event == "halted":
             self._halted[node] = record.cause
-            if not self._exceeds_fault_model():
+            if node in self.cluster.connectivity.diverged:
+                self._missed.pop(node, None)  # it must not vote any more
+            elif not self._exceeds_fault_model():
                 what = f"halted for good, and at most f are Byzantine: {record.cause}"
                 self.fail(
                     record.at_us, node, self.cluster.validators[node].height, what, Failure.MUTE

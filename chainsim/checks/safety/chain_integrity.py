@@ -14,7 +14,7 @@ from msgspec.structs import replace
 from chainsim.checks.base import Check, CheckResult, Text, Words, moment, short
 from chainsim.checks.context import CheckContext
 from chainsim.trace.epochs import Epochs
-from chainsim.trace.records import Executed, Installed, NodeChanged, Record
+from chainsim.trace.records import Diverged, Executed, Installed, NodeChanged, Record
 from consensus.messages import Certificate, Vote
 from consensus.types import Digest, NodeId, Sequence
 from nodes.block import Block, Header
@@ -27,12 +27,14 @@ class ChainIntegrity(Check):
     name = "chain-integrity"
     phrase = "the ledger's record has gaps, or lacks the signatures that prove it"
     doubts_ownership = True
-    subscribes = (Executed, Installed, NodeChanged)
+    subscribes = (Executed, Installed, NodeChanged, Diverged)
 
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)
         self._epochs = Epochs(context.committee)
         self._tips: dict[NodeId, Header] = {}
+        self._wrong_tips: dict[NodeId, Sequence] = {}
+        """The last wrong height of each diverged validator, which may go back (rule 11)."""
         self._verified: dict[Digest, Sequence] = {}
         """Header hash -> height of the blocks whose contents are already verified."""
         self._valid_votes: dict[tuple[Sequence, int, int, Digest], dict[NodeId, Vote]] = {}
@@ -48,6 +50,8 @@ class ChainIntegrity(Check):
         if type(record) is NodeChanged:
             if record.state == "up":
                 self._tips.pop(record.node, None)  # it reads its chain from disk, from the start
+        elif type(record) is Diverged and not self.context.protocol.opaque:
+            self._wrong_tips[record.node] = record.block.header.height
         elif type(record) is Installed and record.header is not None:
             self._on_installed(record, record.header)
         elif type(record) is Executed and record.block is not None:
@@ -63,6 +67,8 @@ class ChainIntegrity(Check):
         """Check that an installed state advances the height and matches its header."""
         before = self._tips.get(record.node)
         self._tips[record.node] = header
+        if before is not None and before.height == self._wrong_tips.get(record.node):
+            before = None
         problem: Words = ""
         if (header.height, header.hash) != (record.sequence, record.header_hash):
             problem = _misreported("header", header)

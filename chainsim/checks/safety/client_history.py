@@ -4,7 +4,7 @@ Each confirmed result is the receipt at its position in the chain. A request tha
 after another one was confirmed comes after it in the chain. A client refuses a transaction only if
 its queue is full. The client never reuses a sent request's number, and abandons a sent request only
 after losing its disk. A false result from a client's own Byzantine entry node is only a warning,
-because the client has chosen to trust that node.
+because the client has chosen to trust that node. So is one that the fault ``diverge`` explains.
 """
 
 from __future__ import annotations
@@ -16,10 +16,11 @@ from msgspec.structs import replace
 
 from chainsim.checks.base import CheckResult, Text, Words
 from chainsim.checks.context import CheckContext
-from chainsim.checks.results import ChainProperty, Numbers, Outcome, outcome_of
+from chainsim.checks.results import ChainProperty, Numbers, Outcome, miscalculated, outcome_of
 from chainsim.text.names import names
 from chainsim.text.quantities import plural
 from chainsim.trace.records import (
+    Diverged,
     Executed,
     FaultChanged,
     Final,
@@ -45,7 +46,7 @@ class ClientHistory(ChainProperty):
     name = "client-history"
     phrase = "users were told results that the ledger does not hold"
     doubts_ownership = True
-    subscribes = (Offered, Submitted, Final, Signed, Refused, VotesLost, FaultChanged)
+    subscribes = (Offered, Submitted, Final, Signed, Refused, VotesLost, FaultChanged, Diverged)
     names = (Request.TYPE,)
 
     def __init__(self, context: CheckContext) -> None:
@@ -64,8 +65,13 @@ class ClientHistory(ChainProperty):
         """Nodes whose disk may have lost synced data."""
         self._untrusted: list[tuple[NodeId, str, int, Outcome | None]] = []
         """(entry node, party, request number, result) of each answer of a Byzantine entry node."""
+        self._miscalculated: set[Outcome] = set()
+        self._misled: list[str] = []
+        """The party of each confirmed result that only a diverged ledger holds."""
 
     def on_record(self, record: Record) -> None:
+        if type(record) is Diverged:
+            self._miscalculated.update(miscalculated(record))
         if type(record) is FaultChanged and record.kind == "lost-fsync":
             self._forgetful.update(record.nodes)
         if record.node not in self.context.clients:
@@ -122,6 +128,9 @@ class ClientHistory(ChainProperty):
         height = outcome.height if outcome else 0
         if isinstance(record.via, str) and record.via not in self.context.honest:
             self._on_untrusted(record, record.via, outcome)
+        elif outcome in self._miscalculated:
+            self._confirmed[record.node].add(record.number)
+            self._misled.append(self.context.clients[record.node])
         elif problem := self._problem(record, outcome):
             self.fail(
                 record.at_us, record.node, height, Text("request {}: ", record.number) + problem
@@ -149,6 +158,9 @@ class ClientHistory(ChainProperty):
 
     def result(self) -> CheckResult:
         result, deceptions = super().result(), list(self._deceptions())
+        if self._misled:
+            count, misled = plural(len(self._misled), "false result"), sorted(set(self._misled))
+            result = replace(result, doubt=f"a diverged validator gave {names(misled)} {count}")
         if not deceptions:
             return result
         nodes, parties = (sorted(set(ids)) for ids in zip(*deceptions, strict=True))
@@ -185,4 +197,5 @@ class ClientHistory(ChainProperty):
 
     def held(self) -> str:
         confirmed = sum(map(len, self._confirmed.values())) - len(list(self._deceptions()))
+        confirmed -= len(self._misled)
         return f"{confirmed:,} confirmed results are the chain's, in real-time order"

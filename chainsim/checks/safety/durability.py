@@ -12,9 +12,9 @@ from collections.abc import Collection
 
 from chainsim.checks.base import Check, Text
 from chainsim.checks.context import CheckContext, RunEnd
-from chainsim.checks.results import outcome_of
+from chainsim.checks.results import Outcome, miscalculated, outcome_of
 from chainsim.trace.epochs import Epochs
-from chainsim.trace.records import Executed, FaultChanged, Final, Installed, Record
+from chainsim.trace.records import Diverged, Executed, FaultChanged, Final, Installed, Record
 from consensus.types import NodeId, Sequence
 from scenarios.faults import traits_of
 
@@ -28,12 +28,13 @@ class Durability(Check):
     name = "durability"
     phrase = "confirmed transactions were lost"
     doubts_ownership = True
-    subscribes = (Executed, Installed, Final, FaultChanged)
+    subscribes = (Executed, Installed, Final, FaultChanged, Diverged)
 
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)
         self._acknowledged: dict[Sequence, dict[int, _Acknowledged]] = {}
         self._count = 0
+        self._miscalculated: set[Outcome] = set()
         self._byzantine = sum(id_ not in context.honest for id_ in context.committee.ids)
         self._epochs = Epochs(context.committee)
         self._weak = context.committee.weak_quorum
@@ -61,12 +62,14 @@ class Durability(Check):
             # The agreement check compares the header, which covers the installed state.
             if record.node in self.context.honest:
                 self._heights[record.node] = record.sequence
+        elif type(record) is Diverged:
+            self._miscalculated.update(miscalculated(record))
         elif type(record) is FaultChanged:
             if traits_of(record.kind).DAMAGES_DATA:
                 self._rotted.update(self.context.honest.intersection(record.nodes))
         elif type(record) is Final and record.node in self.context.clients:
             outcome = outcome_of(record.result)
-            if outcome is None:
+            if outcome is None or outcome in self._miscalculated:
                 return  # client history reports it
             if isinstance(record.via, str) and record.via not in self.context.honest:
                 return  # the protocol can't vouch for the word of a Byzantine entry node

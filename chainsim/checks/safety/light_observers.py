@@ -15,7 +15,7 @@ from chainsim.checks.base import Check, Text, Words, short
 from chainsim.checks.context import BalanceKey, CheckContext, RunEnd
 from chainsim.checks.results import all_receipts
 from chainsim.trace.epochs import Epochs
-from chainsim.trace.records import Executed, NodeChanged, Proven, Reached, Record
+from chainsim.trace.records import Diverged, Executed, NodeChanged, Proven, Reached, Record
 from consensus.types import Digest, NodeId, Sequence
 from nodes.block import Block
 from nodes.ledger.receipts import Receipt
@@ -43,7 +43,9 @@ class LightObservers(Check):
 
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)
-        self.subscribes = (Executed, Proven, Reached, NodeChanged) if context.watchers else ()
+        self.subscribes = (
+            (Diverged, Executed, Proven, Reached, NodeChanged) if context.watchers else ()
+        )
         self.names = ("liar-caught", "observer-stopped") if context.watchers else ()
         self._blocks: dict[Sequence, Block] = {}
         self._rounds: dict[NodeId, _Round] = {}
@@ -52,6 +54,8 @@ class LightObservers(Check):
         self._tolerated = context.committee.max_byzantine
         """The members of all committees so far, and the lowest fault tolerance f of any."""
         self._epochs = Epochs(context.committee)
+        self._diverged: set[NodeId] = set()
+        """The validators that have held a wrong state, and so may have sent wrong proofs."""
         self._headers: dict[Sequence, Digest] = {}
         self._receipts: dict[Digest, Receipt] = {}
         self._moves: dict[BalanceKey, list[tuple[Sequence, int]]] = {}
@@ -66,6 +70,8 @@ class LightObservers(Check):
                 self._headers[record.sequence] = record.header_hash
                 if record.block is not None:
                     self._keep(record.block)
+        elif type(record) is Diverged:
+            self._diverged.add(record.node)
         elif type(record) is Proven and record.node in self.context.watchers:
             problem = self._problem(record)
             self._compared[record.what].add((record.node, *record.subject))
@@ -118,7 +124,9 @@ class LightObservers(Check):
         for posting in (it for receipt in missing for it in receipt.postings):
             if posting.account == name and (name, posting.asset) in provable:
                 moved[posting.asset, posting.partition] += posting.delta
-        if missing and (any(moved.values()) or self._validators <= self.context.honest):
+        if missing and (
+            any(moved.values()) or self._validators <= self.context.honest - self._diverged
+        ):
             return f"missed the receipt of {name} in block {missing[0].height}"
         return ""
 
@@ -128,7 +136,7 @@ class LightObservers(Check):
         if len(self._validators - context.honest) > self._tolerated:
             return ""
         if record.event == "liar-caught":
-            is_wrong = blamed(record.cause) in context.honest
+            is_wrong = blamed(record.cause) in context.honest - self._diverged
             return Text("blamed an honest validator: {}", record.cause) if is_wrong else ""
         settings, block = context.watching.get(record.node), self._blocks.get(record.sequence)
         age_us = record.at_us + context.clock_error_us - block.header.time_us if block else 0

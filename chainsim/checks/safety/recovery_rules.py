@@ -92,6 +92,8 @@ class DurableState(RecoveryRules):
         self._stable: Final[dict[NodeId, Reached]] = {}
         self._halted: Final[set[NodeId]] = set()
         """Validators that have durably stopped voting."""
+        self._diverged: Final[set[NodeId]] = set()
+        """Those of them that found their state wrong, and so go back to a quorum's (rule 11)."""
 
     def listen(self, recorder: Recorder) -> None:
         super().listen(recorder)
@@ -124,7 +126,7 @@ class DurableState(RecoveryRules):
         now = (status.epoch, status.stable, status.executed)
         before, self._progress[node] = self._progress.get(node, now), now
         for what, old, new in zip(("epoch", "checkpoint", "height"), before, now, strict=True):
-            if new < old:
+            if new < old and not (what == "height" and node in self._diverged):
                 text = Text("fell back from {} {} to {}", what, old, new)
                 text += Text(" with an intact disk (PBFT rule 23)")
                 self._check.fail(record.at_us, node, status.executed, text, "lost-progress")
@@ -132,6 +134,8 @@ class DurableState(RecoveryRules):
     def _on_halt(self, record: Reached) -> None:
         if cause_of(record.cause) is not Cause.AMNESIA:  # that one has no log to be written to
             self._halted.add(record.node)
+        if cause_of(record.cause) is Cause.DIVERGED:
+            self._diverged.add(record.node)
 
     def _on_recovery(self, record: Recovered) -> None:
         """Report a replica that forgot its halt, or disagrees with its own ledger on whether the
@@ -215,6 +219,8 @@ class DurableRounds(DurableState):
         """Report a STATUS message that omits a view or vote that its sender signed earlier."""
         status = cast("Status", record.message)
         if record.node not in self._latest or status.executed < self._decided[record.node]:
+            return
+        if record.node in self._diverged:  # it never votes again, so it needs no earlier vote
             return
         (epoch, height, view), types = self._latest[record.node]
         if (status.epoch, status.executed + 1) != (epoch, height) or status.view > view:

@@ -1,13 +1,26 @@
-"""Honest validators at the same height hold the same state and the same replies."""
+"""Honest validators at the same height hold the same state and the same replies.
+
+A difference that the fault ``diverge`` explains is no violation. But that validator must stop
+voting once a stable checkpoint contradicts it (PBFT rule 11).
+"""
 
 from __future__ import annotations
 
 from collections import Counter
 
-from chainsim.checks.base import AtHeight, Check, Text, Words, short
+from chainsim.checks.base import AtHeight, Check, Text, Words, one, short
 from chainsim.checks.context import CheckContext, RunEnd
 from chainsim.checks.safety.divergence import difference, with_balance
-from chainsim.trace.records import Executed, Installed, Reached, Record, Signed
+from chainsim.trace.records import (
+    Diverged,
+    Executed,
+    Installed,
+    NodeChanged,
+    Reached,
+    Record,
+    Signed,
+)
+from consensus.causes import Cause, cause_of
 from consensus.types import Digest, NodeId, Sequence
 
 
@@ -17,11 +30,19 @@ class StateRoots(Check):
     name = "equal-state-roots"
     phrase = "honest validators came to hold different states of the ledger"
     doubts_ownership = True
-    subscribes = (Executed, Installed, Signed, Reached)
-    names = ("checkpoint", "checkpoint-stable")
+    subscribes = (Executed, Installed, Signed, Reached, NodeChanged, Diverged)
 
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)
+        self.names = ("checkpoint", "checkpoint-stable", "halted")
+        if not context.protocol.opaque:
+            self.names += (context.protocol.votes[-1].TYPE,)
+        self._wrong: dict[NodeId, set[Sequence]] = {}
+        """The heights at which the process of each diverged validator has held a wrong state."""
+        self._muted: dict[NodeId, int] = {}
+        """When each validator found its state wrong."""
+        self._voted: Counter[NodeId] = Counter()
+        """The highest sequence for which each validator may have voted before that."""
         self._known: dict[tuple[str, Sequence], tuple[Digest, AtHeight]] = {}
         """(kind of root, height) -> the first digest seen, and its record."""
         self._transferred: dict[NodeId, Sequence] = {}
@@ -34,8 +55,32 @@ class StateRoots(Check):
                 self._transferred[record.node] = record.sequence
             self._compare("state root", record, record.state_root)
             self._compare("reply root", record, record.reply_root)
-        elif type(record) is Signed or type(record) is Reached:
+        elif type(record) is Diverged:
+            self._wrong.setdefault(record.node, set()).add(record.block.header.height)
+        elif type(record) is NodeChanged:
+            if record.state == "down":  # the replay of its disk shows which wrong blocks are left
+                self._wrong.pop(record.node, None)
+                if record.node not in self._muted:  # it may have written votes that it never sent
+                    self._voted[record.node] += self.context.parameters.window
+        elif isinstance(record, Signed | Reached) and record.node in self.context.honest:
+            self._on_step(record, record.type if isinstance(record, Signed) else record.event)
+
+    def _on_step(self, record: Signed | Reached, step: str) -> None:
+        node = record.node
+        # Earlier votes that waited for the same fsync are recorded just after the halt.
+        if type(record) is Signed and record.at_us <= self._muted.get(node, record.at_us):
+            self._voted[node] = max(self._voted[node], record.sequence)
+        if type(record) is Reached and cause_of(record.cause) is Cause.DIVERGED:
+            self._muted.setdefault(node, record.at_us)
+        elif type(record) is Signed and record.sequence > self._voted[node]:  # not just sent again
+            self.fail_at(record, Text("signed {} after it had found its state wrong", one(step)))
+        elif step not in ("checkpoint", "checkpoint-stable"):
+            return
+        elif record.sequence not in self._wrong.get(node, ()):
             self._compare("checkpoint", record, record.digest)
+        elif step == "checkpoint-stable" and node not in self._muted:
+            what = "a stable checkpoint contradicts its state, but it did not stop voting"
+            self.fail_at(record, Text(what + " (PBFT rule 11)"))
 
     def _compare(self, what: str, record: AtHeight, digest: Digest) -> None:
         if record.node not in self.context.honest:

@@ -3,7 +3,7 @@
 Two invariants must hold in every validator set that a run can reach:
 
 - at most f validators are Byzantine (``Fault.makes_hostile``, or a clock beyond the drift bound)
-  or forget their votes in a restart;
+  or forget their votes in a restart, or diverge;
 - the validators that are neither Byzantine nor permanently unavailable form a quorum.
 
 Drawn faults change the timing of a run, so the count is for the worst case: ``primary`` and
@@ -24,6 +24,7 @@ from scenarios.faults.clock import CLOCK_FAULTS
 from scenarios.faults.membership import LASTING, CommitteeChange
 from scenarios.faults.network import Partition
 from scenarios.faults.primitives import EVERYBODY
+from scenarios.faults.process import Diverge
 from scenarios.faults.windows import windows
 from scenarios.plan.attackers import client_parties
 from scenarios.schema import Scenario, declared, ledger_nodes, selected
@@ -54,7 +55,7 @@ class Usage:
         self.causes: list[Fault] = []
         """The faults that make validators faulty."""
         for fault in scenario.faults:
-            if fault.makes_hostile() and not is_foreseen(fault):
+            if (fault.makes_hostile() and not is_foreseen(fault)) or isinstance(fault, Diverge):
                 hit = self._resolve(fault.selectors(), fault)
                 self.byzantine |= hit
             else:

@@ -6,11 +6,12 @@ from msgspec.structs import replace
 
 from chainsim.explore.generate.budget import CantDraw
 from chainsim.explore.generate.faults.drawing import COSTLY, drawn_kinds
-from chainsim.explore.generate.faults.rare_faults import rare_kinds
+from chainsim.explore.generate.faults.rare_faults import DIVERGE, rare_kinds
 from chainsim.explore.generate.fixed_set import has_fixed_set
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, behaviours_of, possible
 from consensus.declaration import Declaration
 from consensus.external import Packet
+from consensus.protocol import PROTOCOLS, declaration_of
 from nodes.hostile_clients import ATTACKS
 from scenarios.faults import FAULTS
 from scenarios.faults.membership import LASTING
@@ -32,6 +33,8 @@ def excluded_kinds(protocol: Declaration) -> dict[str, str]:
         excluded |= dict.fromkeys(LASTING, "the ledger's membership rules assume 3f+1 validators")
     if protocol.fault_model == "crash":
         excluded |= dict.fromkeys((BYZANTINE, *COSTLY, *ATTACKS), "it tolerates only crashes")
+    if protocol.opaque or protocol not in map(declaration_of, PROTOCOLS):
+        excluded[DIVERGE] = "only PBFT and QBFT are held to compare their states"
     return excluded
 
 
@@ -44,7 +47,7 @@ def named_anyway(model: FaultModel, protocol: Declaration) -> tuple[str, ...]:
 
 def excluded_in(base: Scenario) -> dict[str, str]:
     """Map each fault kind that a scenario's protocol or lack of assets rules out to the reason."""
-    financial = () if has_assets(base) else ("revoke-licence", *ATTACKS)
+    financial = () if has_assets(base) else ("revoke-licence", *ATTACKS, DIVERGE)
     return dict.fromkeys(financial, "the scenario has no assets") | excluded_kinds(declared(base))
 
 

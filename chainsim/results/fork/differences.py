@@ -36,7 +36,10 @@ def differences_of(
             return None
         branches[branch] = blocks
     rivals = [blocks[0].header for blocks in branches.values()]
-    if len({(header.batch_digest, header.receipts_root) for header in rivals}) == 1:
+    if (
+        len({(header.batch_digest, header.receipts_root) for header in rivals}) == 1
+        and not tree.errors
+    ):
         return None  # the states differ in a way that no posting shows
     if any(sum(1 for _ in tree.lineage(split - 1, it.parent)) < split - 1 for it in rivals):
         return None
@@ -45,11 +48,11 @@ def differences_of(
     branches = held if len(held) > 1 else branches
     length = min(map(len, branches.values()))
     compared = [blocks[:length] for blocks in branches.values()]
-    shared = _changes(tree.lineage(split - 1, rivals[0].parent))
+    shared = _changes(tree.lineage(split - 1, rivals[0].parent), tree)
     shared.update(opening_balances(books.genesis))
     series = {id_: unit_of(security.terms) for id_, security in books.securities.items()}
     units, valuation = Units(series, tokens_of(books.genesis)), Valuation(scenario, books.genesis)
-    balances = _balances(shared, compared, books)
+    balances = _balances(shared, [_changes(blocks, tree) for blocks in compared], books)
     return Differences(
         branches=tuple(branch.name for branch in branches),
         height=split + length - 1,
@@ -60,18 +63,20 @@ def differences_of(
     )
 
 
-def _changes(blocks: Iterable[Block]) -> Counter[BalanceKey]:
+def _changes(blocks: Iterable[Block], tree: BlockTree) -> Counter[BalanceKey]:
     changes = Counter[BalanceKey]()
-    for receipt in receipts_of(blocks):
-        for posting in receipt.postings:
+    for block in blocks:
+        postings = [posting for receipt in receipts_of([block]) for posting in receipt.postings]
+        if error := tree.errors.get(block.header.hash):
+            postings.append(error)
+        for posting in postings:
             changes[posting.account, posting.asset, posting.partition] += posting.delta
     return changes
 
 
 def _balances(
-    shared: Counter[BalanceKey], branches: Sequence[Sequence[Block]], books: Books
+    shared: Counter[BalanceKey], changes: Sequence[Counter[BalanceKey]], books: Books
 ) -> Iterator[DisputedBalance]:
-    changes = [_changes(blocks) for blocks in branches]
     for key in sorted(set().union(*changes)):
         amounts = tuple(shared[key] + own[key] for own in changes)
         if len(set(amounts)) > 1:

@@ -6,8 +6,11 @@ from collections.abc import Iterator
 from string import ascii_uppercase
 from typing import Final
 
+from msgspec.structs import replace
+
 from chainsim.checks import CheckSuite
 from chainsim.results.fork.differences import differences_of
+from chainsim.results.fork.divergences import Divergences
 from chainsim.results.fork.tree import BlockTree, Hashes, fitting
 from chainsim.results.fork.values import Branch, Fork
 from chainsim.results.misbehaviour.logs import Logs
@@ -20,11 +23,14 @@ from scenarios.schema import Scenario, ledger_nodes
 class ForkFinder:
     """Follows the blocks of a run, and builds its ``Fork`` on request."""
 
-    def __init__(self, scenario: Scenario, suite: CheckSuite, logs: Logs) -> None:
+    def __init__(
+        self, scenario: Scenario, suite: CheckSuite, logs: Logs, divergences: Divergences
+    ) -> None:
         self.tree: Final = BlockTree(suite.cluster.context.honest)
         self.logs: Final = logs
         self._scenario: Final = scenario
         self._suite: Final = suite
+        self._divergences: Final = divergences
         self._nodes: Final = [node.id for node in ledger_nodes(scenario)]
 
     def listen(self, recorder: Recorder) -> None:
@@ -39,10 +45,26 @@ class ForkFinder:
     def fork(self) -> Fork | None:
         """The fork so far, or None. Calling it doesn't change the run."""
         tree, split = self.tree, self.tree.split_height()
-        if split is None:
+        if split is not None:
+            return self._fork_in(tree, split)
+        tree = tree.as_held(self._divergences.blocks, self._divergences.tips)
+        if (split := tree.split_height()) is None:
             return None
+        # A diverged ledger is a fork only for as long as running validators disagree.
+        running, chains = self._suite.cluster.connectivity.running, tree.branches(split)
+        held = [it for it in self._branches(tree, split, chains) if running & set(it.validators)]
+        if len(held) < 2:
+            return None
+        # The run's chain has the correct blocks, which some branches may share for a while.
+        fork = self._fork_in(tree, split)
+        correct = (
+            it for it in fork.branches if self._divergences.tips.keys().isdisjoint(it.validators)
+        )
+        return replace(fork, inquiry="diverged", measured=tuple(it.name for it in correct))
+
+    def _fork_in(self, tree: BlockTree, split: int) -> Fork:
         chains = tree.branches(split)
-        branches = tuple(self._branches(split, chains))
+        branches = tuple(self._branches(tree, split, chains))
         placed = {node for branch in branches for node in branch.validators}
         rivals = {chain[split] for chain in chains if split in chain}
         named = dict(zip(branches, chains, strict=True))
@@ -69,8 +91,7 @@ class ForkFinder:
             ),
         )
 
-    def _branches(self, split: int, chains: list[Hashes]) -> Iterator[Branch]:
-        tree = self.tree
+    def _branches(self, tree: BlockTree, split: int, chains: list[Hashes]) -> Iterator[Branch]:
         now = {id_: fitting(tree.chain_to(tip, split), chains) for id_, tip in tree.tips.items()}
         before = [
             (id_, fitting(tree.chain_to(tip, split), chains)) for id_, tip in tree.former_tips

@@ -8,13 +8,14 @@ one extends.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import Final
 
 from chainsim.results.agreed_chain import AgreedChain
-from chainsim.trace.records import Executed, Installed
+from chainsim.trace.records import Diverged, Executed, Installed
 from consensus.types import Digest, NodeId, Sequence
 from nodes.block import Block, Header
+from nodes.ledger.receipts import Posting
 
 Hashes = dict[Sequence, Digest]
 """The known blocks of one chain from the split on, by height."""
@@ -23,9 +24,11 @@ Hashes = dict[Sequence, Digest]
 class BlockTree:
     """All blocks that honest nodes executed. The first one of each height goes into ``chain``."""
 
-    def __init__(self, honest: frozenset[NodeId]) -> None:
+    def __init__(self, honest: frozenset[NodeId], chain: AgreedChain | None = None) -> None:
         self.honest: Final = honest
-        self.chain: Final = AgreedChain()
+        self.chain: Final = AgreedChain() if chain is None else chain
+        self.errors: Final[dict[Digest, Posting]] = {}
+        """The miscalculations of the fault ``diverge``, by the hash of their block."""
         self.is_sealed = False
         """Whether the measured run is over, so that ``chain`` must not grow any more."""
         self.tips: Final[dict[NodeId, Header]] = {}
@@ -58,6 +61,23 @@ class BlockTree:
         if tip is not None and tip.hash != header.parent:
             self.former_tips.append((record.node, tip))
         self.tips[record.node] = header
+
+    def as_held(
+        self, wrong: Mapping[Digest, Diverged], tips: Mapping[NodeId, Diverged]
+    ) -> BlockTree:
+        """A copy of a tree without a fork, in which diverged validators hold their own blocks."""
+        tree = BlockTree(self.honest, self.chain)
+        tree.first_seen_us.update(self.first_seen_us)
+        tree.tips.update(self.tips)
+        for node in self.honest.intersection(tips):
+            header = tree.tips[node] = tips[node].block.header
+            hash_ = header.hash
+            while record := wrong.get(hash_):
+                tree._other_blocks[hash_], tree.first_seen_us[hash_] = record.block, record.at_us
+                if record.error is not None:
+                    tree.errors[hash_] = record.error
+                hash_ = record.block.header.parent
+        return tree
 
     def split_height(self) -> Sequence | None:
         """The first height with two blocks; None without a fork, which is quick to tell."""

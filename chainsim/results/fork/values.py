@@ -71,8 +71,9 @@ class Fork(msgspec.Struct, frozen=True, kw_only=True):
     differences: Differences | None
     """None if the blocks don't show them: a snapshot stands for blocks that no honest validator
     executed, or equal receipts led to different states."""
-    inquiry: Literal["done", "no-logs", "no-forensics"]
-    """Whether culprits were sought. A run may keep no logs, or its protocol may have none."""
+    inquiry: Literal["done", "no-logs", "no-forensics", "diverged"]
+    """Whether culprits were sought. A run may keep no logs, or its protocol may have none. A fork
+    that the fault ``diverge`` explains has no culprits."""
     culprits: tuple[str, ...]
     """The validators that provably caused the fork, as ``chainsim forensics`` names them."""
     proofs: tuple[MisbehaviourLine, ...]

@@ -20,6 +20,7 @@ _WITHOUT_CULPRITS: Final = {
     "done": "the honest validators' logs prove no validator guilty of the fork",
     "no-logs": "the culprits are unknown until the command chainsim forensics has sought them",
     "no-forensics": "this protocol has no forensics, so no validator can be proven guilty",
+    "diverged": "a software bug explains the difference, so no validator is guilty of it",
 }
 
 Name = Callable[[str], str]
@@ -50,7 +51,7 @@ def account_of(
         state = "the honest nodes have since left all but one of its branches"
     trunk = f"block {fork.height - 1:,}" if fork.height > 1 else "genesis"
     doubt = _doubt(fork, name) if has_assets else ()
-    remarks = list(_transactions(differences)) if differences else []
+    remarks = list(_transactions(differences, fork)) if differences else []
     if has_assets:
         mixed = ", which no validator holds" if len(fork.measured) > 1 else ""
         remarks.append(f"the figures of money were measured {scope(fork)}{mixed}")
@@ -74,6 +75,8 @@ def headline(fork: Fork) -> str:
 
 def scope(fork: Fork) -> str:
     """Says where the run's figures of money were measured, as in ``on branch A``."""
+    if fork.inquiry == "diverged" and not fork.measured:
+        return "as correct software would have it"
     if len(fork.measured) > 1:
         return f"on a mix of branches {listed(list(fork.measured))}"
     return f"on branch {fork.measured[0]}" if fork.measured else "before the fork"
@@ -151,10 +154,11 @@ def _table(differences: Differences) -> Iterator[tuple[str, ...]]:
         yield (balance.account + partition, *amounts)
 
 
-def _transactions(differences: Differences) -> Iterator[str]:
+def _transactions(differences: Differences, fork: Fork) -> Iterator[str]:
     up_to, disputed = f"up to block {differences.height:,}", differences.transactions
     if not disputed:
-        order = ", but in another order or in other blocks" if differences.balances else ""
+        is_reordered = differences.balances and fork.inquiry != "diverged"
+        order = ", but in another order or in other blocks" if is_reordered else ""
         yield f"{up_to}, the branches have the same transactions{order}"
     if lacking := sum(None in transaction.codes for transaction in disputed):
         yield f"{up_to}, {plural(lacking, 'transaction')} did not reach every branch"

@@ -22,6 +22,7 @@ _STOPS: Final[dict[State, str]] = {
     "changing-leader": ", while the validators chose a leader",
 }
 AMBER: Final[dict[Concern, str]] = {
+    "diverged": "different ledgers",
     "unpaid": "unpaid settlements",
     "failed": "failed settlements",
     "late": "late settlements",

@@ -68,6 +68,22 @@ class AttackWaits(msgspec.Struct, frozen=True):
     """The waits of the same requests in the run without faults; None if there is none."""
 
 
+class Divergence(msgspec.Struct, frozen=True, kw_only=True):
+    """A validator whose ledger the fault ``diverge`` made wrong at ``at_us``, from ``height``."""
+
+    node: str
+    at_us: int
+    height: int
+    account: str
+    """The account whose balance it miscalculated."""
+    noticed_us: int | None = None
+    """When a stable checkpoint made it stop voting; None if none did."""
+    replaced_us: int | None = None
+    """When it lost or replaced the wrong state for good; None if it still holds that."""
+    finals: int = 0
+    """The transactions that became final from ``at_us`` to the first of these times, or the end."""
+
+
 class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     """Events on the ledger and among the validators, apart from settlements and outages."""
 
@@ -95,3 +111,5 @@ class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     """The switches between sites; unset if there were none."""
     attack_waits: AttackWaits | msgspec.UnsetType = msgspec.UNSET
     """Unset if no request waited while a Byzantine validator acted, and up to release 0.9.0."""
+    divergences: tuple[Divergence, ...] | msgspec.UnsetType = msgspec.UNSET
+    """Unset if no validator diverged."""

@@ -7,6 +7,7 @@ import msgspec
 Tone = Literal["good", "warning", "bad"]
 """Green, amber or red. A run is ``bad`` if it fails, and ``good`` if it leaves no doubt."""
 Concern = Literal[
+    "diverged",
     "unpaid",
     "failed",
     "late",
@@ -28,7 +29,8 @@ Concern = Literal[
 and ``late`` are outcomes of settlements; ``changed`` means that the faults changed a balance, and
 ``open`` that money which was planned to move by the end still waits. ``extended`` means that the
 operator kept a day open after its close, and ``overnight`` that credit outlasted its day. ``stuck``
-means that some honest validator decided nothing new after the steps of a schedule."""
+means that some honest validator decided nothing new after the steps of a schedule, and
+``diverged`` that the fault ``diverge`` left running validators with different ledgers."""
 Failure = Literal["safety", "liveness"]
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cache
 
 from msgspec.structs import replace
@@ -16,24 +16,31 @@ from consensus.types import NodeId
 from nodes.block import Block
 from nodes.client import Client
 from nodes.ledger.execution import Ledger
-from nodes.ledger.records import PARTITIONS
+from nodes.ledger.kinds import Key
+from nodes.ledger.records import PARTITIONS, Balance
 from nodes.validator import Validator
 
 
 def read(world: World, honest: frozenset[NodeId]) -> RunEnd:
-    """Collects the final state of nodes, ledgers and clients for the checks."""
+    """Collects the final state of nodes, ledgers and clients for the checks. The ledgers are
+    without the errors that the fault ``diverge`` explains."""
     running = {
         host.id: node
         for host in world.validators
         if host.id in honest and isinstance(node := world.node(host.id), Validator)
     }
+    corrections = {id_: world.faults.miscalculations.corrections(it) for id_, it in running.items()}
     furthest = max(running, key=lambda id_: running[id_].ledger.height, default=None)
+    entries = {}
+    if furthest is not None:
+        entries[furthest] = running[furthest].ledger.entries()
+        _correct(entries[furthest], corrections[furthest])
     return RunEnd(
         at_us=world.now_us,
         nodes=standings(world),
         committee=world.committee(),
-        ledgers=_ledgers(running),
-        entries={} if furthest is None else {furthest: running[furthest].ledger.entries()},
+        ledgers=_ledgers(running, corrections),
+        entries=entries,
         clients={
             host.id: host.node.waits_for()
             for host in world.hosts[1:]
@@ -42,11 +49,26 @@ def read(world: World, honest: frozenset[NodeId]) -> RunEnd:
     )
 
 
-def _ledgers(running: Mapping[NodeId, Validator]) -> dict[NodeId, LedgerStatus]:
+def _correct(entries: dict[Key, object], corrections: Mapping[Key, object]) -> None:
+    for key, value in corrections.items():
+        if value is None:
+            entries.pop(key, None)
+        else:
+            entries[key] = value
+
+
+def _ledgers(
+    running: Mapping[NodeId, Validator], corrections: Mapping[NodeId, Mapping[Key, object]]
+) -> dict[NodeId, LedgerStatus]:
     """The status of each ledger; equal ones are one object, as they may be large."""
     found: dict[NodeId, LedgerStatus] = {}
     for id_, node in running.items():
         status = ledger_status(node)
+        if corrections[id_]:
+            entries = node.ledger.entries()
+            _correct(entries, corrections[id_])
+            held = ((key[1], key[2], it) for key, it in entries.items() if isinstance(it, Balance))
+            status = replace(status, balances=_by_partition(held))
         found[id_] = next((other for other in found.values() if other == status), status)
     return found
 
@@ -113,9 +135,13 @@ def agreed_balance(
 
 def balances_of(ledger: Ledger) -> dict[BalanceKey, int]:
     """All balances of a ledger that are not zero."""
+    return _by_partition(ledger.holdings())
+
+
+def _by_partition(holdings: Iterable[tuple[str, str, Balance]]) -> dict[BalanceKey, int]:
     return {
         (account, asset, partition): amount
-        for account, asset, held in ledger.holdings()
+        for account, asset, held in holdings
         for partition, amount in zip(PARTITIONS, held.parts, strict=True)
         if amount
     }

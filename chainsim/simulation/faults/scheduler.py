@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from chainsim.simulation.cluster import Cluster
 from chainsim.simulation.environment import STEPPED
 from chainsim.simulation.faults.interpreter import Interpreter
+from chainsim.simulation.faults.miscalculations import Miscalculations
 from chainsim.simulation.faults.orders import Orders
 from chainsim.simulation.faults.processes import ENDS_PROCESSES, ProcessFaults
 from chainsim.simulation.faults.selectors import Selection
@@ -28,7 +29,7 @@ from consensus.types import NodeId
 from nodes.touched import LOST, Deeds
 from scenarios.faults import Fault
 from scenarios.faults.base import SENT, STAGE_ENDED
-from scenarios.faults.primitives import EVERYBODY, Gate, Hold
+from scenarios.faults.primitives import EVERYBODY, Gate, Hold, Miscalculate
 from scenarios.validation.fault_budget import is_foreseen
 
 _BEGIN_BIT: Final = 1 << 34
@@ -60,6 +61,7 @@ class FaultScheduler:
         self.standbys: Final = Standbys(
             world, self.active, self.interpreter, self.processes, self._announce
         )
+        self.miscalculations: Final = Miscalculations(world)
         self.awaited: Final[dict[str, list[Planned]]] = {}
         """The faults that wait for each trigger event."""
         self._duplicates: dict[bytes, int] = {}
@@ -247,7 +249,7 @@ class FaultScheduler:
         for planned in self._planned:
             planned.latest = None
         self._stage = self.watcher = None
-        break_cycles(self.processes, self.standbys, self)
+        break_cycles(self.miscalculations, self.processes, self.standbys, self)
 
     # Scheduling
 
@@ -301,6 +303,9 @@ class FaultScheduler:
         self._record(now_us, window, True)
         self.interpreter.change(now_us, window)
         self.processes.strike(now_us, window)
+        if any(window.of(Miscalculate)):
+            nodes = [host.id for host in window.hosts if host.kind == "validator"]
+            self.miscalculations.begin(nodes, window.touched)
         self.standbys.review(now_us)
 
     def end(self, index: int, at_us: int) -> None:

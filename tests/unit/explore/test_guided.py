@@ -169,8 +169,8 @@ def test_mutating_a_scenario_varies_which_message_fields_a_byzantine_validator_f
 
 
 def _ends(fault: object) -> bool:
-    """Whether a fault is an instantaneous membership change."""
-    return fault.kind in ("add-validator", "remove-validator", "rotate-key")  # type: ignore[attr-defined]
+    """Whether a fault is an instantaneous change of membership or of a balance."""
+    return fault.kind in ("diverge", "add-validator", "remove-validator", "rotate-key")  # type: ignore[attr-defined]
 
 
 # What a state is

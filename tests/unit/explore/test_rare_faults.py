@@ -69,7 +69,7 @@ def test_rare_faults_are_temporary_valid_and_within_the_budget(strategy: str) ->
             scenario = drawn(strategy, seed)
             assert len(hostile_in(scenario)) <= max_faulty(len(scenario.validators))
             for fault in scenario.faults:
-                assert fault.kind not in RARE or fault.for_
+                assert fault.kind not in RARE or fault.for_ or fault.kind == "diverge"
             assert problems(scenario) == []
     assert load_text(resolved_toml(scenario)) == scenario
 

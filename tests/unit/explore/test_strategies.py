@@ -55,7 +55,7 @@ def test_every_generated_scenario_stays_within_the_fault_budget(strategy: str) -
             only_shapes_crashes = (
                 strategy in ("stages", "aimed", "locks", "stale") and fault.kind == "torn-write"
             )
-            if fault.kind not in (BYZANTINE, "late-start") and not only_shapes_crashes:
+            if fault.kind not in (BYZANTINE, "late-start", "diverge") and not only_shapes_crashes:
                 assert fault.length_us() or fault.until, f"seed {seed}: {fault} never ends"
 
 

@@ -1,4 +1,4 @@
-"""Draws occasional extra faults: clock errors and malicious clients.
+"""Draws occasional extra faults: clock errors, malicious clients and a diverged validator.
 
 They are drawn last, from a stream of their own. So they don't change the other faults of a seed,
 and most seeds have none of them.
@@ -11,6 +11,7 @@ from typing import Any, Final
 
 import msgspec
 
+from chainsim.explore.generate.budget import Budget
 from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.model import FaultModel, cast_of
 from consensus.protocol import CLOCK_DRIFT_US
@@ -18,6 +19,7 @@ from nodes.hostile_clients import ATTACKS
 from nodes.ledger.compliance.parties import SUPERVISORS
 from scenarios.faults import FAULTS, Fault
 from scenarios.faults.client import FASTEST_US, ClientFault
+from scenarios.faults.process import Diverge
 from scenarios.market.genesis import home_currency
 from scenarios.market.genesis_merge import merged
 from scenarios.market.genesis_spec import PARTY_ROLES, AccountSpec, PartySpec
@@ -75,12 +77,13 @@ CLOCKS: Final[dict[str, Callable[[Draw], dict[str, Any]]]] = {
     "jump": _step,
     "drift": _drift,
 }
-RARE: Final = (*CLOCKS, *ATTACKS)
+DIVERGE: Final = "diverge"
+RARE: Final = (*CLOCKS, *ATTACKS, DIVERGE)
 """All kinds that are drawn here."""
 
 
 def rare_kinds(model: FaultModel) -> tuple[str, ...]:
-    """Return the clock and client fault kinds that the model allows."""
+    """Return the kinds of ``RARE`` that the model allows."""
     return tuple(kind for kind in RARE if not model.kinds or kind in model.kinds)
 
 
@@ -97,6 +100,16 @@ def draw_rare(draw: Draw, scenario: Scenario) -> list[Fault]:
     if draw.stream.chance(PPM if always else CHANCE) and attacks and has_bank(scenario):
         faults.append(_attack(draw, draw.stream.pick(attacks), scenario.duration))
     return faults
+
+
+def with_divergence(draw: Draw, base: Scenario, faulty: Scenario) -> Scenario:
+    """Occasionally let one validator of ``faulty`` diverge, if the budget of ``base`` allows it."""
+    is_named = DIVERGE in draw.model.kinds and set(draw.model.kinds) <= set(RARE)
+    if DIVERGE not in rare_kinds(draw.model) or not draw.stream.chance(PPM if is_named else CHANCE):
+        return faulty
+    fault = Diverge(node=draw.stream.pick(draw.cast.ids), at=draw.moment_us())
+    diverged = msgspec.structs.replace(faulty, faults=(*faulty.faults, fault))
+    return diverged if Budget(base).allows(diverged) else faulty
 
 
 def draw_clock(draw: Draw, kind: str) -> Fault:

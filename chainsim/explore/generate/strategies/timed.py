@@ -23,6 +23,7 @@ from chainsim.explore.generate.faults.patterns import (
 from chainsim.explore.generate.faults.rare_faults import (
     draw_rare,
     rare_kinds,
+    with_divergence,
     with_intruder,
     with_own_stream,
 )
@@ -117,7 +118,9 @@ def _drawn(
     if budget.earliest_us:  # further nodes would change the run before then
         return faulty
     wider = draw_other_nodes(with_own_stream(draw, seed, "other-nodes", full), scenario, faulty)
-    return wider if wider == faulty or budget.allows(wider) else faulty
+    if wider == faulty or budget.allows(wider):
+        faulty = wider
+    return with_divergence(with_own_stream(draw, seed, "divergence", full), scenario, faulty)
 
 
 def _faults(draw: Draw) -> list[Fault]:
