@@ -5,9 +5,9 @@ no score, since the search is tuned on them. ``tests/unit/known_bugs/`` proves e
 scripted schedule.
 """
 
-from tests.known_bugs import basic_hotstuff, paxos, pbft, qbft, simplex, vr
+from tests.known_bugs import basic_hotstuff, paxos, pbft, qbft, simplex, tendermint, vr
 
-PROTOCOLS = (qbft, simplex, vr, paxos, pbft, basic_hotstuff)
+PROTOCOLS = (qbft, simplex, vr, paxos, pbft, basic_hotstuff, tendermint)
 CORRECT = tuple(protocol.CORRECT for protocol in PROTOCOLS)
 FLAWED = tuple(flawed for protocol in PROTOCOLS for flawed in protocol.FLAWED)
 

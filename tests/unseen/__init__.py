@@ -5,8 +5,8 @@ nobody develops the search on them: do not study why a bug is missed. If you mus
 protocol with a new one. ``tests/unit/unseen/`` proves each bug with a scripted schedule.
 """
 
-from tests.unseen import rabia, raft, tendermint
+from tests.unseen import algorand, rabia, raft
 
-PROTOCOLS = (tendermint, raft, rabia)
+PROTOCOLS = (algorand, raft, rabia)
 CORRECT = tuple(protocol.CORRECT for protocol in PROTOCOLS)
 FLAWED = tuple(flawed for protocol in PROTOCOLS for flawed in protocol.FLAWED)

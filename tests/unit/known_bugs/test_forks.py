@@ -12,9 +12,10 @@ from tests.unit.known_bugs import (
     pbft_forks,
     qbft_forks,
     simplex_forks,
+    tendermint_forks,
     vr_forks,
 )
-from tests.unit.unseen import rabia_forks, raft_forks, tendermint_forks
+from tests.unit.unseen import algorand_forks, rabia_forks, raft_forks
 
 FLAWED = (*known_bugs.FLAWED, *unseen.FLAWED)
 MODULES = (
@@ -25,6 +26,7 @@ MODULES = (
     pbft_forks,
     basic_hotstuff_forks,
     tendermint_forks,
+    algorand_forks,
     raft_forks,
     rabia_forks,
 )

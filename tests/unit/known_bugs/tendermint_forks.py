@@ -1,8 +1,8 @@
 """These schedules fork Tendermint. At height 1, node r + 1 proposes in round r."""
 
+from tests.known_bugs import tendermint
+from tests.known_bugs.tendermint import Decided, Precommit, Prevote, Proposal
 from tests.unit.known_bugs.stand_in import A, B, Net
-from tests.unseen import tendermint
-from tests.unseen.tendermint import Decided, Precommit, Prevote, Proposal
 
 STEPS = "Proposal Prevote Precommit"
 
