@@ -93,11 +93,14 @@ class Attacker:
         driver, goal = self._driver, self._goal
         other = id_ + TWIN if driver.acting[id_].name == id_ else id_
         process = driver.acting[id_] = driver.kernel.processes[other]
-        heard = [message for message in driver.kernel.known[id_] if id_ in message.to]
+        heard: dict[tuple[str, Statement], Message] = {}  # without resends
+        for message in driver.kernel.known[id_]:
+            if id_ in message.to and message.kind not in driver.habits.chatter:
+                heard.setdefault((message.id, driver.colours.statement(message)), message)
         start = len(driver.queue)
         driver.restart(process, amnesia=True)
-        for message in heard:
-            if message.kind in driver.habits.chatter or goal.favours(message):
+        for message in heard.values():
+            if goal.favours(message):
                 continue
             # The copy makes proposals and votes of its own, and must not adopt its twin's.
             is_open = not goal.is_settled(driver.colour(message))

@@ -81,6 +81,16 @@ class Driver(Transit):
                 mail for mail in resends if self._hearing(mail) not in self._heard
             ]
 
+    def release_current(self) -> None:
+        """Queue what members have sent each other in the rounds that some have yet to leave."""
+        first_round = min(self.rounds[process.name] for process in self.members)
+        for mail in self.held_back:
+            message = mail.message
+            is_current = message.is_labelled and message.round >= first_round
+            is_within = message.id in self.group and mail.receiver in self.group
+            if is_current and is_within and self._hearing(mail) not in self._heard:
+                self.queue.append(mail)
+
     def _hearing(self, mail: Mail) -> Hashable:
         """Identifies what a delivery tells the present instance of its receiver."""
         message = mail.message
@@ -112,11 +122,14 @@ class Driver(Transit):
     def expire(self, process: Process) -> bool:
         """Let a process's first timer expire, if it has one. Return whether that was a time-out."""
         name = process.first_timer
-        before = process.round, process.disk.writes, process.decided
+        before = process.term, process.disk.writes, process.decided
         if self.has_ended or not self.kernel.fire(process, name):
             return False
         sent = self.take_sent()
-        is_unchanged = before == (process.round, process.disk.writes, process.decided)
+        is_unchanged = before == (process.term, process.disk.writes, process.decided)
+        # A known poll may forward a later round's certificate. A protocol's only timer does both.
+        if not (self.habits.is_poll(name) and self.habits.time_outs):
+            is_unchanged &= not any(self.begins_round(message) for message in sent)
         # A timer that starts itself again and changes nothing only polls or resends.
         if is_unchanged and name in process.timers:
             self.habits.periodic.add(name)
@@ -127,7 +140,8 @@ class Driver(Transit):
         self.habits.time_outs.add(name)
         cause = 0
         for message in sent:
-            self.habits.reports.add(message.kind)
+            if message.kind not in self.habits.usual:
+                self.habits.reports.add(message.kind)
             self.send(message, cause)
             cause = self.colour(message) or cause
         return True
@@ -144,6 +158,7 @@ class Driver(Transit):
         if self.has_ended:
             return
         self.kernel.restart(process, amnesia=amnesia)
+        self.reached.pop(process.name, None)
         if amnesia:
             self.said.pop(process.name, None)
             self._tokens.pop(process.name, None)

@@ -136,3 +136,30 @@ class Goal:
         if first.round > self._secret_round and first.id != self.keeper.id:
             self.is_confirmed = True
         return True
+
+    def is_spread_by(self, inbox: list[Mail]) -> bool:
+        """Whether the messages of one phase would make an honest node speak for the secret that has
+        not done so yet. Reports must arrive anyway, or no round would begin."""
+        driver = self._driver
+        first = inbox[0].message
+        process = driver.acting[inbox[0].receiver]
+        if (
+            self.keeper is None
+            or process.is_byzantine
+            or driver.support(process.name, self.favourite)
+        ):
+            return False
+        if not first.is_labelled or first.kind in driver.habits.reports:
+            return False
+        if not any(self.favours(mail.message) for mail in inbox):
+            return False
+        if first.kind not in driver.habits.usual:
+            return True  # a forwarded certificate may act only in a later round
+        image = image_of(process)
+        if image is None:
+            return False
+        trial = Trial(driver.kernel, process, image)
+        for mail in inbox:
+            trial.receive(mail.message)
+        statements = driver.new_statements(process, trial.sent, self.favourite)
+        return any(statement.colour & self.favourite for statement in statements)

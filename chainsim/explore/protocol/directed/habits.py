@@ -25,8 +25,10 @@ class Habits:
         self.rounds = 1
         """The phases and the rounds from the first proposal of a healthy run to its decision."""
         self.first_proposer = ""
+        self.usual: frozenset[str] = frozenset()
+        """The kinds of message that speak for a value on the way to that decision."""
         self.reports: Final[set[str]] = set()
-        """The kinds of message that have followed a time-out."""
+        """The other kinds that have followed a time-out. A vote for nothing is no report."""
         self.deciding: Final[set[str]] = set()
         """The kinds of message that have made a node decide."""
         self.periodic: Final[set[str]] = set()

@@ -23,6 +23,8 @@ EARLY_TIME_OUTS: Final = 30
 """The runs that look for each lapse. The trials cost as much as the run itself."""
 LAZY_DISKS: Final = 35
 """Of the runs with restarts, those that lose every write for which no action has waited."""
+UNTRIED_RESTARTS: Final = 25
+"""Of the runs with restarts, those in which all who have spoken for the secret restart."""
 LATE_ANSWER: Final = 30
 """The odds of using an answer that a node gives after a time-out, but without a restart. Many
 protocols rightly give some."""
@@ -57,6 +59,16 @@ class Lapses:
 
     def begin_scene(self) -> None:
         self._reported.clear()
+
+    def after_secret(self) -> None:
+        """Perhaps restart every honest node that has spoken for the secret, without a trial. A
+        forgotten lock may show only a round later, which is further than a trial looks."""
+        driver, goal = self._driver, self._goal
+        if self._seeks_restarts and self._choices.chance(UNTRIED_RESTARTS):
+            for process in driver.kernel.honest:
+                if process is not goal.keeper and driver.support(process.name, goal.favourite):
+                    driver.restart(process)
+            driver.hold_back()
 
     def before_delivery(self, process: Process, inbox: list[Mail]) -> None:
         """Perhaps let a node lapse before it gets the messages of a phase."""

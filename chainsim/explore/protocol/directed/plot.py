@@ -17,9 +17,9 @@ from chainsim.protocol_run.trial import image_of
 from scenarios.faults.byzantine import ALTER
 
 ENDLESS: Final = 10**6
-"""More phases, time-outs or indexes than any run has."""
+"""More phases, rounds or indexes than any run has."""
 SHORT_PATIENCE: Final = 3
-"""The time-outs of a scene in which the attacker need not get its turn as the leader."""
+"""The rounds of a scene in which the attacker need not get its turn as the leader."""
 ELECTION_PHASES: Final = 4
 """The phases that a change of the leader usually takes at most."""
 MAX_BACKLOG: Final = 60
@@ -94,6 +94,8 @@ def learn_depth(kernel: Kernel, habits: Habits, choices: Choices) -> None:
     if habits.decides and proposals:
         before = [message for message in proposals if message.step < len(kernel.taken) - 1]
         habits.rounds = max(1, len({message.round for message in before}))
+        habits.usual = frozenset(message.kind for message in before)
+        habits.reports.difference_update(habits.usual)
         habits.first_proposer = proposals[0].id
 
 
@@ -147,6 +149,7 @@ class Plot:
     def _seek_rival(self, keeper: Process) -> None:
         choices = self._choices
         self._search.attacker.ask(keeper)
+        self._search.lapses.after_secret()
         # A scene that was cut may still complete its own value.
         others = [id_ for id_ in self._kernel.ids if id_ != keeper.id]
         for paused in self._paused[:-1]:

@@ -21,8 +21,9 @@ SCENE_EVENTS: Final = 10
 PHASE_EVENTS: Final = 3
 """For each pair of validators: the events of a scene, and the further ones for each phase that a
 decision needs."""
-NUDGES: Final = ("time-out", "resend", "insist", "resend")
-"""The attempts in a row to get a group moving. A time-out follows each that sends nothing."""
+NUDGES: Final = ("time-out", "resend", "time-out", "insist", "time-out")
+"""The attempts to get a group moving, which begin again whenever an honest node has said something
+new. A time-out also follows each that sends nothing."""
 SECONDED_VOTES: Final = 3
 """The number of the last distinct votes that the attacker seconds when a group comes to rest."""
 LAST_RECEIVERS: Final = (0, 0, 1, 1, 1, 2)
@@ -98,11 +99,13 @@ class Scene:
 
     def play(self, phases: int, patience: int, until_index: int = 0) -> None:
         """Go on for some phases, or until all honest nodes have decided an index. The scene ends
-        earlier after ``patience`` time-outs that bring no rival forward."""
+        earlier after time-outs in ``patience`` rounds that bring no rival forward."""
         driver, goal, kernel = self._driver, self._goal, self._driver.kernel
         events = (SCENE_EVENTS + PHASE_EVENTS * driver.habits.phases) * len(kernel.ids) ** 2
         last_event = kernel.events + events
-        nudges = time_outs = 0
+        nudges = spare = 0
+        # A round may need a time-out for each of its phases, so the rounds count.
+        time_outs: set[int] = set()
         is_counting = self._manner.counts_election
         while self.phases < phases and kernel.events < last_event and not self.is_over:
             if until_index and all(node.decided >= until_index for node in kernel.honest):
@@ -112,19 +115,23 @@ class Scene:
             if not self._go_on():
                 # Without a forgery, no later round does better than one that confirms the secret.
                 is_hopeless = goal.is_confirmed and not self._manner.forges
-                if nudges == len(NUDGES) or time_outs >= patience or is_hopeless:
+                if nudges == len(NUDGES) or len(time_outs) >= patience + spare or is_hopeless:
                     return
-                if self._nudge(NUDGES[nudges]) and driver.news > news:
-                    time_outs += 1
+                if self._nudge(NUDGES[nudges], is_first=not nudges):
+                    time_outs.add(self._round())
                 nudges += 1
             if len(driver.statements) > statements:
                 is_counting = True
-                if goal.is_for_rival(driver.statements[-1]):
-                    time_outs = min(time_outs, max(0, patience - 1))
+                if patience and goal.is_for_rival(driver.statements[-1]):
+                    spare = max(spare, len(time_outs) + 1 - patience)
             if driver.news > news:
                 nudges = 0
                 if is_counting:
                     self.phases += 1
+
+    def _round(self) -> int:
+        """The highest round in which a member has said something."""
+        return max(self._driver.rounds[process.name] for process in self._driver.members)
 
     def cut(self) -> list[Mail]:
         """Deliver the next phase to a few nodes only, and return all that is held back."""
@@ -156,24 +163,25 @@ class Scene:
             return False
         return True
 
-    def _nudge(self, nudge: str) -> bool:
+    def _nudge(self, nudge: str, *, is_first: bool) -> bool:
         """Try to get the group moving, and return whether that took a time-out."""
         driver, search, manner = self._driver, self._search, self._manner
         if nudge != "time-out":
+            # A node that has missed the favourite's round may need its votes to leave it.
+            if self._keeper is not None:
+                driver.release_current()
             search.time_outs.resend(insists=nudge == "insist")
-        elif manner.forges and self._keeper and self._choices.chance(OTHER_FORGERIES):
+        elif is_first and manner.forges and self._keeper and self._choices.chance(OTHER_FORGERIES):
             driver.queue += search.attacker.volunteer(Gain.ANSWER)
-        elif manner.forges and search.attacker.answer_kinds:
+        elif is_first and manner.forges and search.attacker.answer_kinds:
             driver.queue += search.attacker.volunteer(Gain.DECISION)
-        if nudge == "time-out" and manner.resends_first and not driver.queue:
+        if is_first and manner.resends_first and not driver.queue:
             search.time_outs.resend(insists=False)
         if driver.queue:
             return False
         if manner.times_out_alone:
-            search.time_outs.at_one_member()
-        else:
-            search.time_outs.together()
-        return True
+            return search.time_outs.at_one_member()
+        return search.time_outs.together()
 
     # One phase
 
@@ -264,6 +272,8 @@ class Scene:
     def _receive(self, process: Process, inbox: list[Mail]) -> None:
         kernel = self._driver.kernel
         if not inbox or self._goal.is_given_away_by(inbox):
+            return
+        if self._manner.favourite_depth == 0 and self._goal.is_spread_by(inbox):
             return
         self._search.lapses.before_delivery(process, inbox)
         for mail in inbox:

@@ -50,7 +50,9 @@ class Transit:
         self.said: Final[dict[str, set[Statement]]] = defaultdict(set)
         """The statements of each process, across its restarts."""
         self.rounds: Final[dict[str, int]] = defaultdict(int)
-        """The round of each process's last new statement. Its reported term may count otherwise."""
+        """The round in which each process is, by its statements. Its term may count otherwise."""
+        self.reached: Final[dict[str, tuple[int, int]]] = {}
+        """The highest index and round of each process's new statements since its last boot."""
         self.news = 0
         """The number of new statements and decisions of honest nodes."""
         self.statements: Final[list[Statement]] = []
@@ -83,6 +85,13 @@ class Transit:
                 statements.add(self.colours.statement(message, cause))
         return statements - self.said[process.name]
 
+    def begins_round(self, message: Message) -> bool:
+        """Whether a message that is yet to be sent is its sender's first of a later round."""
+        if not message.is_labelled or message.round <= self.rounds[message.sender]:
+            return False
+        said = self.said[message.sender]
+        return not any((old.position, old.round) == (message.index, message.round) for old in said)
+
     def send(self, message: Message, cause: int = 0, *, is_resend: bool = False) -> None:
         """Put a message on its way, which an event of the colour ``cause`` has made a node send."""
         if message.kind not in self.habits.chatter:
@@ -101,7 +110,10 @@ class Transit:
         if statement in said:
             return
         said.add(statement)
-        if message.is_labelled:
+        position = message.index, message.round
+        # A forwarded certificate of an earlier round takes no node back.
+        if message.is_labelled and position >= self.reached.get(message.sender, position):
+            self.reached[message.sender] = position
             self.rounds[message.sender] = message.round
         if message.id not in self.kernel.byzantine:
             self.news += 1
