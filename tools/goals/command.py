@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from importlib import import_module
 from pathlib import Path
 from typing import Any, Final
@@ -48,15 +49,29 @@ def run(
             save.write_bytes(msgspec.json.format(msgspec.json.encode(kept), indent=1) + b"\n")
         except OSError as error:
             raise Refused(f"--save {save}: {error.strerror or error}") from None
-    reached = sum(line.state == rating.REACHED for line in lines)
+    states = Counter(line.state for line in lines)
     if as_json:
         output.write_json({"goals": lines})
     else:
         for line in lines:
             got = (line.got or line.how) + (f" ({line.commit})" if line.commit else "")
             output.write(f"{line.state:17}{line.area}: {line.goal}\n{'':17}  {got}\n")
-        output.write(f"{reached} of {len(lines)} goals reached\n")
-    return ExitCode.OK if reached == len(lines) else ExitCode.EXPECTATION
+        output.write(_tally(states) + "\n")
+    # An unmeasured goal is not known to be reached, so it also gives exit code 1.
+    return ExitCode.OK if states[rating.REACHED] == len(lines) else ExitCode.EXPECTATION
+
+
+def _tally(states: Counter[str]) -> str:
+    """The closing line, which counts unmeasured goals apart from those that were rated."""
+    measured = states.total() - states[rating.MISSING]
+    if not measured:
+        return "no goal was measured"
+    text = f"{states[rating.REACHED]} of {measured} measured goals reached"
+    if states[rating.PARTLY]:
+        text += f", and {states[rating.PARTLY]} only partly measured"
+    if states[rating.MISSING]:
+        text += f"; {states[rating.MISSING]} more not measured"
+    return text
 
 
 def _sample(jobs: int) -> dict[str, Any]:

@@ -115,10 +115,29 @@ def test_goals_without_measurements_exits_1_and_names_the_measuring_command(
     asked = ("goals", "--journals", str(empty), "--bugs", str(tmp_path / "bugs.json"))
     done = chainsim(*asked, COLUMNS="200")
     assert done.returncode == 1
-    assert f"0 of {len(GOALS)} goals reached" in done.stdout
+    assert done.stdout.splitlines()[-1] == "no goal was measured"
     assert "make acceptance AREA=harness" in done.stdout
     lines = json.loads(chainsim(*asked, "--json").stdout)["goals"]
     assert [line["goal"] for line in lines] == [goal for _, goal, _ in GOALS.values()]
+
+
+@pytest.mark.parametrize(
+    ("seeds", "tally"),
+    [
+        (10_000, "1 of 1 measured goals reached"),
+        (1, "0 of 1 measured goals reached, and 1 only partly measured"),
+    ],
+)
+def test_goals_counts_unmeasured_goals_apart_and_still_exits_1(
+    chainsim: Chainsim, tmp_path: Path, seeds: int, tally: str
+) -> None:
+    result = {"seeds": seeds, "forks": 1, "escaped": [], "innocents": [], "refused": []}
+    (tmp_path / "harness.jsonl").write_text(json.dumps(["forensics/0", result]))
+    no_table = tmp_path / "bugs.json"
+    no_table.write_text("{}")
+    done = chainsim("goals", "--journals", str(tmp_path), "--bugs", str(no_table), COLUMNS="200")
+    assert done.stdout.splitlines()[-1] == f"{tally}; {len(GOALS) - 1} more not measured"
+    assert done.returncode == 1
 
 
 def test_goals_names_a_missed_goal_and_its_failing_seed(chainsim: Chainsim, tmp_path: Path) -> None:
