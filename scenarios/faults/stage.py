@@ -1,4 +1,4 @@
-"""``stage``: one part of a schedule that follows the protocol's steps instead of the clock."""
+"""``stage``: one part of a sequence that follows the protocol's steps instead of the clock."""
 
 from __future__ import annotations
 
