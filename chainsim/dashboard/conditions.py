@@ -6,7 +6,7 @@ from typing import Final
 
 from chainsim.dashboard.probe import NodeProbe
 from chainsim.dashboard.scene import Scene
-from chainsim.trace.availability import MISCALCULATING
+from chainsim.trace.records import DISPUTING, MUTED
 from nodes.touched import Deeds
 
 MAX_LAG: Final = 2
@@ -18,10 +18,11 @@ def faults_of(scene: Scene, node: NodeProbe | None) -> list[str]:
     if node is None or not node.up:  # a party can be a committee member without running a node
         return ["down"]
     states = {
-        "halted": node.halted,
-        "diverged": node.unable == MISCALCULATING,
+        "halted": node.halted and node.unable != MUTED,
+        "no longer voting": node.unable == MUTED,
+        "diverged": node.unable == DISPUTING,
         "frozen": node.paused,
-        "out of disk space": node.unable not in ("", MISCALCULATING) and not node.byzantine,
+        "out of disk space": node.unable not in ("", MUTED, DISPUTING) and not node.byzantine,
         "cut off": node.id in scene.cut_off,
         "losing writes": node.loses_fsyncs,
         f"slow (x{node.slow})": node.slow > 1,

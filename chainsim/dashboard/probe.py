@@ -12,7 +12,6 @@ import msgspec
 from chainsim.simulation.host import Host
 from chainsim.simulation.links import CHANCE_BITS, LinkRule
 from chainsim.simulation.world import World
-from chainsim.trace.availability import MISCALCULATING
 from consensus.types import NodeId
 from nodes.touched import Deeds
 from scenarios.rng import PPM
@@ -88,7 +87,7 @@ def take_probe(world: World) -> Probe:
         if (reason := window.planned.fault.inability())
         for host in window.present
     }
-    unable |= dict.fromkeys(world.faults.miscalculations.disqualified, MISCALCULATING)
+    unable |= world.faults.miscalculations.disqualified
     return Probe(
         tuple(_node(world, host, unable.get(host.id, "")) for host in world.validators),
         tuple(_links_from(world, host) for host in world.validators),

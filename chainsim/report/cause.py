@@ -27,7 +27,6 @@ from chainsim.runs.settings import parameters
 from chainsim.text.prose import first_few, listed, sentences, spelled
 from chainsim.text.quantities import long_duration
 from chainsim.text.refusals import refusal
-from chainsim.trace.availability import MISCALCULATING
 from consensus.types import max_byzantine, quorum_size
 from scenarios.schema import conduct
 
@@ -251,11 +250,11 @@ class Causes:
                 if at_us in self._history.at_site(fault, node, hits_both=planned.hits_both_sites):
                     found[node] = how
         records = self._history.divergences.disqualified
-        is_out = {it.node: it.active for it in records if it.at_us <= at_us}
-        found.update((node, MISCALCULATING) for node in is_out if is_out[node])
+        diverged = {it.node: it.state for it in records if it.at_us <= at_us}
+        found = diverged | found
         for node, stops in self._history.stops.items():
             found.update((node, it.state) for it in stops if it.from_us <= at_us < it.until_us)
-        return {node.id: found[node.id] for node in members if node.id in found}
+        return {node.id: found[node.id] for node in members if found.get(node.id)}
 
     def _split_off(self, fault: FaultLine, members: list[NodeLine]) -> dict[str, str]:
         """The validators that a partition separates from its largest side. If no side has a quorum,

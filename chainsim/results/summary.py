@@ -274,6 +274,12 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
             if node.waits_for and (self.ends_stalled or node.height < top or not node.active)
         }
 
+    def is_muted(self, node: NodeLine) -> bool:
+        """Whether a present validator has noticed a miscalculation, and so never votes again."""
+        lines = (self.highlights and self.highlights.divergences) or ()
+        has_noticed = any(it.node == node.id and it.noticed_us is not None for it in lines)
+        return has_noticed and node in self.nodes and not node.removed
+
     def finality(self, name: str) -> str:
         """The latency statistic ``name``, such as p99, as text."""
         return str(self.measured.get(f"finality_{name}") or seconds(None))

@@ -109,6 +109,8 @@ def _states(summary: RunSummary, nodes: Sequence[NodeLine], room: int) -> list[s
     states["unknown"] = []
     for node in nodes:
         state = "down" if not node.up else "behind" if node.height < top else "caught up"
+        if node.up and summary.is_muted(node):
+            state = "no longer voting"
         state = "unknown" if node.untraced else node.standing or state
         states.setdefault(side(summary, node) or ("removed" if node.removed else state), []).append(
             node.id

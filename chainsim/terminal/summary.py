@@ -230,8 +230,12 @@ def _nodes(summary: RunSummary, nodes: Sequence[NodeLine], marks: Marks, *, wide
             is_growing = summary.service.periods[-1].reason.kind == "empty-blocks"
             words = "decides only empty blocks" if is_growing else "stalled"
             state = Text(f"{marks.bad} {words}", style="yellow")
+        elif summary.is_muted(node):
+            state = Text(f"{marks.bad} only follows the chain", style="yellow")
         else:
             state = Text(f"{marks.good} caught up", style="green")
+        if summary.is_muted(node):
+            state.append("; stopped voting for good, so it counts as a failed validator")
         if node.up and not node.active and node in summary.nodes:
             state.append(say(", changing view"), style="yellow")
         if node.came_and_went:

@@ -40,8 +40,6 @@ _EVENTS: Final = (
     "epoch-entered",
     LEADER_ELECTED,
 )
-MISCALCULATING: Final = "out with a diverged ledger"
-"""The reason why a validator can't vote after the fault ``diverge``."""
 _CUT_OFF: Final = Obstacle("cut-off")
 
 
@@ -90,7 +88,7 @@ class Availability:
         self._stopped: Final[dict[NodeId, str]] = {}
         """For each node that has booted: "down", "paused", or nothing while it runs."""
         self._halted: Final[set[NodeId]] = set()
-        self._diverged: Final[set[NodeId]] = set()
+        self._diverged: Final[dict[NodeId, str]] = {}
         self._hit: Final[dict[int, tuple[NodeId, ...]]] = {}
         """The nodes that the selectors of each active fault resolved to."""
         self._changing: Final[set[NodeId]] = set()
@@ -233,7 +231,7 @@ class Availability:
                 elif self._entry_nodes:
                     self._access_changed()
             case Disqualified():
-                (self._diverged.add if record.active else self._diverged.discard)(record.node)
+                self._diverged[record.node] = record.state
                 self._members_changed()
             case Moved():
                 self._on_move(record)
@@ -265,7 +263,7 @@ class Availability:
     def _on_milestone(self, record: Reached) -> None:
         if record.event == "halted":
             # Amnesia may end with a new key, and a diverged validator still serves as entry node.
-            if cause_of(record.cause) is not Cause.AMNESIA and record.node not in self._diverged:
+            if cause_of(record.cause) is not Cause.AMNESIA and not self._diverged.get(record.node):
                 self._halted.add(record.node)
                 self._members_changed()
         elif record.event != "view-change-started":
@@ -317,11 +315,14 @@ class Availability:
         reasons = ((self._fault(index).inability(), nodes) for index, nodes in self._hit.items())
         unable = {node: why for why, nodes in reasons if why for node in nodes}
         unable |= dict.fromkeys(self._halted, "halted")
-        unable |= dict.fromkeys(self._diverged, MISCALCULATING)
+        # A wrong state is the reason only if the validator runs, and the others can hear it.
+        diverged = {node: state for node, state in self._diverged.items() if state}
+        if diverged:
+            diverged |= dict.fromkeys(self._apart(self.links.cut) & diverged.keys(), "cut off")
         self.out = {
             node: why
             for node in committee.ids
-            if (why := unable.get(node) or self._stopped.get(node, "down"))
+            if (why := unable.get(node) or self._stopped.get(node, "down") or diverged.get(node))
             and node not in self.untraced
         }
         cut = frozenset(self.links.cut)

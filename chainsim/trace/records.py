@@ -92,12 +92,17 @@ class Diverged(Record, frozen=True, tag="diverged"):
     """The height and the account of the ledger's first miscalculation."""
 
 
+MUTED = "no longer voting after a miscalculation"
+DISPUTING = "at odds with the others' checkpoints"
+"""The states of a ``Disqualified`` validator that has noticed its error, and of one that hasn't."""
+
+
 class Disqualified(Record, frozen=True, tag="disqualified"):
     """A diverged validator can't help to decide further blocks: it has stopped voting, or no block
     can follow without a checkpoint that it disputes. For subscribers only."""
 
-    active: bool
-    """False once a fetched state has replaced the wrong one, if the validator never noticed."""
+    state: str
+    """``MUTED`` or ``DISPUTING``; empty once a fetched state has ended the dispute."""
 
 
 class TimerExpired(Record, frozen=True, tag="timer"):

@@ -13,6 +13,7 @@ from scenarios.faults.membership import MembershipFault, ProactiveRecovery, Rota
 from scenarios.faults.process import Diverge
 from scenarios.market.genesis import has_assets
 from scenarios.market.genesis_merge import merged
+from scenarios.plan.attackers import client_parties
 from scenarios.schema import Scenario, declared, followers, ledger_nodes, light_observers, seats
 from scenarios.syntax.conversion import entries, whole
 from scenarios.validation.fault_budget import budget_problems
@@ -83,9 +84,11 @@ def _divergences(scenario: Scenario) -> Iterator[ScenarioError]:
             yield ScenarioError(path, "diverge needs other validators to differ from; add some")
         elif not has_assets(scenario):
             yield ScenarioError(path, "diverge needs a balance, but there are no assets; remove it")
+        # Names of no node at all are reported with those of all other faults.
+        others = {*client_parties(scenario), *(node.id for node in light_observers(scenario))}
+        others -= {node.id for node in ledger_nodes(scenario)}
         for selector in fault.selectors():
-            ids = [node.id for node in ledger_nodes(scenario)]
-            if ":" not in selector and selector != "primary" and selector not in ids:
+            if selector in others:
                 message = f'"{selector}" keeps no ledger, so it cannot diverge; name a validator'
                 yield ScenarioError(path, message)
 

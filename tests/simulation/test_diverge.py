@@ -1,5 +1,9 @@
 """The fault ``diverge``: how each protocol reacts, what the checks require, and what a run says."""
 
+import re
+import tomllib
+from pathlib import Path
+
 import pytest
 
 import chainsim
@@ -8,9 +12,11 @@ from chainsim.dashboard.app import App
 from chainsim.results.story.facts import story_of
 from chainsim.results.story.wording import sentences_of
 from chainsim.runs.build import build
+from chainsim.trace.records import DISPUTING
 from nodes.ledger.records import Balance
 from tests.mutants.recovery import MUTANTS
 from tests.unit.dashboard.support import live, screen, until
+from tests.unit.external.support import cli
 
 pytestmark = pytest.mark.slow
 
@@ -44,7 +50,8 @@ def test_one_diverged_validator_notices_at_the_next_checkpoint_and_the_others_go
     assert line.node == node
     assert line.at_us < line.noticed_us < line.replaced_us
     assert 0 < line.finals <= 10
-    assert f"In between, {line.finals} transactions became final" in story(summary)
+    assert f"Since the error, {line.finals} transactions had become final" in story(summary)
+    assert [it.id for it in summary.nodes if summary.is_muted(it)] == [node]
 
 
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
@@ -55,6 +62,8 @@ def test_too_many_diverged_validators_stall_the_chain_at_the_end_of_the_window(p
     (outage,) = summary.service.outages()
     assert outage.periods[-1].state == "no-quorum"
     assert outage.periods[-1].reason.nodes == nodes
+    assert set(outage.periods[-1].reason.states) == {DISPUTING}
+    assert "too few validators agreed to make one stable" in story(summary)
     assert summary.first_violation.stall.cause == "diverged"
     (balance,) = summary.fork.differences.balances
     assert len(set(balance.amounts)) == summary.fork.ledgers == min(4, len(nodes) + 1)
@@ -69,6 +78,33 @@ def test_raft_never_notices_even_after_a_restart_and_the_run_warns_of_different_
     assert max(balance.amounts) - min(balance.amounts) == 2
     assert "It never noticed" in story(summary)
     assert "the same ledger" not in story(summary)
+    details = {check.name: check.detail for check in summary.checks}
+    for name in ("agreement", "equal-state-roots"):
+        assert details[name].endswith("apart from the diverged blocks of v1")
+
+
+def test_validator_that_stopped_voting_is_not_listed_as_caught_up(tmp_path, capsys):
+    assert cli("run", "diverged-validator", "--out", str(tmp_path)) == 0
+    (row,) = (line for line in capsys.readouterr().out.splitlines() if line.startswith("  v1 "))
+    assert "only follows the chain; stopped voting" in row
+
+
+def test_story_tells_a_divergence_and_its_outage_apart_from_a_later_crash():
+    crash = {"kind": "crash", "node": "v0", "at": "12s", "for": "1s"}
+    summary = chainsim.run(market("pbft", ["v0"], crash)).summary
+    text, (outage,) = story(summary), summary.service.outages()
+    assert text.index("miscalculated") < text.index("noticed its error") < text.index("was down")
+    assert f"At {summary.clock.time(outage.from_us)}, service stopped" in text
+
+
+@pytest.mark.parametrize(("kind", "state"), [("crash", "down"), ("isolate", "cut off")])
+def test_absence_of_a_diverged_validator_explains_outages_until_it_fetches_the_state(kind, state):
+    absence = {"kind": kind, "node": "v1", "at": "1.2s", "until": "40s"}
+    workload = [{"kind": "transfers", "rate": "2/s", "start": "0.5s", "stop": "45s"}]
+    tables = market("qbft", ["v1"], absence, workload=workload, duration="60s")
+    summary = chainsim.run(tables).summary
+    assert {it for period in summary.service.periods for it in period.reason.states} == {state}
+    assert "had the correct ledger again" in story(summary)
 
 
 def test_result_that_only_a_diverged_entry_node_gives_is_a_warning():
@@ -121,7 +157,13 @@ def test_dashboard_does_not_count_validators_whose_window_has_ended_towards_the_
     assert not app.scene().margin.halted
     until(app.run, 4_500_000)
     assert app.scene().margin.missing == ("v1", "v2")
-    assert "diverged" in screen(app, 100, 30)
+    assert "at odds with the others'" in screen(app, 100, 30)
+
+
+def test_dashboard_says_that_a_validator_which_noticed_no_longer_votes():
+    app = App(live(load(market("pbft"))), 1_000)
+    until(app.run, 4_500_000)
+    assert "v1 is no longer voting." in screen(app, 100, 30)
 
 
 def test_run_that_branches_from_its_baseline_equals_a_plain_run():
@@ -142,3 +184,17 @@ def test_fault_with_an_end_or_on_a_client_is_refused(change, message):
     tables["faults"][0] |= change
     with pytest.raises(chainsim.Refused, match=message):
         load(tables)
+
+
+def test_fault_on_an_unknown_node_gives_one_error():
+    with pytest.raises(chainsim.Refused, match='unknown validator "v9"') as refused:
+        load(market("pbft", ["v9"]))
+    assert "keeps no ledger" not in str(refused.value)
+
+
+def test_standby_site_of_the_manual_works_with_the_default_latencies():
+    manual = Path(chainsim.__file__).parents[1] / "docs/reference/simulation.md"
+    example = re.search(r"`(standby = \{.*?\})`", manual.read_text(encoding="utf-8"))
+    standby = tomllib.loads(example[1])
+    validators = [{"id": f"v{n}", "city": "karachi", **standby} for n in range(4)]
+    assert load(market("pbft", validators=validators)).validators[0].standby

@@ -15,7 +15,7 @@ from chainsim.checks.liveness.bounds import STEPS
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.text.names import names, shown_node
 from chainsim.text.quantities import long_duration, percent, seconds
-from chainsim.trace.records import Queue
+from chainsim.trace.records import DISPUTING, MUTED, Queue
 from consensus.leader_timeout import LeaderTimeout, leader_timeout
 from consensus.protocol import declaration_of
 from consensus.types import NodeId
@@ -31,7 +31,8 @@ MIN_LOSS_PPM: Final = 10_000
 ABSENCES: Final = {
     "down": "not running",
     "cut-off": "cut off",
-    "diverged": "left with a diverged ledger",
+    MUTED: MUTED,
+    DISPUTING: DISPUTING,
     "wrong-clock": "too far off the right time",
     "byzantine": "Byzantine",
 }
@@ -150,7 +151,7 @@ class Causes:
             if node not in connectivity.running:
                 absent[node] = "down"
             elif node in connectivity.diverged:
-                absent[node] = "diverged"
+                absent[node] = connectivity.diverged[node]
             elif node not in group:
                 absent[node] = "cut-off"
             elif node not in self._context.honest:
@@ -169,7 +170,7 @@ class Causes:
         )
         faults = self._faults(absent, wait.now_us) or self._faults(absent, 0)
         name = "partition" if "cut-off" in groups else "validators-down"
-        name = "diverged" if "diverged" in groups else name
+        name = "diverged" if MUTED in groups or DISPUTING in groups else name
         name = "byzantine" if "byzantine" in groups else name
         return Cause(name, clause, "" if faults else "validators", faults)
 

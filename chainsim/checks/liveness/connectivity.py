@@ -49,8 +49,8 @@ class Connectivity:
         self._clients: Final = clients
         self._client_settings: Final = client_settings or Clients()
         self.running: Final[set[NodeId]] = set()
-        self.diverged: Final[set[NodeId]] = set()
-        """The validators that a wrong state keeps from voting; they may still follow the chain."""
+        self.diverged: Final[dict[NodeId, str]] = {}
+        """The state of each ``Disqualified`` validator; it may still follow the chain."""
         self._honest: Final = honest
         self._slow: frozenset[NodeId] = frozenset()
         self._impaired: frozenset[_Link] = frozenset()
@@ -75,7 +75,9 @@ class Connectivity:
         self._quorums = None
 
     def disqualified(self, record: Disqualified) -> None:
-        (self.diverged.add if record.active else self.diverged.discard)(record.node)
+        self.diverged[record.node] = record.state
+        if not record.state:
+            del self.diverged[record.node]
         self._node_since[record.node] = self.changed_us = record.at_us
         self._quorums = None
 
@@ -214,7 +216,7 @@ class Connectivity:
         return min(times) if times and self.is_healthy(client) else None
 
     def _running_members(self) -> set[NodeId]:
-        return self.running.intersection(self.committee.ids) - self.diverged
+        return self.running.intersection(self.committee.ids).difference(self.diverged)
 
     def _healthy_members(self) -> set[NodeId]:
         return self._running_members().intersection(self._honest) - self._slow

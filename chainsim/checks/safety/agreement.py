@@ -13,8 +13,8 @@ from msgspec.structs import replace
 
 from chainsim.checks.base import AtHeight, Check, CheckResult, Text, Words, short
 from chainsim.checks.context import CheckContext, RunEnd
-from chainsim.checks.safety.divergence import difference, with_balance
-from chainsim.trace.records import Executed, Installed, Reached, Record
+from chainsim.checks.safety.divergence import apart_from, difference, with_balance
+from chainsim.trace.records import Diverged, Executed, Installed, Reached, Record
 from consensus.external import INVALID_DECISION, PARENT, Packet, decision_text, known_term
 from consensus.types import Digest, NodeId, Sequence, View
 
@@ -25,7 +25,7 @@ class Agreement(Check):
     name = "agreement"
     phrase = "honest validators recorded different transactions: there are two ledgers now"
     doubts_ownership = True
-    subscribes = (Executed, Installed, Reached)
+    subscribes = (Executed, Installed, Reached, Diverged)
     names = ("committed", INVALID_DECISION, PARENT)
 
     def __init__(self, context: CheckContext) -> None:
@@ -34,6 +34,7 @@ class Agreement(Check):
         """Sequence -> the digest and record of the first decision."""
         self._headers: dict[Sequence, tuple[Digest, AtHeight]] = {}
         self._forgotten = 0
+        self._diverged: Final[set[NodeId]] = set()
         self._last_commit: Final[dict[NodeId, Reached]] = {}
         self._is_external: Final = Packet in context.protocol.others
         self._with_digest: dict[Sequence, Reached] = {}
@@ -49,6 +50,9 @@ class Agreement(Check):
         """Whether the first headers belong to more than one branch."""
 
     def on_record(self, record: Record) -> None:
+        if type(record) is Diverged:
+            self._diverged.add(record.node)
+            return
         if record.node not in self.context.honest:
             return
         if type(record) is Reached and self._is_external:
@@ -174,7 +178,9 @@ class Agreement(Check):
 
     def held(self) -> str:
         heights = self._forgotten + len(self._headers)
-        return f"one batch and one header at each of {heights:,} heights"
+        return (
+            f"one batch and one header at each of {heights:,} heights{apart_from(self._diverged)}"
+        )
 
 
 _HEADERS: Final = Text(

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from itertools import zip_longest
 from typing import Any, Final
 
@@ -11,7 +11,9 @@ from msgspec.structs import replace
 from chainsim.checks.base import AtHeight, Finding, Text, Words
 from chainsim.checks.context import RunEnd
 from chainsim.checks.results import label
+from chainsim.text.names import names
 from chainsim.trace.records import Executed
+from consensus.types import NodeId
 from nodes.block import Block
 from nodes.ledger.receipts import SYSTEM_INDEX, BlockOutcome, Posting, Receipt
 
@@ -81,3 +83,10 @@ def _shown(field: str, value: Any, show: Show) -> str:
         change = "+" * (value.delta >= 0) + show(value.delta, value.asset)
         return f"[{value.account} {value.partition} {change}]"
     return show(value[1], value[0]) if field == "minted" else repr(value)
+
+
+def apart_from(diverged: Collection[NodeId]) -> str:
+    """The exception to a claim of equality, if the fault ``diverge`` has spoilt any ledger."""
+    if not diverged:
+        return ""
+    return f", apart from the diverged blocks of {names(sorted(diverged))}"

@@ -10,7 +10,7 @@ from collections import Counter
 
 from chainsim.checks.base import AtHeight, Check, Text, Words, one, short
 from chainsim.checks.context import CheckContext, RunEnd
-from chainsim.checks.safety.divergence import difference, with_balance
+from chainsim.checks.safety.divergence import apart_from, difference, with_balance
 from chainsim.trace.records import (
     Diverged,
     Executed,
@@ -59,7 +59,7 @@ class StateRoots(Check):
             self._wrong.setdefault(record.node, set()).add(record.block.header.height)
         elif type(record) is NodeChanged:
             if record.state == "down":  # the replay of its disk shows which wrong blocks are left
-                self._wrong.pop(record.node, None)
+                self._wrong.get(record.node, set()).clear()
                 if record.node not in self._muted:  # it may have written votes that it never sent
                     self._voted[record.node] += self.context.parameters.window
         elif isinstance(record, Signed | Reached) and record.node in self.context.honest:
@@ -115,4 +115,5 @@ class StateRoots(Check):
 
     def held(self) -> str:
         known = self._forgotten + Counter(what for what, _ in self._known)
-        return f"equal at {known['state root']:,} heights and {known['checkpoint']:,} checkpoints"
+        counts = f"{known['state root']:,} heights and {known['checkpoint']:,} checkpoints"
+        return f"equal at {counts}{apart_from(self._wrong)}"

@@ -14,10 +14,12 @@ from chainsim.results.money.summary.obligations import BREACHES
 from chainsim.results.money.summary.setbacks import plain_cause
 from chainsim.results.money.summary.values import Settlements, Usage
 from chainsim.results.outcome import Outcome, outcome_of
+from chainsim.results.spans import NEVER_US
 from chainsim.results.story.alarms import alarms, caveats, holdings
 from chainsim.results.story.attacks import delay, missing_attacks
 from chainsim.results.story.business import reversals, rulings, settled
-from chainsim.results.story.faults import fault_clauses, unreliable_links
+from chainsim.results.story.divergences import disputed_checkpoints, divergence_clauses
+from chainsim.results.story.faults import fault_clauses, moment, unreliable_links
 from chainsim.results.story.names import Names, party_names, party_of
 from chainsim.results.story.network import aftermath, defences
 from chainsim.results.story.parties import PartyTable, party_tables
@@ -44,7 +46,7 @@ class Story(msgspec.Struct, frozen=True, kw_only=True):
     reversals: tuple[str, ...]
     """The steps that the ledger refused only with the faults, or only without them."""
     faults: tuple[str, ...]
-    """The faults that had an effect, each with its time."""
+    """The faults that had an effect, and any divergences, in the order of their times."""
     links: str
     defences: tuple[str, ...]
     aftermath: tuple[str, ...]
@@ -76,6 +78,8 @@ class Story(msgspec.Struct, frozen=True, kw_only=True):
     fork: ForkAccount | None = None
     cut_off_by: str = ""
     """The cause of the longest outage, if no party could reach the ledger in it."""
+    stopped_at: str = ""
+    """The start of the longest outage, if ``faults`` goes on to times after its end."""
     hint: str = ""
     """Advice on a setting whose default may flatter the result."""
 
@@ -102,6 +106,12 @@ def story_of(
     # While a fork lasts, its account says whose holdings are in doubt.
     is_split = summary.fork and summary.fork.ledgers > 1
     doubts_holdings = summary.has_assets and "safety" in outcome.violated and not is_split
+    events = [*fault_clauses(summary, names, scenario), *divergence_clauses(summary, names)]
+    events.sort(key=lambda event: event[0])
+    # Without its time, an outage seems to follow from the fault that is told just before it.
+    stopped_at = ""
+    if longest and any(longest.until_us < at_us < NEVER_US for at_us, _ in events):
+        stopped_at = moment(summary, longest.from_us)
     return Story(
         outcome=outcome,
         alarms=tuple(alarms(summary, outcome)),
@@ -109,10 +119,14 @@ def story_of(
         business=tuple(settled(summary, outcome)),
         rulings=tuple(rulings(summary, names)),
         reversals=tuple(reversals(summary)),
-        faults=tuple(fault_clauses(summary, names, scenario)),
+        faults=tuple(clause for _, clause in events),
         links=unreliable_links(scenario),
         defences=(*missing_attacks(summary, names), *defences(summary, outcome, names)),
-        aftermath=(delay(summary, outcome), *aftermath(summary, outcome, names)),
+        aftermath=(
+            *disputed_checkpoints(longest, names),
+            delay(summary, outcome),
+            *aftermath(summary, outcome, names),
+        ),
         has_faulty_leader=any(line.leader and line.behaviour for line in summary.effective_faults),
         has_planned_faults=bool(summary.faults),
         money=replace(
@@ -138,6 +152,7 @@ def story_of(
         moves=tuple(moves(summary, names)),
         entry_failures=tuple(entry_failures(summary, names)),
         cut_off_by=cut_off_by(longest, names) if longest else "",
+        stopped_at=stopped_at,
         caveats=tuple(caveats(summary, outcome)),
         fork=_fork(summary, names),
         hint=spared_standbys(summary, scenario),

@@ -8,6 +8,7 @@ from typing import Final
 from msgspec import UNSET
 from msgspec.structs import replace
 
+from chainsim.results.spans import NEVER_US
 from chainsim.results.story.business import noun_of
 from chainsim.results.story.names import Names
 from chainsim.results.summary import FaultLine, RunSummary
@@ -79,9 +80,11 @@ def moment(summary: RunSummary, at_us: int, since_us: int | None = None) -> str:
     return f"{clock.time(at_us)} on {local:%A} {local.day} {local:%B}"
 
 
-def fault_clauses(summary: RunSummary, names: Names, scenario: Scenario | None) -> Iterator[str]:
-    """Yield a clause for each fault that had an effect. Repeated faults share one, and so do all
-    faults of a kind if there would be too many."""
+def fault_clauses(
+    summary: RunSummary, names: Names, scenario: Scenario | None
+) -> Iterator[tuple[int, str]]:
+    """Yield a clause for each fault that had an effect, with its first time. Repeated faults share
+    one, and so do all faults of a kind if there would be too many."""
     by_deed: dict[str, list[FaultLine]] = {}
     planned = _simultaneous(it for it in summary.faults if it.began and not it.no_effect)
     done = [line for fault in planned for line in _as_done(fault)]
@@ -93,9 +96,9 @@ def fault_clauses(summary: RunSummary, names: Names, scenario: Scenario | None) 
     ranked = sorted(by_deed, key=lambda deed: not by_deed[deed][0].hostile)
     for deed, lines in by_deed.items():
         if deed in ranked[:MAX_SENTENCES]:
-            yield f"{_when(summary, lines)}, {deed}"
+            yield lines[0].from_us, f"{_when(summary, lines)}, {deed}"
     if rest := sum(len(by_deed[deed]) for deed in ranked[MAX_SENTENCES:]):
-        yield f"the run had {plural(rest, 'further fault')}"
+        yield NEVER_US, f"the run had {plural(rest, 'further fault')}"
 
 
 def _simultaneous(lines: Iterable[FaultLine]) -> Iterator[FaultLine]:

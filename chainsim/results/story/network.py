@@ -11,13 +11,12 @@ from chainsim.results.story.business import noun_of
 from chainsim.results.story.faults import moment
 from chainsim.results.story.names import Names
 from chainsim.results.summary import FaultLine, RunSummary
-from chainsim.results.summary_parts.highlight_values import Divergence, Highlights, Reconfiguration
+from chainsim.results.summary_parts.highlight_values import Highlights, Reconfiguration
 from chainsim.text.prose import MAX_NAMED, listed
 from chainsim.text.quantities import plural
 from scenarios.units import PPM
 
 MAX_ATTACKS: Final = 4
-MAX_DIVERGENCES: Final = 2
 NOTABLE_PPM: Final = 50_000
 
 _REPAIRS: Final = {
@@ -51,28 +50,6 @@ def defences(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[st
             f"tolerates {highlights.tolerated or 'none'}"
         )
     yield from _attacks(summary, highlights, names)
-    divergences = highlights.divergences or ()
-    for line in divergences[:MAX_DIVERGENCES]:
-        yield from _divergence(summary, line, names)
-    if rest := divergences[MAX_DIVERGENCES:]:
-        noticed = sum(line.noticed_us is not None for line in rest)
-        who = names.of(line.node for line in rest)
-        yield f"the same happened to {who}, of which {noticed or 'none'} noticed"
-
-
-def _divergence(summary: RunSummary, line: Divergence, names: Names) -> Iterator[str]:
-    """Yield clauses on how a validator diverged, and on how long that went unnoticed."""
-    deed = f"miscalculated the balance of {line.account} in block {line.height:,}"
-    yield f"at {moment(summary, line.at_us)}, {names.of([line.node])} {deed}"
-    finals = f"{plural(line.finals, 'transaction')} became final"
-    if line.noticed_us is not None:
-        yield f"it noticed at {moment(summary, line.noticed_us)}, and stopped voting for good"
-        yield f"in between, {finals}"
-    elif line.replaced_us is not None:
-        yield f"it never noticed, and dropped that state at {moment(summary, line.replaced_us)}"
-        yield f"in between, {finals}"
-    else:
-        yield f"it never noticed, and {finals} afterwards"
 
 
 def _largest_coalition(attacks: Sequence[FaultLine]) -> set[str]:

@@ -92,7 +92,7 @@ def _service(story: Story) -> Iterator[str]:
     if "safety" in story.outcome.violated:  # validators halt after that, so outages only follow
         return
     if recovery.outages:
-        yield from _stops(recovery, story.cut_off_by)
+        yield from _stops(story)
     elif not recovery.is_observed:
         yield "availability is unknown"
     elif not story.outcome.violated:
@@ -112,7 +112,9 @@ def _times(count: int) -> str:
     return {1: "once", 2: "twice"}.get(count, f"{count:,} times")
 
 
-def _stops(recovery: Recovery, cut_off_by: str) -> Iterator[str]:
+def _stops(story: Story) -> Iterator[str]:
+    recovery, cut_off_by = story.recovery, story.cut_off_by
+    when = f"at {story.stopped_at}, " if story.stopped_at else ""
     length = long_duration(recovery.longest_us)
     why = f", because {cut_off_by}" if cut_off_by else _STOPS.get(recovery.state, "")
     if recovery.unopened_days:
@@ -123,11 +125,12 @@ def _stops(recovery: Recovery, cut_off_by: str) -> Iterator[str]:
         if recovery.is_only_failover:
             yield f"each time, a new leader took over within {length}"
         else:
-            yield f"the longest stop lasted {length}{why}"
+            began = f"began at {story.stopped_at} and " if story.stopped_at else ""
+            yield f"the longest stop {began}lasted {length}{why}"
     elif recovery.is_only_failover:
-        yield f"service stopped for {length}, until a new leader took over"
+        yield f"{when}service stopped for {length}, until a new leader took over"
     else:
-        yield f"service stopped for {'' if recovery.is_over else 'at least '}{length}{why}"
+        yield f"{when}service stopped for {'' if recovery.is_over else 'at least '}{length}{why}"
     if not recovery.is_over:
         yield "service had not resumed when the run ended"
     elif recovery.is_out_of_hours:

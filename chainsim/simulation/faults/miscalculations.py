@@ -19,7 +19,9 @@ from msgspec.structs import replace
 from chainsim.simulation.cluster import Cluster
 from chainsim.simulation.effect_records import RECORDS
 from chainsim.trace.records import (
+    DISPUTING,
     DIVERGED,
+    MUTED,
     STILL_DIVERGED,
     Disqualified,
     Diverged,
@@ -80,7 +82,7 @@ class Miscalculations:
         self._since: Final[dict[NodeId, Sequence]] = {}
         """The first wrong height of each validator whose last recorded block is wrong."""
         self._muted: Final[set[NodeId]] = set()
-        self.disqualified: set[NodeId] = set()
+        self.disqualified: dict[NodeId, str] = {}
         self._top = self._epoch_end = 0
         self._spare: Ledger | None = None
 
@@ -230,15 +232,16 @@ class Miscalculations:
         votes are of use only up to the end of its window, or of the epoch (PBFT rules 10 and 27).
         """
         parameters = self.spec.parameters
-        nodes = set(self._muted)
+        states = dict.fromkeys(sorted(self._muted), MUTED)
         if not self.spec.declared.opaque:
             for node, since in self._since.items():
                 agreed = since - 1 - (since - 1) % parameters.checkpoint_interval
                 if self._top >= agreed + parameters.window or self._epoch_end >= since:
-                    nodes.add(node)
-        for node in sorted(nodes ^ self.disqualified):
-            self._world.recorder.detail(Disqualified(at_us, node, node in nodes))
-        self.disqualified = nodes
+                    states.setdefault(node, DISPUTING)
+        for node in sorted({*states, *self.disqualified}):
+            if states.get(node) != self.disqualified.get(node):
+                self._world.recorder.detail(Disqualified(at_us, node, states.get(node, "")))
+        self.disqualified = states
 
 
 def _execute(
