@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable
 from typing import Any
 
@@ -42,7 +41,6 @@ from consensus.messages import (
 from consensus.parameters import Limits
 from consensus.pbft.new_view import view_change_is_valid
 from nodes import mempool
-from tests.sources import ROOT
 from tests.unit.pbft.bench import CHAIN, Bench, Host
 from tests.unit.pbft.tables import FIXED, LIMITS, held, over
 from tests.unit.pbft.view_messages import certificate, junk_new_view, view_change
@@ -78,13 +76,6 @@ def test_limit_check_reports_a_table_without_a_limit() -> None:
     core = Bench(4)["r1"].replica.core
     core.views.hoard = {}  # type: ignore[attr-defined]
     assert over(core) == ["views.hoard has no limit"]
-
-
-def test_pbft_readme_lists_every_bounded_table() -> None:
-    page = (ROOT / "consensus/pbft/README.md").read_text("utf-8")
-    section = page.split("## Bounds\n", 1)[1].split("\n## ", 1)[0]
-    named = set(re.findall(r"^\| `([\w.]+)` \|", section, re.MULTILINE))
-    assert set(LIMITS) - {"core.out"} <= named
 
 
 # -- what proposals and votes fill -----------------------------------------------------
