@@ -6,7 +6,9 @@
 - A failed test's clusters are saved in ``runs/``, and the report shows how to replay them. If the
   test process is killed, even by SIGKILL, that hint goes to standard error.
 
-pytest loads this module at start-up, so it imports chainsim lazily.
+pytest loads this module at start-up, also for projects that don't use chainsim. So it imports
+chainsim lazily, and uses nothing that pytest 6.2 and pluggy 0.13 lack, such as ``pytest.StashKey``
+and hooks with ``wrapper=True``.
 """
 
 from __future__ import annotations
@@ -16,16 +18,20 @@ import sys
 from collections.abc import Callable, Generator
 from contextlib import nullcontext
 from typing import TYPE_CHECKING, Any, Final
+from weakref import WeakKeyDictionary
 
 import pytest
 
 if TYPE_CHECKING:
+    from pluggy import Result
+
     from chainsim.testing import Cluster
 
 MOST_SAVED: Final = 2
 """Number of a failed test's most recent clusters that are saved."""
 _RANGE: Final = re.compile(r"([0-9]+)(?::([0-9]+))?")
-_CLUSTERS = pytest.StashKey[list["Cluster"]]()
+_CLUSTERS: Final[WeakKeyDictionary[pytest.Item, list[Cluster]]] = WeakKeyDictionary()
+"""The clusters that the fixture has made for each test."""
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -83,7 +89,7 @@ def cluster(request: pytest.FixtureRequest, chainsim_seed: int) -> Callable[...,
     from chainsim import testing
 
     _set_current_test(request.config, request.node.nodeid)
-    made: list[Cluster] = request.node.stash.setdefault(_CLUSTERS, [])
+    made = _CLUSTERS.setdefault(request.node, [])
 
     # A scenario keeps its own seed, unless the test is marked or overrides ``chainsim_seed``.
     has_seed = request.node.get_closest_marker("seeds") is not None or chainsim_seed != 1
@@ -96,14 +102,17 @@ def cluster(request: pytest.FixtureRequest, chainsim_seed: int) -> Callable[...,
     return make
 
 
-@pytest.hookimpl(wrapper=True)
+@pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(
     item: pytest.Item, call: pytest.CallInfo[None]
-) -> Generator[None, pytest.TestReport, pytest.TestReport]:
+) -> Generator[None, Result[pytest.TestReport], None]:
     """Saves a failed test's clusters in ``runs/``, once even if several phases fail."""
-    report = yield
+    outcome = yield
+    if outcome.excinfo is not None:  # another plugin has failed
+        return
+    report = outcome.get_result()
     if report.failed and call.excinfo is not None:
-        made: list[Cluster] = item.stash.get(_CLUSTERS, [])
+        made = _CLUSTERS.get(item, [])
         clusters = made[-MOST_SAVED:]
         made.clear()
         culprit: Cluster | None = getattr(call.excinfo.value, "cluster", None)
@@ -114,16 +123,15 @@ def pytest_runtest_makereport(
 
             saved = clusters or black_box.last_used()  # by a test that takes no fixture
             report.sections.extend(("chainsim", kept_runs.kept(each)) for each in saved)
-    return report
 
 
-@pytest.hookimpl(wrapper=True)
-def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object]:
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, Result[object], None]:
     """Registers the running test with the crash recorder. It stays registered if pytest aborts."""
     _set_current_test(item.config, item.nodeid)
-    done = yield
-    _set_current_test(item.config, "")
-    return done
+    outcome = yield
+    if outcome.excinfo is None:
+        _set_current_test(item.config, "")
 
 
 def _set_current_test(config: pytest.Config, test: str) -> None:
