@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import traceback
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager
 from typing import TypeVar
@@ -12,14 +13,27 @@ T = TypeVar("T")
 
 
 def run(main: Callable[[], Awaitable[T]]) -> T:
-    """Like ``trio.run``, but raises the first task error itself instead of an exception group."""
+    """Like ``trio.run``, but raises the first task error itself instead of an exception group.
+
+    That error keeps its cause. The tracebacks of tasks that failed with it become its notes.
+    """
     try:
         return trio.run(main)
     except BaseExceptionGroup as group:
-        error: BaseException = group
-        while isinstance(error, BaseExceptionGroup):
-            error = error.exceptions[0]
-        raise error from None
+        first, *siblings = _leaves(group)
+    for sibling in siblings:
+        trace = "".join(traceback.format_exception(sibling)).rstrip()
+        first.add_note(f"Another task failed at the same time:\n{trace}")
+    raise first  # within the handler, the group would replace the error's own context
+
+
+def _leaves(error: BaseException) -> Iterator[BaseException]:
+    """Yields the errors in nested exception groups."""
+    if isinstance(error, BaseExceptionGroup):
+        for member in error.exceptions:
+            yield from _leaves(member)
+    else:
+        yield error
 
 
 @contextmanager
