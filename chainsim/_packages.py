@@ -18,6 +18,7 @@ SELF_CONTAINED: Final = frozenset(
     {
         *("pytest_plugin", "__main__", "exit_codes", "output_files", "text", "text.foreign"),
         *("cli", "cli.entry", "cli.installation", "cli.output", "cli.own_protocol"),
+        "standard_streams",
     }
 )
 """The modules that load without the other packages: the plugin, and what the command line needs to

@@ -24,10 +24,16 @@ _USUAL_MODE: Final = 0o666
 _PRIVATE_MODE: Final = 0o600
 
 
+def valid_unicode(text: str) -> str:
+    """Makes text encodable as UTF-8. Python keeps the undecodable bytes of a path or an argument
+    as surrogates (PEP 383); they are read as UTF-8 if possible, and otherwise become U+FFFD."""
+    return text.encode(errors="surrogateescape").decode(errors="replace")
+
+
 def write_file(target: Path, content: str | bytes) -> None:
     """Creates or replaces a file; text is encoded as UTF-8. Raises ``OSError``."""
     with replacing(target) as draft:
-        draft.write_bytes(content.encode() if isinstance(content, str) else content)
+        draft.write_bytes(valid_unicode(content).encode() if isinstance(content, str) else content)
 
 
 def write_or_refuse(target: Path, content: str | bytes) -> None:

@@ -26,6 +26,7 @@ from chainsim.explore.sweep.runner import Sweep, sweep
 from chainsim.explore.sweep.search import Search
 from chainsim.explore.sweep.strategies import scenario_of
 from chainsim.explore.sweep.workers import require_importable, workers
+from chainsim.results.run_folder import require_room
 from chainsim.runs.baseline import SHARED
 from chainsim.stopping import Abandoned, is_interrupted, left_s, shorten_limit, time_limit
 from scenarios.schema import Scenario
@@ -38,6 +39,8 @@ SHRINK_SHARE: Final = 0.5
 """The largest share of its time limit that a sweep gives up for shrinking its failures."""
 UNDECIDED_SAVED: Final = 3
 """Maximum number of runs without a verdict that are saved after a sweep."""
+LONG_SEED: Final = 2**32
+"""A seed with as many digits as those that a sweep draws, which go into the names of its runs."""
 SEARCH_SHARE: Final = 0.8
 """The share of ``--time`` that a search for the worst attack gets; shrinking gets the rest."""
 
@@ -56,6 +59,8 @@ def explore(
         ]
         scenarios = [job.base for job in jobs]
         require_importable(scenarios, plan.jobs)
+        for scenario in scenarios:  # failing runs are saved only after the sweep
+            require_room(plan.out, scenario.name, max(plan.last, LONG_SEED))
         done: list[tuple[Job, SweepReport, Sweep]] = []
         reserved_s = 0.0
         with workers(

@@ -15,7 +15,7 @@ from chainsim.api.results import Variation
 from chainsim.api.variation_export import as_csv
 from chainsim.api.varying import rank_cells
 from chainsim.exit_codes import Refused
-from chainsim.output_files import write_or_refuse
+from chainsim.output_files import valid_unicode, write_or_refuse
 from chainsim.planning.variation import Point, Row
 from chainsim.stress_testing.confirmation import CONFIRMING, ScreenedRuns
 from chainsim.stress_testing.findings import opening
@@ -97,7 +97,9 @@ class StressJob:
             progress=progress,
         )
         name = self.variants.scenarios[self.variants.points[0]].name
-        self.folder = out / f"{name}-stress-{sha256(msgspec.json.encode(options)).hexdigest()[:8]}"
+        encodable = msgspec.structs.replace(options, scenario=valid_unicode(options.scenario))
+        digest = sha256(msgspec.json.encode(encodable)).hexdigest()
+        self.folder = out / f"{name}-stress-{digest[:8]}"
         self.runs = Runs(self.variants, options.seeds, say, grid=grid)
         if not options.full:
             self.runs = ScreenedRuns(

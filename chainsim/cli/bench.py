@@ -88,7 +88,7 @@ def command(
         if save is not None:  # Save after each row, so that an interrupt loses only one.
             write_or_refuse(save, runner.encoded(tuple(found)))
     if as_json:
-        output.write(runner.encoded(tuple(found)).decode())
+        output.write_file(runner.encoded(tuple(found)).decode())
         return ExitCode.OK
     for text in table.differences(tuple(found), before) if before else ():
         output.write(text + "\n")

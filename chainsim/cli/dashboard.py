@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Callable
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -89,9 +88,6 @@ def _watch(app: App) -> None:
     from chainsim.dashboard.live import watch
 
     watch(app)
-    if app.gone:
-        output.discard(sys.stdout)
-        output.discard(sys.stderr)
 
 
 def print_events(simulation: Simulation) -> None:

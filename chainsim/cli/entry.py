@@ -13,6 +13,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, NoReturn
 
+from chainsim import standard_streams
 from chainsim.cli import installation, output, own_protocol
 from chainsim.exit_codes import DISK_FULL, ExitCode, Interrupted, keep_exit_codes_of_children
 from chainsim.output_files import write_file
@@ -26,16 +27,11 @@ COMPLETE: Final = "_CHAINSIM_COMPLETE"
 
 def main(arguments: Sequence[str] | None = None) -> NoReturn:
     """Runs one command and exits with its code (see ``ExitCode``)."""
+    standard_streams.protect()
     code = _guarded(sys.argv[1:] if arguments is None else list(arguments))
-    for stream in (sys.stdout, sys.stderr):
-        try:
-            stream.flush()
-        except OSError as error:  # a closed pipe or a full disk
-            output.discard(stream)
-            full = disk_full_message(error)
-            if full and stream is sys.stdout and code != ExitCode.INTERNAL:  # else reported
-                output.note(full)
-                code = ExitCode.INTERNAL
+    if error := standard_streams.take_output_error():
+        output.note(disk_full_message(error) or f"Error: can't write the output: {error.strerror}.")
+        code = ExitCode.INTERNAL
     atexit.register(gc.freeze)  # or the interpreter would scan all modules for garbage at its exit
     sys.exit(int(code))
 
@@ -65,9 +61,6 @@ def _guarded(arguments: list[str]) -> int:
     except (click.Abort, KeyboardInterrupt, Interrupted):
         output.note("Interrupted.")
         return ExitCode.INTERRUPTED
-    except BrokenPipeError:
-        output.discard(sys.stdout)
-        return ExitCode.OK
     except MemoryError:
         pass  # reported below, when the traceback no longer holds the memory
     except Exception as error:
@@ -107,7 +100,7 @@ def usage_error(error: ClickException) -> str:
 
 def disk_full_message(error: Exception) -> str:
     """The message for an error caused by a full disk; empty for any other error."""
-    cause = error.__cause__ or error
+    cause = error if isinstance(error, OSError) else error.__cause__ or error
     number, name = getattr(cause, "errno", None), getattr(cause, "sqlite_errorname", None)
     # SQLite reports a quota or a file-size limit only as a failed write.
     if number not in DISK_FULL and name not in ("SQLITE_FULL", "SQLITE_IOERR_WRITE"):

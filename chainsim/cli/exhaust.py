@@ -91,6 +91,7 @@ def command(
     except NotExplorable as error:
         raise Refused(f"{file}: {error}") from None
     limit_s = None if limit is None else options.seconds("--time", limit)
+    options.refuse_unwritable_folder(out)
     search = Search(bound, setting_of(scenario, bound))
     with _watching() as tell:
         coverage = search.run(limit_s=limit_s, memory_bytes=memory_bytes(memory), tell=tell)

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
+from tempfile import TemporaryFile
 from typing import TYPE_CHECKING, Any, Final
 
 import rich_click as click
@@ -13,6 +15,7 @@ from chainsim.cli import output, own_protocol
 from chainsim.cli.entry import disk_full_message
 from chainsim.cli.scenario_argument import offered
 from chainsim.exit_codes import Refused
+from chainsim.output_files import valid_unicode
 from chainsim.results import run_folder
 from scenarios.units import UnitError, parse_duration
 
@@ -85,8 +88,18 @@ def out(help_text: str) -> Decorator:
         metavar="DIR",
         type=FOLDER,
         default=run_folder.RUNS,
+        callback=_warn_of_undecodable_name,
         help=f"{help_text}  [default: runs]",
     )
+
+
+def _warn_of_undecodable_name(_: click.Context, __: click.Parameter, folder: Path) -> Path:
+    if valid_unicode(str(folder)) != str(folder):
+        output.note(
+            "warning: the name of --out is not in the encoding of your locale, so printed paths "
+            "may differ from it. Rename the folder before you use them."
+        )
+    return folder
 
 
 def executor(work: str) -> Decorator:
@@ -128,6 +141,21 @@ def refuse_unwritable(target: Path) -> None:
             pass
         if new:
             target.resolve().unlink()  # a link to a new file stays
+
+
+def refuse_unwritable_folder(folder: Path) -> None:
+    """Raises ``Refused`` if no file can be made in ``folder``; call this before slow work. A
+    folder that doesn't exist yet is removed again."""
+    missing = [path for path in (folder, *folder.parents) if not os.path.lexists(path)]
+    try:
+        folder.mkdir(parents=True, exist_ok=True)
+        TemporaryFile(dir=folder).close()
+    except OSError as error:
+        raise Refused(f"can't write to {folder}: {error.strerror}") from None
+    finally:
+        for path in missing:
+            with suppress(OSError):  # it wasn't made, or another command now uses it
+                path.rmdir()
 
 
 def refuse_other_format(target: Path, suffix: str) -> None:

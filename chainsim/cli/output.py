@@ -1,6 +1,7 @@
 """Console output: results go to standard output, progress and diagnostics to standard error.
 
 rich honours NO_COLOR, FORCE_COLOR and TERM=dumb. No information is conveyed by colour alone.
+No write fails, because ``entry`` calls ``standard_streams.protect``.
 """
 
 from __future__ import annotations
@@ -8,9 +9,10 @@ from __future__ import annotations
 import os
 import sys
 from functools import cache
-from typing import TYPE_CHECKING, TextIO
+from typing import TYPE_CHECKING
 
 from chainsim.exit_codes import writing as writing  # noqa: PLC0414
+from chainsim.output_files import valid_unicode
 from chainsim.text.foreign import harmless
 
 if TYPE_CHECKING:
@@ -29,37 +31,13 @@ def tolerate_narrow_encodings() -> None:
             reconfigure(errors="replace")
 
 
-def discard(stream: TextIO) -> None:
-    """Redirects a broken stream to the null device, so that later writes succeed."""
-    try:
-        descriptor = stream.fileno()
-    except (OSError, ValueError):
-        return  # not a real file, as under pytest
-    nothing = os.open(os.devnull, os.O_WRONLY)
-    os.dup2(nothing, descriptor)
-    os.close(nothing)
-
-
-def leave_closed_terminal() -> None:
-    """Discards further output to a terminal that has hung up, so that files are still written."""
-    for stream in (sys.stdout, sys.stderr):
-        try:
-            os.write(stream.fileno(), b"")
-        except OSError:
-            discard(stream)
-
-
 @cache
 def _console_class() -> type[Console]:
     from rich.console import Console
     from rich.segment import Segment
 
     class SafeConsole(Console):
-        """Console that survives a closed pipe, so that the run still yields its exit code."""
-
-        def on_broken_pipe(self) -> None:
-            self.quiet = True
-            discard(sys.stderr if self.stderr else sys.stdout)
+        """Console that is safe for untrusted text."""
 
         def render(
             self, renderable: RenderableType, options: ConsoleOptions | None = None
@@ -88,12 +66,9 @@ def animated() -> bool:
 
 
 def write(text: str) -> None:
-    """Writes and flushes plain text to standard output, ignoring a closed pipe."""
-    try:
-        sys.stdout.write(harmless(text) if sys.stdout.isatty() else text)
-        sys.stdout.flush()
-    except BrokenPipeError:
-        discard(sys.stdout)
+    """Writes and flushes plain text to standard output."""
+    sys.stdout.write(harmless(text) if sys.stdout.isatty() else text)
+    sys.stdout.flush()
 
 
 def write_file(text: str) -> None:
@@ -110,19 +85,31 @@ def line(text: str) -> None:
 
 
 def write_json(value: object) -> None:
-    """Writes ``value`` to standard output as one line of JSON."""
+    """Writes ``value`` to standard output as one line of JSON, in UTF-8 (RFC 8259, 8.1)."""
     import msgspec
 
-    write(msgspec.json.encode(value).decode() + "\n")
+    try:
+        encoded = msgspec.json.encode(value)
+    except UnicodeEncodeError:  # a path or an argument has bytes that the locale can't decode
+        encoded = msgspec.json.encode(_with_valid_strings(msgspec.to_builtins(value)))
+    write_file(encoded.decode() + "\n")
+
+
+def _with_valid_strings(value: object) -> object:
+    """Applies ``valid_unicode`` to all strings in nested lists and dictionaries."""
+    if isinstance(value, str):
+        return valid_unicode(value)
+    if isinstance(value, dict):
+        return {_with_valid_strings(key): _with_valid_strings(item) for key, item in value.items()}
+    if isinstance(value, list | tuple):
+        return [_with_valid_strings(item) for item in value]
+    return value
 
 
 def note(text: str) -> None:
-    """Writes a diagnostic line to standard error, ignoring write errors."""
-    try:
-        sys.stderr.write(harmless(text) + "\n")
-        sys.stderr.flush()
-    except OSError:  # a closed pipe, a terminal that is gone, a full disk
-        discard(sys.stderr)
+    """Writes a diagnostic line to standard error."""
+    sys.stderr.write(harmless(text) + "\n")
+    sys.stderr.flush()
 
 
 def drawing() -> AbstractContextManager[None]:

@@ -152,8 +152,6 @@ def until_stopped(work: Callable[[], None], jobs: int) -> int:
                 return ExitCode.INTERNAL
         else:
             return ExitCode.OK
-    if stopped_by == SIGHUP:
-        output.leave_closed_terminal()
     return 128 + stopped_by
 
 

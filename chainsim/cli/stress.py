@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import csv
-import os
 from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import partial
@@ -15,6 +14,7 @@ from click.exceptions import Exit
 
 from chainsim.cli import options, output
 from chainsim.cli.scenario_argument import complete, load
+from chainsim.cores import available_cores
 from chainsim.exit_codes import DISK_FULL, ExitCode, Refused
 
 if TYPE_CHECKING:
@@ -116,8 +116,9 @@ def command(
     with collecting(junit, scenario) as suites:
         if as_json and as_csv:
             raise Refused("--json and --csv exclude each other")
+        options.refuse_unwritable_folder(out)
         if jobs is None:
-            jobs = (os.cpu_count() or 1) if where == LOCAL else 1
+            jobs = available_cores() if where == LOCAL else 1
         chosen = Options(
             scenario=scenario,
             overrides=overrides,

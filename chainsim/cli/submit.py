@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
 from datetime import datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
@@ -10,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 import rich_click as click
 
+from chainsim import standard_streams
 from chainsim.cli import due, options, output, request_file
 from chainsim.cli.options import FOLDER, duration, refusing
 from chainsim.exit_codes import DISK_FULL, ExitCode, Refused
@@ -154,9 +154,8 @@ def command(
 
     def show(client: OperatorClient, intent: Intent) -> None:
         if not as_json and (file is not None or len(client.call) > 1):
-            with suppress(OSError):  # no fault of the folder; the report tries again
-                output.line(_list_line(sender, client.result_of(intent)))
-                shown.add(intent.ticket)
+            output.line(_list_line(sender, client.result_of(intent)))
+            shown.add(intent.ticket)
 
     with refusing("Nothing was sent: free some space, and run the command again"):
         sender, others = Folder(folder), [Folder(other) for other in cosigners]
@@ -188,7 +187,12 @@ def command(
         else:
             client = submit(sender, orders, others, timeout_us, on_result=show, without=without)
     is_list = file is not None or len(client.call) > 1
-    return _report(client, shown, is_list=is_list, abandoned=abandon, as_json=as_json)
+    code = _report(client, shown, is_list=is_list, abandoned=abandon, as_json=as_json)
+    # The exit code must stay that of the payment, or a script would pay again.
+    if lost := standard_streams.take_output_error():
+        again = f"{output.invocation()} submit {sender.quoted}"
+        output.note(f"Can't write the result: {lost.strerror}. To see it, run: {again}")
+    return code
 
 
 def _report(

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import shlex
 from collections import Counter
 from collections.abc import Sequence
@@ -32,6 +31,7 @@ from chainsim.cli.variation_table import (
     tables,
     verdict_of,
 )
+from chainsim.cores import available_cores
 from chainsim.exit_codes import ExitCode, Refused, decisive
 from chainsim.output_files import write_or_refuse
 from chainsim.planning.medians import by_point
@@ -83,7 +83,7 @@ def command(request: Request, suites: list[junit.Suite]) -> int:
         has_range = any(is_range(path, it) for path, values in varied for it in values_of(values))
         _check_chart(request.chart, is_ranked=has_range or request.rank is not None)
     ranges = [(path, values) for path, values in varied if _is_searched(path, values)]
-    jobs = request.jobs or os.cpu_count() or 1
+    jobs = request.jobs or available_cores()
     if not ranges and request.limit is None:
         return _compare(request, jobs, listed, suites)
     if len(varied) != 1 or not ranges or request.limit is None:

@@ -104,6 +104,14 @@ EMPTY_SCHEMA: Final = SCHEMA + "".join(
 _MAX_INTEGER: Final = 2**63 - 1
 
 
+def _connect(path: Path) -> sqlite3.Connection:
+    """Open a chain's file for fast writing."""
+    # Some builds of SQLite take a relative path that begins with "file:" for a URI.
+    connection = sqlite3.connect(path.absolute())
+    connection.executescript("PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF;")
+    return connection
+
+
 def write_chain(
     path: Path,
     blocks: Iterable[Block],
@@ -113,8 +121,8 @@ def write_chain(
 ) -> None:
     """Export blocks to a new SQLite file. ``opening`` are the balances at genesis."""
     balances = dict(opening)
-    with closing(sqlite3.connect(path)) as connection:
-        connection.executescript("PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF;" + SCHEMA)
+    with closing(_connect(path)) as connection:
+        connection.executescript(SCHEMA)
         with connection:
             _insert(connection, "meta", sorted(meta.items()))
             for block in blocks:
@@ -132,8 +140,7 @@ def write_chain(
 
 def write_empty_chain(path: Path, meta: Mapping[str, str]) -> None:
     """Write the file of a run of the protocol alone, whose ``meta`` says why it has no rows."""
-    with closing(sqlite3.connect(path)) as connection:
-        connection.executescript("PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF;")
+    with closing(_connect(path)) as connection:
         connection.executescript(EMPTY_SCHEMA)
         with connection:
             _insert(connection, "meta", sorted({**meta, "note": NO_LEDGER}.items()))
@@ -141,11 +148,9 @@ def write_empty_chain(path: Path, meta: Mapping[str, str]) -> None:
 
 def write_table(path: Path, name: str, rows: Iterable[tuple[Any, ...]]) -> None:
     """Add one of the ``RUN_TABLES`` to a chain's file."""
-    with closing(sqlite3.connect(path)) as connection:
-        connection.executescript("PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF;")
-        with connection:
-            connection.execute(f"CREATE TABLE {name} ({RUN_TABLES[name]})")
-            _insert_all(connection, name, rows)
+    with closing(_connect(path)) as connection, connection:
+        connection.execute(f"CREATE TABLE {name} ({RUN_TABLES[name]})")
+        _insert_all(connection, name, rows)
 
 
 def _insert_all(connection: sqlite3.Connection, table: str, rows: Iterable[Sequence[Any]]) -> None:

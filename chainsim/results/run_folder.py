@@ -8,16 +8,17 @@ from __future__ import annotations
 
 import json
 import shutil
+import sqlite3
 import tempfile
 from collections.abc import Collection, Iterable, Iterator
-from contextlib import contextmanager
+from contextlib import closing, contextmanager, suppress
 from difflib import get_close_matches
 from pathlib import Path
 from typing import Final
 
 from chainsim import __version__
 from chainsim.exit_codes import Refused
-from chainsim.output_files import write_file
+from chainsim.output_files import valid_unicode, write_file
 
 RUNS: Final = Path("runs")
 """The default folder for runs, relative to the working directory."""
@@ -69,10 +70,35 @@ def unfinished(parent: Path, scenario: str, seed: int) -> Iterator[Path]:
     except OSError as error:
         raise Unwritable(f"can't write runs to {parent}: {error.strerror}") from error
     try:
+        _require_database(folder)
         yield folder
     finally:
         if folder.exists() and not any(folder.iterdir()):
             shutil.rmtree(folder)
+
+
+def require_room(parent: Path, scenario: str, seed: int) -> None:
+    """Raises ``Unwritable`` if ``parent`` can't hold this run; for work that saves runs later."""
+    with unfinished(parent, scenario, seed):
+        pass
+
+
+def _require_database(folder: Path) -> None:
+    """Raises ``Unwritable`` unless SQLite can lock a file in a run's folder. It takes only paths
+    of about 500 bytes, and some network file systems have no locks."""
+    # The suffix leaves room for the number that ``finish`` adds to a repeated run.
+    trial = folder.absolute() / f"{CHAIN}.99"
+    try:
+        with closing(sqlite3.connect(trial)) as connection:
+            connection.executescript("PRAGMA journal_mode = OFF; BEGIN EXCLUSIVE; ROLLBACK;")
+    except sqlite3.Error as error:
+        raise Unwritable(
+            f"can't write runs to {folder.parent}: SQLite can't use a database there ({error}). "
+            "Choose a folder on a local disk with free space, and a short absolute path."
+        ) from None
+    finally:
+        with suppress(OSError):  # it may not have been created
+            trial.unlink()
 
 
 def finish(folder: Path, name: str) -> Path:
@@ -119,8 +145,10 @@ def as_argument(file: Path) -> str:
 
 
 def portable(folder: Path) -> str:
-    """A run folder's path for the files in it, which may be shared: if absolute, only its name."""
-    return folder.name if folder.is_absolute() else str(folder)
+    """A run folder's path for the files in it, which may be shared: only its name if the path
+    is absolute, or if it has bytes that are no text."""
+    path = str(folder)
+    return folder.name if folder.is_absolute() or valid_unicode(path) != path else path
 
 
 def rules_version(folder: Path) -> int | None:

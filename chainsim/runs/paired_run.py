@@ -24,6 +24,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from chainsim.cores import available_cores
 from chainsim.results.reference import Reference
 from chainsim.results.run_result import RunResult
 from chainsim.runs.baseline import undisturbed
@@ -51,9 +52,7 @@ def usable_cores() -> int:
     # A fork has only the calling thread, and a user's protocol may depend on another one.
     if not hasattr(os, "fork") or threading.active_count() > 1:
         return 0
-    if hasattr(os, "sched_getaffinity"):
-        return len(os.sched_getaffinity(0))
-    return os.cpu_count() or 1
+    return available_cores()
 
 
 def run_paired(

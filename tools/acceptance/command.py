@@ -11,8 +11,10 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
+from chainsim.cores import available_cores
+
 ROOT: Final = Path(__file__).parents[2]
-CORES: Final = os.cpu_count() or 1
+CORES: Final = available_cores()
 
 
 class Scale(NamedTuple):

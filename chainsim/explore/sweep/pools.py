@@ -11,6 +11,7 @@ from importlib.machinery import ModuleSpec
 from multiprocessing import get_context, parent_process
 from typing import Any, Final
 
+from chainsim import standard_streams
 from chainsim.external.commands import allowed, call_allowing
 from chainsim.stopping import Abandoned, sigint_blocked
 
@@ -35,7 +36,7 @@ class Workers(ProcessPoolExecutor):
     """A process pool that terminates its workers if it is closed while tasks are unfinished."""
 
     def __init__(self, count: int) -> None:
-        super().__init__(count, mp_context=get_context("spawn"), initializer=_end_with_parent)
+        super().__init__(count, mp_context=get_context("spawn"), initializer=_prepare_worker)
 
     def submit(self, fn: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future[Any]:
         """Submit a task; any worker process that it spawns ignores Ctrl-C."""
@@ -75,6 +76,11 @@ class WithoutMain(Executor):
                 return self._pool.submit(fn, *args, **kwargs)
             finally:
                 main.__spec__ = before
+
+
+def _prepare_worker() -> None:
+    standard_streams.protect()  # a user's protocol may print
+    _end_with_parent()
 
 
 def _end_with_parent() -> None:

@@ -9,6 +9,7 @@ import logging
 import os
 import shutil
 import socket
+import sys
 from pathlib import Path
 
 import pytest
@@ -16,6 +17,7 @@ import trio
 import trio.testing
 from prometheus_client.openmetrics.parser import text_string_to_metric_families
 
+from chainsim import standard_streams
 from chainsim.cli import main
 from chainsim.processes import calibration, log
 from chainsim.processes.deployed.folder import Folder, Unusable, address
@@ -228,3 +230,20 @@ def test_submit_reports_the_payment_status_even_if_the_disk_fails(
     monkeypatch.setattr(OperatorClient, "serve", serve)
     exit_code, output = chainsim("submit", "net/mof", "REGULATIONS_COMMENCE")
     assert (exit_code, told[1] in output) == (told[0], True)
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not Path("/dev/full").exists(), reason="Linux has a disk that is always full")
+@pytest.mark.parametrize(("code", "expected"), [("OK", 0), ("E_FUNDS", 1)])
+def test_submit_exits_with_the_payment_status_if_its_output_is_full(
+    chainsim, monkeypatch, code, expected
+) -> None:
+    async def serve(client, *_) -> None:
+        client.result = Result(number=1, code=code)
+
+    monkeypatch.setattr(OperatorClient, "serve", serve)
+    with Path("/dev/full").open("w") as full, monkeypatch.context() as patched:
+        patched.setattr(sys, "stdout", standard_streams._tolerant_stream(full.fileno(), None))
+        exit_code, output = chainsim("submit", "net/mof", "REGULATIONS_COMMENCE")
+    assert exit_code == expected
+    assert "Can't write the result: No space left on device" in output
