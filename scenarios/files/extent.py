@@ -61,6 +61,9 @@ class Marks(msgspec.Struct):
     indents: dict[tuple[int, int], int] = {}
     merged: dict[int, list[tuple[int, int]]] = {}
     """Top row -> the left column and the bottom row of each merged range."""
+    hidden_rows: set[int] = set()
+    is_hidden: bool = False
+    """Whether the workbook hides the whole sheet."""
 
     def reach(self, row: int, column: int) -> None:
         """Grow the sheet's size to include a cell. Raises ``WithRemedy`` if it is too large."""
@@ -94,6 +97,8 @@ class Scanner:
         self._value: list[str] | None = None
         self._placeholders = {""}
         """The values that mean that a formula was never calculated."""
+        self._is_row_hidden = False
+        """For OpenDocument, where one element may stand for a million empty rows."""
         self._division = ""
         """For OpenDocument, whose styles aren't traced to cells: set if any of them divides."""
         self._numbers: list[tuple[int, int]] = []
@@ -127,6 +132,8 @@ class Scanner:
                 raise ValueError(f"{name} is damaged")
             if kind == 0:  # a row
                 self._row = index
+                if size > 11 and data[at + 11] & 0x10:  # the flag fDyZero of BrtRowHdr
+                    self._marks.hidden_rows.add(index)
             elif 2 <= kind < 12:  # a value
                 self._marks.reach(self._row, index)
                 if kind in (3, 11):
@@ -170,6 +177,8 @@ class Scanner:
             self._division = _UNKNOWN_DIVISION
         elif name == "row":
             self._row, self._column = int(attributes.get("r", self._row + 1)), 0
+            if attributes.get("hidden") in ("1", "true") or attributes.get("ht") in ("0", "0.0"):
+                self._marks.hidden_rows.add(self._row)
         elif name == "mergeCell":
             first, _, last = attributes.get("ref", "").partition(":")
             top, left = _place(first, 0, 0)
@@ -221,6 +230,7 @@ class Scanner:
         elif name == "table-row":
             self._rows = int(attributes.get("table:number-rows-repeated", 1))
             self._row, self._column = self._row + self._rows, 0
+            self._is_row_hidden = attributes.get("table:visibility") in ("collapse", "filter")
         elif name in ("table-cell", "covered-table-cell"):
             left, marks = self._column + 1, self._marks
             self._column += int(attributes.get("table:number-columns-repeated", 1))
@@ -228,6 +238,8 @@ class Scanner:
                 return
             marks.reach(self._row, self._column)
             rows = range(self._row - self._rows + 1, self._row + 1)
+            if self._is_row_hidden:
+                marks.hidden_rows.update(rows)
             for place in product(rows, range(left, self._column + 1)):
                 if attributes.get("calcext:value-type") == "error":
                     marks.errors[place] = ERROR

@@ -8,6 +8,9 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
+from msgspec.structs import replace
+
+from scenarios.files.line_ends import with_line_feeds
 from scenarios.files.sheets import (
     END_OF_FILE,
     MAX_TEXT,
@@ -36,7 +39,7 @@ def kind_of(cell: Cell) -> str:
 
 def with_header(sheet: Sheet, names: tuple[str, ...]) -> Sheet:
     """A copy of the sheet with a header row of ``names`` added above its data."""
-    return Sheet(sheet.name, (Row(0, names), *sheet.rows), sheet.separator)
+    return replace(sheet, rows=(Row(0, names), *sheet.rows))
 
 
 def numbered(row: Row) -> list[str]:
@@ -61,7 +64,7 @@ def refuse_fixed_width(data: bytes, encoding: str | None) -> None:
     if data.startswith(WORKBOOK):
         return
     text = decoded(data, encoding).removesuffix(END_OF_FILE)[: _SAMPLED * 10 * MAX_TEXT]
-    lines = [line.rstrip() for line in text.splitlines() if line.strip("-=_ ")]
+    lines = [line.rstrip() for line in with_line_feeds(text).split("\n") if line.strip("-=_ ")]
     lines = lines[: 10 * _SAMPLED]
     # Titles and totals may break the pattern, so most lines are enough.
     most = max(2, len(lines) * 4 // 5)

@@ -126,7 +126,10 @@ def _split_at_spaces(sheet: Sheet) -> list[Sheet]:
     rows = [it for it in sheet.rows if not it.line or not it.text.startswith("#")]
     if any(len(it.cells) > 1 for it in rows if it.line):
         return []
-    rows = [Row(it.line, tuple(it.text.split())) if it.line else it for it in rows]
+    rows = [
+        Row(it.line, tuple(it.text.split()), is_hidden=it.is_hidden) if it.line else it
+        for it in rows
+    ]
     notes = (it for it in sheet.rows if it.line and it.text.startswith("#"))
     widths = {len(it.cells) for it in rows}
     ordered = tuple(sorted((*rows, *notes), key=lambda it: it.line))
@@ -231,7 +234,7 @@ def _unnamed(sheet: Sheet) -> _Square | None:
             if own.strip("0.,-") and row.line:  # the option header states the order
                 doubt = doubt or f"the rows have no names, and {name} would be {own} from itself"
             blank = [""] * (side - len(each.cells))
-            named.append(Row(each.line, (*each.cells, *blank, name)))
+            named.append(Row(each.line, (*each.cells, *blank, name), is_hidden=each.is_hidden))
         return _Square(Sheet(sheet.name, tuple(named), sheet.separator), index, side, doubt)
     return None
 

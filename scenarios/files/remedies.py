@@ -70,15 +70,21 @@ def converted(
     summary, values, kept, lines = options.summary, [], [], []
     first: FileError | None = None
     for record in found.records if records is None else records:
-        before = (dict(summary.totals), dict(summary.rounded)) if options.unreadable else None
+        is_hidden = record.line in summary.hidden_lines
+        before = None
+        if options.unreadable or is_hidden:
+            before = dict(summary.totals), dict(summary.rounded)
         try:
             values.append(convert(record))
             kept.append(record)
+            if before is not None and is_hidden:
+                summary.count_as_hidden(before[0])
         except FileError as error:
             if not error.line or error.remedy is Remedy.STATED:
                 raise
             first = first or error
             lines.append(record.line)
+            summary.hidden_lines.discard(record.line)
             if before is not None:
                 summary.totals, summary.rounded = before
     if first is not None:

@@ -21,6 +21,7 @@ import msgspec
 
 from scenarios.errors import WithRemedy
 from scenarios.files.extent import CURRENCY_SIGNS, Limits, Marks
+from scenarios.files.line_ends import with_line_feeds
 
 MAX_BYTES: Final = 32_000_000
 """The maximum file size; a workbook may unpack to ``EXPANSION`` times as much."""
@@ -99,6 +100,8 @@ class Row(msgspec.Struct, frozen=True, gc=False):
     """The indexes of the cells that are merged with the cell above, and repeat it."""
     indents: tuple[int, ...] = ()
     """The indentation of each cell, by spaces, bullets or style; may be empty if there is none."""
+    is_hidden: bool = False
+    """Whether a workbook hides the row, directly or by a filter."""
 
     @property
     def text(self) -> str:
@@ -113,6 +116,7 @@ class Sheet(msgspec.Struct, frozen=True):
     rows: tuple[Row, ...]
     separator: str = ""
     """The column separator of a text file; empty for a worksheet."""
+    is_hidden: bool = False
 
 
 def file_bytes(path: Path, times: int = 1) -> bytes:
@@ -148,7 +152,7 @@ def sheets(
     limits on a text file's rows and cells. Raises ``FileError``."""
     if data.startswith(WORKBOOK):
         return _workbook(data)
-    text = decoded(data, encoding, warn).removesuffix(END_OF_FILE)
+    text = with_line_feeds(decoded(data, encoding, warn).removesuffix(END_OF_FILE))
     if text.lstrip()[:14].lower().startswith(("<!doctype", "<html", "<table", "<?xml")):
         raise FileError(
             "the file is a web page or XML; save it as CSV or as a workbook", remedy=Remedy.STATED
@@ -275,7 +279,7 @@ def _separators(text: str) -> Iterable[str]:
 
 def _rows(text: str, separator: str, size: int) -> Iterator[Row]:
     """Parse delimited text into rows, skipping blank lines, code fences and rulers."""
-    lines = text.replace("\r\n", "\n").replace("\r", "\n").splitlines(keepends=True)
+    lines = re.findall(r".*\n|.+", text)
     reader = csv.reader(
         ("\n" if line.startswith("```") else line for line in (*lines, "\n")),
         delimiter=separator,
@@ -365,7 +369,8 @@ def _workbook(data: bytes) -> list[Sheet]:
     limits = Limits(2 * MAX_ROWS, MAX_COLUMNS, MAX_CELLS, MAX_SHEETS, EXPANSION * MAX_BYTES)
     try:
         return [
-            Sheet(name, tuple(_grid_rows(it, marks))) for name, it, marks in grids(data, limits)
+            Sheet(name, tuple(_grid_rows(values, marks)), is_hidden=marks.is_hidden)
+            for name, values, marks in grids(data, limits)
         ]
     except ValueError as error:
         text = f"can't be read as a workbook: {error}"
@@ -389,7 +394,14 @@ def _grid_rows(values: list[list[object]], marks: Marks) -> Iterator[Row]:
             formats = (marks.formats.get((line, n + 1), "") for n in range(len(cells)))
             styled = (marks.indents.get((line, n + 1), 0) for n in range(len(cells)))
             indents = tuple(map(add, styled, map(_indent, raw)))
-            yield Row(line, tuple(cells), formats=tuple(formats), merged=merged, indents=indents)
+            yield Row(
+                line,
+                tuple(cells),
+                formats=tuple(formats),
+                merged=merged,
+                indents=indents,
+                is_hidden=line in marks.hidden_rows,
+            )
 
 
 def typed(value: object) -> Cell:

@@ -22,20 +22,22 @@ from scenarios.calendar.weekdays import weekend_of
 from scenarios.data_files import shipped_calendars, shipped_holidays
 from scenarios.errors import ScenarioError, option_advice, printable
 from scenarios.files.calendars.countries import named_holidays
-from scenarios.files.calendars.icalendar import ICALENDAR, from_icalendar
+from scenarios.files.calendars.icalendar import ICALENDAR, MAX_LINES, from_icalendar
 from scenarios.files.calendars.weekends import Weekends
 from scenarios.files.directory import Directory
 from scenarios.files.header import SAMPLED_ROWS
-from scenarios.files.headerless import refuse_fixed_width, with_header
+from scenarios.files.headerless import refuse_fixed_width
 from scenarios.files.kinds import KINDS, OPTIONS, Content, Place, of_days
+from scenarios.files.line_ends import unfolded
 from scenarios.files.logs.log_columns import SIZE as LOG_SIZE
 from scenarios.files.matrix import SIZE as LATENCY_SIZE
 from scenarios.files.options import FileTable, OptionNeeded, Reading, SkippedLines, answered
 from scenarios.files.questions import refusal, sampled
 from scenarios.files.references import Located, is_country_or_market, is_file, is_reference
 from scenarios.files.remedies import explained, skipping
-from scenarios.files.sheets import WORKBOOK, FileError, Remedy, Sheet, decoded, file_bytes, sheets
+from scenarios.files.sheets import WORKBOOK, FileError, Remedy, decoded, file_bytes, sheets
 from scenarios.files.summary import FileSummary, Report
+from scenarios.files.worksheets import read_chosen
 from scenarios.market.genesis import USUAL_START
 from scenarios.market.party_names import matches_note
 from scenarios.market.raw_genesis import tables
@@ -305,7 +307,7 @@ def _reader(use: str, options: Reading, folder: Path) -> Callable[[Reading], Con
     if data.startswith(WORKBOOK) and options.encoding:
         raise FileError("the option encoding has no effect on a workbook", remedy=Remedy.OPTION)
     if use == "calendar" and not data.startswith(WORKBOOK):
-        text = decoded(data, options.encoding, options.warn)
+        text = decoded(unfolded(data, MAX_LINES), options.encoding, options.warn)
         if text.lstrip().lower().startswith(ICALENDAR) or "\nBEGIN:VEVENT" in text:
             return lambda it: of_days(from_icalendar(text, it), it)
     options.refuse_others("this kind of table", *OPTIONS[use])
@@ -319,7 +321,7 @@ def _reader(use: str, options: Reading, folder: Path) -> Callable[[Reading], Con
     def read(reading: Reading) -> Content:
         used = sample() if reading.is_trial and use != "latency" else found
         try:
-            return KINDS[use](_chosen(used, reading), reading)
+            return read_chosen(KINDS[use], used, reading)
         except OptionNeeded as question:
             if "sheet" in question.options:
                 question.details.append(f"its sheets are {inline([it.name for it in found])}")
@@ -332,22 +334,3 @@ def _reader(use: str, options: Reading, folder: Path) -> Callable[[Reading], Con
             raise
 
     return read
-
-
-def _chosen(found: list[Sheet], options: FileTable) -> list[Sheet]:
-    """Select the sheet that the option ``sheet`` names, and add any ``header`` option as a row."""
-    if options.sheet is not None:
-        known = ", ".join(sheet.name for sheet in found if sheet.name)
-        found = [sheet for sheet in found if sheet.name == options.sheet]
-        if not found:
-            there = f"its sheets are {known}" if known else "only workbooks have sheets"
-            raise FileError(
-                f'the file has no sheet "{options.sheet}"; {there}', remedy=Remedy.OPTION
-            )
-    if not options.header:
-        return found
-    width = len(options.header)  # prefer the separator that gives most rows this many cells
-    found = sorted(
-        found, key=lambda it: -sum(len(row.cells) == width for row in it.rows if it.separator)
-    )
-    return [with_header(it, options.header) for it in found]

@@ -38,6 +38,12 @@ class FileSummary(msgspec.Struct, kw_only=True):
     """Assumptions that may make the result wrong; the closing line of a run repeats them."""
     cautions: dict[str, tuple[date, ...]] = {}
     """Lesser warnings, each with the dates that it concerns; without dates it concerns any run."""
+    sheet: str = ""
+    """The name of the worksheet that has the table; empty for a text file."""
+    hidden_lines: set[int] = set()
+    """The lines of the rows that were read although the workbook hides them."""
+    hidden_totals: dict[str, int] = {}
+    """The part of ``totals`` that comes from hidden rows."""
 
     def warn(self, text: str) -> None:
         """Add a warning, unless it is there already."""
@@ -66,7 +72,7 @@ class FileSummary(msgspec.Struct, kw_only=True):
     @property
     def extent(self) -> str:
         """The number of rows, and the totals."""
-        total = f"; total {listed(map(self._total, self.totals))}" if self.totals else ""
+        total = f"; total {self.amounts(self.totals)}" if self.totals else ""
         return f"{self.rows:,} row{'' if self.rows == 1 else 's'}{total}"
 
     def __str__(self) -> str:
@@ -80,8 +86,18 @@ class FileSummary(msgspec.Struct, kw_only=True):
         lines += [f"  warning: {it}" for it in self.warnings]
         return "\n".join(map(printable, lines))
 
-    def _total(self, asset: str) -> str:
-        return amount(self.totals[asset], asset, self.currencies.get(asset, ""), self.decimals)
+    def amounts(self, totals: dict[str, int]) -> str:
+        """Format sums of the file's assets, which are given in minor units."""
+        return listed(
+            amount(total, asset, self.currencies.get(asset, ""), self.decimals)
+            for asset, total in totals.items()
+        )
+
+    def count_as_hidden(self, before: dict[str, int]) -> None:
+        """Add to ``hidden_totals`` the amounts by which ``totals`` differs from ``before``."""
+        for asset, total in self.totals.items():
+            if change := total - before.get(asset, 0):
+                self.hidden_totals[asset] = self.hidden_totals.get(asset, 0) + change
 
 
 Report = Callable[[FileSummary | str], None]

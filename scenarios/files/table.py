@@ -47,6 +47,7 @@ _YEAR: Final = re.compile(r"\b\d{4}\b")
 def read(header: Header, columns: tuple[Column, ...], options: Reading, size: int = 1) -> Table:
     """Parse the rows below a header: at most ``size * MAX_ROWS`` records. Raises ``FileError``."""
     sheet, places = header.sheet, header.places
+    options.summary.sheet = sheet.name
     skip = SkippedLines(options)
     rows = [row for row in sheet.rows[header.index + 1 :] if row.line not in skip]
     units = {key: unit for key, unit in places.values() if unit}
@@ -97,6 +98,8 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
             options.summary.note(f"left out by the options: line {listed(options.skip)}")
     filled = {n for record in records for n, cell in enumerate(record.row) if cell != ""}
     options.summary.rows = len(records)
+    if hidden := {row.line for row in rows if row.is_hidden}:
+        options.summary.hidden_lines = hidden.intersection(record.line for record in records)
     unread = {n: names[n] for n in sorted(filled) if n not in places}
     if len(records) * len(unread) > size * MAX_AREA:
         raise too_large(size * MAX_AREA, "cells, counting empty ones")

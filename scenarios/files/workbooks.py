@@ -26,7 +26,7 @@ def grids(data: bytes, limits: Limits) -> list[Grid]:
 
 
 def _zipped(data: bytes, limits: Limits) -> Iterator[Grid]:
-    from python_calamine import CalamineWorkbook
+    from python_calamine import CalamineWorkbook, SheetVisibleEnum
 
     scanner = Scanner(limits)
     with ZipFile(BytesIO(data)) as packed:
@@ -35,8 +35,7 @@ def _zipped(data: bytes, limits: Limits) -> Iterator[Grid]:
             text = f"the file unpacks to {size:,} bytes, which is too large"
             raise WithRemedy(f"{text} (at most {limits.unpacked_bytes:,}); {ALONE}")
         names = _sheet_names(packed)
-        settings = ("styles.xml", "workbook.xml")
-        for part in sorted(packed.namelist(), key=lambda it: not it.endswith(settings)):
+        for part in _scanned_parts(packed):
             with packed.open(part) as file:
                 if part.startswith("xl/worksheets/sheet") and part.endswith(".bin"):
                     scanner.scan_binary(part, file.read())
@@ -49,10 +48,22 @@ def _zipped(data: bytes, limits: Limits) -> Iterator[Grid]:
                 f"xl/worksheets/sheet{number}.bin"
             )
             marks = marks or Marks(name, limits)
+            marks.is_hidden = book.sheets_metadata[number - 1].visible != SheetVisibleEnum.Visible
             sheet = book.get_sheet_by_name(name)
             marks.reach(*(last + 1 for last in sheet.end or (-1, -1)))
             rows: list[list[object]] = [[*it] for it in sheet.to_python(skip_empty_area=False)]
             yield name, _padded(rows, marks), marks
+
+
+def _scanned_parts(packed: ZipFile) -> list[str]:
+    """The files in an archive that may describe cells, with the settings before the sheets."""
+    # OpenOffice writes some parts with no bytes at all, which is not valid XML.
+    parts = [part.filename for part in packed.infolist() if part.file_size]
+    is_office_open_xml = any(part.lower().endswith(".rels") for part in parts)
+    if "content.xml" in parts and not is_office_open_xml:
+        # OpenDocument keeps toolbars and embedded charts, with tables of their own, in folders.
+        parts = [part for part in parts if "/" not in part]
+    return sorted(parts, key=lambda part: not part.endswith(("styles.xml", "workbook.xml")))
 
 
 def _sheet_names(packed: ZipFile) -> dict[str, str]:
@@ -78,7 +89,8 @@ def _xls(data: bytes, limits: Limits) -> Iterator[Grid]:
     }
     seen: list[Marks] = []
     for sheet in book.sheets():
-        marks, rows = Marks(sheet.name, limits), []
+        marks, rows = Marks(sheet.name, limits, is_hidden=bool(sheet.visibility)), []
+        marks.hidden_rows = {n + 1 for n, row in sheet.rowinfo_map.items() if row.hidden}
         for line, cells in enumerate(sheet.get_rows(), start=1):
             rows.append(row := [cell.value for cell in cells])
             for column, cell in enumerate(cells, start=1):

@@ -65,6 +65,7 @@ def holidays(sheets: list[Sheet], options: Reading) -> Days:
     if not records:
         raise FileError("no holiday is left; choose another region in where", remedy=Remedy.STATED)
     summary.rows = len(records)
+    summary.hidden_lines &= {record.line for record in records}
     found = replace(found, records=tuple(records))
     for index in account_for(found, _COLUMNS, options, harmless=_NAMES):
         _doubt_flag(found, index, options)

@@ -222,7 +222,8 @@ class _Reader:
         replaced = self._replaced[uid] if not changed and (recurs or "RDATE" in event) else ()
         found = self._recurring if recurs or (changed and uid in self._series) else self._single
         before = len(found)
-        for start, end in Timing(event, zones).periods(replaced):
+        timing = Timing(event, zones)
+        for start, end in timing.periods(replaced):
             days = _covered(start, end, line, partly=forced)
             if days:
                 self.closing[_title(event)] = None
@@ -236,7 +237,11 @@ class _Reader:
                     line,
                     remedy=Remedy.STATED,
                 )
-        if len(found) > before and not forced:
+        if len(found) == before:
+            return
+        for readings in timing.disputed_rules():
+            self._options.summary.warn(f"line {line}: the event {quoted(_title(event))} {readings}")
+        if not forced:
             self._kept.append(places)
 
     def check_properties(self) -> None:

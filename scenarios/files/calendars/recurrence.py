@@ -6,8 +6,9 @@ Times are naive datetimes in the market's zone. Invalid values raise ``ValueErro
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from contextlib import suppress
 from datetime import date, datetime, time, timedelta, tzinfo
-from itertools import islice, takewhile
+from itertools import islice, takewhile, zip_longest
 from typing import Any, Final
 
 import msgspec
@@ -27,6 +28,7 @@ _PARTS: Final = {
     "DAILY": _RULE_PARTS,
 }
 """The rule parts that are supported with each frequency, besides COUNT and UNTIL."""
+_WEEKDAYS: Final = ("MO", "TU", "WE", "TH", "FR", "SA", "SU")
 
 
 class Zones(msgspec.Struct, frozen=True):
@@ -103,6 +105,42 @@ class Timing:
         for start, length in self._starts():
             if self._local(start).date() not in skipped:
                 yield self._local(start), self._local(start + length)
+
+    def disputed_rules(self) -> Iterator[str]:
+        """Describe both readings of each yearly rule that leaves its month or weekday open.
+
+        RFC 5545, section 3.3.10, takes the missing part from DTSTART, and so do some programs.
+        Others, among them dateutil, repeat the event in every month or on every day of the week.
+        """
+        first = self._first
+        for rule in listed(self._event, "RRULE"):
+            if str(listed(rule, "FREQ")[0]).upper() != "YEARLY":
+                continue
+            day_parts = rule.keys() & {"BYMONTHDAY", "BYYEARDAY", "BYWEEKNO"}
+            if day_parts == {"BYMONTHDAY"} and "BYMONTH" not in rule:
+                ours, theirs = "in every month", f"only in {first:%B}"
+                every = "BYMONTH=" + ",".join(map(str, range(1, 13)))
+                only = f"BYMONTH={first.month}"
+            elif day_parts == {"BYWEEKNO"} and "BYDAY" not in rule:
+                ours, theirs = "on every day of the week", f"only on the {first:%A}"
+                every = "BYDAY=" + ",".join(_WEEKDAYS)
+                only = f"BYDAY={_WEEKDAYS[first.weekday()]}"
+            else:
+                continue
+            text = rule.to_ical().decode()
+            if self._differ(rule, rule.from_ical(f"{text};{only}")):
+                yield (
+                    f"closes the market {ours}, but some calendar programs repeat it {theirs}; "
+                    f"for their reading, change its rule to RRULE:{text};{only} or, to keep "
+                    f"these dates, to RRULE:{text};{every}"
+                )
+
+    def _differ(self, rule: Any, other: Any) -> bool:
+        """Whether two rules give different dates. A rule that matches no day is no reading."""
+        with suppress(ValueError):
+            pairs = zip_longest(self._repeated(rule), self._repeated(other))
+            return any(own != theirs for own, theirs in pairs)
+        return False
 
     def _dates(self, name: str) -> list[Any]:
         return [item.dt for values in listed(self._event, name) for item in values.dts]

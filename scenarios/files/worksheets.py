@@ -1,0 +1,138 @@
+"""Chooses among the sheets of a workbook, and reports the hidden sheets and rows that are read."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Final
+
+from msgspec.structs import replace
+
+from scenarios.errors import option_advice, quoted
+from scenarios.files.headerless import kind_of, with_header
+from scenarios.files.kinds import Content
+from scenarios.files.options import OptionNeeded, Reading
+from scenarios.files.remedies import abridged
+from scenarios.files.sheets import FileError, Remedy, Sheet
+from scenarios.files.summary import FileSummary, assignments
+from scenarios.short_lists import listed
+from scenarios.syntax.toml_writer import inline
+
+MAX_SUGGESTED: Final = 100
+"""The maximum number of lines and ranges in the ``skip`` that a warning suggests."""
+
+Reader = Callable[[list[Sheet], Reading], Content]
+"""Finds one kind of table among some sheets, and converts it."""
+
+
+def read_chosen(reader: Reader, found: list[Sheet], options: Reading) -> Content:
+    """Read the sheet that the option ``sheet`` names, or else preferably a visible one. Raises
+    ``FileError``."""
+    candidates = _with_headers(_named(found, options), options)
+    visible = [sheet for sheet in candidates if not sheet.is_hidden]
+    hidden = [sheet.name for sheet in candidates if sheet.is_hidden and sheet.rows]
+    if options.sheet is not None or not hidden:
+        content = reader(candidates, options)
+    elif _needs_hidden(reader, visible, candidates, options):
+        content = reader(candidates, options)
+        name = options.summary.sheet
+        text = f"the hidden sheet {quoted(name)} is read, because no visible sheet has the expected"
+        advice = option_advice(assignments({"sheet": name}))
+        options.summary.warn(f"{text} table; if that is the right sheet{advice}")
+    else:
+        content = _read_visible(reader, visible, hidden, options)
+    if len(found) > 1 and options.summary.sheet:
+        options.summary.notes.insert(0, f"sheet: {quoted(options.summary.sheet)}")
+    _warn_of_hidden_rows(options)
+    return content
+
+
+def _named(found: list[Sheet], options: Reading) -> list[Sheet]:
+    """The sheet that the option ``sheet`` names, or all of them. Raises ``FileError``."""
+    if options.sheet is None:
+        return found
+    if named := [sheet for sheet in found if sheet.name == options.sheet]:
+        return named
+    known = ", ".join(sheet.name for sheet in found if sheet.name)
+    there = f"its sheets are {known}" if known else "only workbooks have sheets"
+    raise FileError(f'the file has no sheet "{options.sheet}"; {there}', remedy=Remedy.OPTION)
+
+
+def _with_headers(found: list[Sheet], options: Reading) -> list[Sheet]:
+    """Add the option ``header``, if it is given, to each sheet as a row."""
+    if not options.header:
+        return found
+    width = len(options.header)  # prefer the separator that gives most rows this many cells
+    found = sorted(
+        found, key=lambda it: -sum(len(row.cells) == width for row in it.rows if it.separator)
+    )
+    return [with_header(sheet, options.header) for sheet in found]
+
+
+def _needs_hidden(
+    reader: Reader, visible: list[Sheet], every: list[Sheet], options: Reading
+) -> bool:
+    """Whether the table is on a hidden sheet, behind a cover sheet for example."""
+    error = _trial(reader, visible, options)
+    if error is None:
+        return False
+    # The visible table may only lack known headers, so the user is asked about that one.
+    if options.is_strict and isinstance(error, OptionNeeded) and any(map(_has_figures, visible)):
+        return False
+    return _trial(reader, every, options) is None
+
+
+def _trial(reader: Reader, found: list[Sheet], options: Reading) -> FileError | None:
+    """The error that reading these sheets raises. The scenario gets no parties from the trial."""
+    summary = FileSummary(file=options.file, decimals=options.decimals)
+    try:
+        if not any(sheet.rows for sheet in found):
+            raise FileError("is empty", remedy=Remedy.EXPORT)
+        reader(found, replace(options, summary=summary, directory=options.directory.detached()))
+    except FileError as error:
+        return error
+    return None
+
+
+def _has_figures(sheet: Sheet) -> bool:
+    """Whether a sheet has a number, date or time below its first row."""
+    return any(kind_of(cell) != "text" for row in sheet.rows[1:] for cell in row.cells)
+
+
+def _read_visible(
+    reader: Reader, visible: list[Sheet], hidden: list[str], options: Reading
+) -> Content:
+    """Read a visible sheet. The summary or the refusal names the ``hidden`` ones."""
+    left_out = f"hidden sheets are not read: {listed(map(quoted, hidden))}"
+    advice = f"{left_out}; to read one, add an option like sheet = {inline(hidden[0])}"
+    if not any(sheet.rows for sheet in visible):
+        raise FileError(f"the visible sheets are empty, and {advice}", remedy=Remedy.STATED)
+    try:
+        content = reader(visible, options)
+    except OptionNeeded as question:
+        question.details.append(advice)
+        raise
+    except FileError as error:
+        if options.summary.sheet:  # the table was found, so the other sheets don't matter
+            raise
+        text = f"{error.message} ({advice})"
+        raise FileError(text, error.line, error.column, error.remedy) from None
+    options.summary.note(left_out)
+    return content
+
+
+def _warn_of_hidden_rows(options: Reading) -> None:
+    """Warn of the records that a spreadsheet program doesn't show, with their number and value."""
+    summary = options.summary
+    lines = sorted(summary.hidden_lines)
+    if not lines:
+        return
+    text = f"hidden or filtered rows are read too: {len(lines):,} (line {listed(lines)})"
+    if summary.hidden_totals:
+        text += f", with a total of {summary.amounts(summary.hidden_totals)}"
+    text += "; to keep them without this warning, unhide them"
+    skip = [*options.skip, *abridged(lines)]
+    if len(skip) > MAX_SUGGESTED:
+        text += "; to leave them out, delete them or select rows with the option where"
+    elif len(lines) < summary.rows:  # a table without any row would be refused
+        text += f"; to leave them out{option_advice(assignments({'skip': skip}))}"
+    summary.warn(text)
