@@ -205,8 +205,12 @@ def load_text(
         read += rollover_warnings(scenario, programmes.auctions)
         read += first_week_warnings(scenario, programmes.auctions)
         read += target_warnings(scenario)
-        read += closed_day_warnings(scenario, timetable_of(scenario, drawn=False))
+        timetable = timetable_of(scenario, drawn=False)
+        read += closed_day_warnings(scenario, timetable)
         for item in read:
+            if isinstance(item, FileSummary):
+                last = timetable.date_at(scenario.duration)
+                item.run_warnings = item.warnings_between(timetable.first, last)
             report(item)
     first = first_business_day(scenario, merged(scenario))
     calendar = msgspec.structs.replace(scenario.calendar, start=first)

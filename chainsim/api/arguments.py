@@ -37,7 +37,7 @@ def load_with_warnings(
 
 def warn_of(read: Iterable[FileSummary | str], stacklevel: int = 3) -> None:
     """Issues each distinct warning among the reports of loading once, at the API's caller."""
-    for text in dict.fromkeys(str(it) for it in read if isinstance(it, str) or it.warnings):
+    for text in dict.fromkeys(str(it) for it in read if isinstance(it, str) or it.run_warnings):
         warnings.warn(text, stacklevel=stacklevel)
 
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from datetime import date
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -51,17 +50,9 @@ def load(
         elif files is not None:
             files("\n".join((str(item), *previews.get(index, ()))))
         else:
-            for warning in item.warnings_between(*_dates(scenario)):
+            for warning in item.run_warnings:
                 _warn_once(f"warning: {warning}")
     return _noted(scenario)
-
-
-def _dates(scenario: Scenario) -> tuple[date, date]:
-    """The first and the last date of a run."""
-    from scenarios.calendar.timetable import timetable_of
-
-    timetable = timetable_of(scenario, drawn=False)
-    return timetable.first, timetable.date_at(scenario.duration)
 
 
 def _previews(scenario: Scenario, read: list[FileSummary | str]) -> dict[int, Iterable[str]]:

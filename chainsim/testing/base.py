@@ -14,6 +14,7 @@ from chainsim.external import commands
 from chainsim.external.node import Node
 from chainsim.testing.errors import WrongUse
 from consensus.protocol import ConsensusProtocol, Environment
+from scenarios.files.summary import FileSummary
 from scenarios.schema import Scenario
 
 ProtocolFactory = Callable[[Environment], ConsensusProtocol] | type[Node]
@@ -73,10 +74,10 @@ def make_scenario(
         raise WrongUse(str(error)) from None
 
 
-def _warn(item: object) -> None:
+def _warn(item: FileSummary | str) -> None:
     """Raise the loader's warnings as Python warnings."""
-    if isinstance(item, str):
-        warnings.warn(item, stacklevel=2)
+    for text in [item] if isinstance(item, str) else item.run_warnings:
+        warnings.warn(text, stacklevel=2)
 
 
 def _text(n: int) -> str:

@@ -54,6 +54,9 @@ _MOVING_CLOSURES: Final = {
 }
 """Country -> part of a holiday's name -> the days from it to a further day that QuantLib closes."""
 
+_RESTRICTED: Final = "restricted_settlement"
+"""The category in which the package ``holidays`` lists trading days without settlement."""
+
 _Gaps = Iterator[tuple[str, list[date]]]
 """Warnings, each with the days that it concerns."""
 
@@ -64,7 +67,7 @@ def warn_of_calendar_gaps(scenario: Scenario, read: Iterable[FileSummary | str])
         if isinstance(summary, FileSummary) and is_country_or_market(summary.file):
             genesis = merged(scenario)
             closed, first = closed_days(genesis), first_business_day(scenario, genesis)
-            for find in (_exchange_holidays, _further_closures, _weekend_workdays):
+            for find in (_exchange_holidays, _further_closures, _no_settlement, _weekend_workdays):
                 for text, days in find(_code_of(summary.file), closed, first):
                     summary.caution(text, days)
 
@@ -85,6 +88,21 @@ def _further_closures(code: str, closed: ClosedDays, first: date) -> _Gaps:
     if days := [day for day in sorted(dates) if day >= first and day not in closed]:
         text = f"settlement may stop on days that stay open here: {listed(days)}"
         yield f"{text}; to close on them, add their dates to genesis.calendar", days
+
+
+def _no_settlement(code: str, closed: ClosedDays, first: date) -> _Gaps:
+    if _RESTRICTED not in _calendar(code, first).supported_categories:
+        return
+    restricted = _calendar(code, first, _RESTRICTED)
+    # "No cable settlement" in Buenos Aires concerns only dollars that are held abroad.
+    local = (day for day in sorted(restricted) if "cable" not in restricted[day].lower())
+    if days := [day for day in local if day not in closed]:
+        dates = listed(days, len(days))
+        text = f"the market trades but does not settle on days that stay open here: {dates}"
+        remedy = "add their dates to genesis.calendar"
+        if first in days:  # a run can't start on a holiday
+            remedy += ", and move calendar.start to another day"
+        yield f"{text}; to close on them, {remedy}", days
 
 
 def _weekend_workdays(code: str, closed: ClosedDays, first: date) -> _Gaps:
@@ -113,8 +131,8 @@ def _years(first: date) -> range:
     return range(first.year, first.year + YEARS_AHEAD + 1)
 
 
-def _calendar(code: str, first: date) -> Any:
+def _calendar(code: str, first: date, category: str | None = None) -> Any:
     import holidays
 
     with warnings.catch_warnings(action="ignore"):  # loading has reported the years it lacks
-        return getattr(holidays, code)(years=_years(first), language="en_US")
+        return getattr(holidays, code)(years=_years(first), categories=category, language="en_US")

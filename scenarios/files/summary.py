@@ -38,6 +38,8 @@ class FileSummary(msgspec.Struct, kw_only=True):
     """Assumptions that may make the result wrong; the closing line of a run repeats them."""
     cautions: dict[str, tuple[date, ...]] = {}
     """Lesser warnings, each with the dates that it concerns; without dates it concerns any run."""
+    run_warnings: list[str] = []
+    """The ``warnings_between`` the first and last date of the run, once the scenario has loaded."""
     sheet: str = ""
     """The name of the worksheet that has the table; empty for a text file."""
     hidden_lines: set[int] = set()

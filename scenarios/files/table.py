@@ -76,7 +76,13 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
     )
     _check_options(found, names, options)
     skipped = [_record(it, places) for it in sheet.rows[header.index + 1 :] if it.line in skip]
-    records = without_totals(found, columns, skipped, [it.line for it in remarks], options)
+    hidden = {row.line for row in rows if row.is_hidden}
+    try:
+        records = without_totals(found, columns, skipped, [it.line for it in remarks], options)
+    except OptionNeeded as question:
+        if hidden:  # the total of a filtered table often covers only the rows that are shown
+            question.details.append(f"hidden rows are counted too: line {listed(sorted(hidden))}")
+        raise
     if not records:
         raise FileError("the table has a header, but no rows", remedy=Remedy.EXPORT)
     if not sheet.separator:
@@ -98,7 +104,7 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
             options.summary.note(f"left out by the options: line {listed(options.skip)}")
     filled = {n for record in records for n, cell in enumerate(record.row) if cell != ""}
     options.summary.rows = len(records)
-    if hidden := {row.line for row in rows if row.is_hidden}:
+    if hidden:
         options.summary.hidden_lines = hidden.intersection(record.line for record in records)
     unread = {n: names[n] for n in sorted(filled) if n not in places}
     if len(records) * len(unread) > size * MAX_AREA:

@@ -26,7 +26,7 @@ def grids(data: bytes, limits: Limits) -> list[Grid]:
 
 
 def _zipped(data: bytes, limits: Limits) -> Iterator[Grid]:
-    from python_calamine import CalamineWorkbook, SheetVisibleEnum
+    from python_calamine import CalamineWorkbook, SheetTypeEnum, SheetVisibleEnum
 
     scanner = Scanner(limits)
     with ZipFile(BytesIO(data)) as packed:
@@ -43,12 +43,15 @@ def _zipped(data: bytes, limits: Limits) -> Iterator[Grid]:
                     scanner.scan(names.get(part, part), file)
     _check_total(list(scanner.sheets.values()), limits)
     with CalamineWorkbook.from_filelike(BytesIO(data)) as book:
-        for number, name in enumerate(book.sheet_names, start=1):
+        # A chart has no cells, and doesn't count in the numbers of an xlsb file's worksheets.
+        worksheets = (it for it in book.sheets_metadata if it.typ != SheetTypeEnum.ChartSheet)
+        for number, metadata in enumerate(worksheets, start=1):
+            name = metadata.name
             marks = scanner.sheets.get(name) or scanner.sheets.get(
                 f"xl/worksheets/sheet{number}.bin"
             )
             marks = marks or Marks(name, limits)
-            marks.is_hidden = book.sheets_metadata[number - 1].visible != SheetVisibleEnum.Visible
+            marks.is_hidden = metadata.visible != SheetVisibleEnum.Visible
             sheet = book.get_sheet_by_name(name)
             marks.reach(*(last + 1 for last in sheet.end or (-1, -1)))
             rows: list[list[object]] = [[*it] for it in sheet.to_python(skip_empty_area=False)]

@@ -21,6 +21,7 @@ from scenarios.files.calendars.bank_holidays import (
     possible_bank_holidays,
     whole_days,
 )
+from scenarios.files.calendars.coverage import warn_of_missing_years
 from scenarios.files.calendars.holidays import extent
 from scenarios.files.calendars.weekends import Weekends, weekly_closures
 from scenarios.files.sheets import FileError
@@ -49,9 +50,9 @@ def named_holidays(
     if not EARLIEST_YEAR <= first_year <= LATEST_YEAR:
         return []  # validation reports calendar.start
     is_country = name.startswith("country:")
-    with warnings.catch_warnings(record=True) as caught:
-        warnings.simplefilter("always")
-        calendar = _calendar(name, range(first_year - 1, first_year + YEARS_AHEAD + 1))
+    years = range(first_year - 1, first_year + YEARS_AHEAD + 1)
+    with warnings.catch_warnings(action="ignore"):  # warn_of_missing_years says it of any calendar
+        calendar = _calendar(name, years)
         further = further_bank_holidays(calendar) if is_country else {}
         possible = possible_bank_holidays(calendar) if is_country else {}
         estimated = [it for it in estimates(calendar).items() if it[0].year >= first_year]
@@ -71,9 +72,7 @@ def named_holidays(
     if weekends:
         closures = weekly_closures(calendar.is_weekend, first_year, days[-1].year)
         weekends.add(closures, summary, lambda: _or_market(calendar) if is_country else "")
-    for warning in caught:
-        if warning.category is UserWarning:
-            summary.caution(str(warning.message))
+    warn_of_missing_years(calendar, years, summary)
     if not meanings.bank_holidays and (example := _example(further, first_year)):
         text = f"banks also close on days that stay open here, such as {example}"
         summary.caution(f"{text}; to close on them, set schema = 3{_or_market(calendar)}", further)
@@ -104,7 +103,8 @@ def _warn_of_regions(national: Any, closed: set[date], years: range, summary: Fi
     further: dict[str, list[tuple[date, str]]] = {}
     for region in national.subdivisions:
         name = f"country:{national.country}-{region}"
-        days = sorted(_calendar(name, years).items())
+        with warnings.catch_warnings(action="ignore"):  # the missing years are reported already
+            days = sorted(_calendar(name, years).items())
         if own := [it for it in days if it[0] not in closed and not national.is_weekend(it[0])]:
             further[name] = own
     if not further:

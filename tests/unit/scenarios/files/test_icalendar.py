@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import re
 from datetime import date
 from pathlib import Path
 
 import pytest
 
 from scenarios.files.calendars.icalendar import from_icalendar
-from scenarios.files.options import FileTable, OptionNeeded
+from scenarios.files.options import FileTable, OptionNeeded, Reading
 from scenarios.files.sheets import FileError
 from scenarios.keys import Keys
 from scenarios.loader import ScenarioErrors
@@ -170,3 +171,34 @@ def test_unsupported_icalendar_recurrence_is_refused(
     with pytest.raises(ScenarioErrors) as wrong:
         repeated(tmp_path, YEARLY.format("20190323", rule, "20190324"))
     assert message in wrong.value.errors[0].message
+
+
+def days_and_warnings(rule: str) -> tuple[list[str], list[str]]:
+    """The days of an event on Tuesday 2026-03-10 that repeats by ``rule``, and the warnings."""
+    options = Reading(file="a.ics", currencies={})
+    days = closed(ics(f"DTSTART;VALUE=DATE:20260310|{rule}"), options)
+    return days.split(), options.summary.warnings
+
+
+@pytest.mark.parametrize(
+    ("part", "ours", "theirs"),
+    [
+        ("BYMONTHDAY=10", ["260310", "260410"], ["260310", "270310"]),
+        ("BYWEEKNO=11", ["260310", "260311"], ["260310", "270316"]),
+    ],
+)
+def test_disputed_yearly_rule_keeps_its_dates_and_offers_a_rule_for_each_reading(
+    part: str, ours: list[str], theirs: list[str]
+) -> None:
+    days, [warning] = days_and_warnings(f"RRULE:FREQ=YEARLY;COUNT=2;{part}")
+    assert days == ours
+    for_theirs, for_ours = re.findall(r"RRULE:\S+", warning)
+    assert days_and_warnings(for_theirs) == (theirs, [])
+    assert days_and_warnings(for_ours) == (ours, [])
+
+
+@pytest.mark.parametrize(
+    "rule", ["YEARLY;BYYEARDAY=69", "MONTHLY;BYMONTHDAY=10", "YEARLY;BYMONTHDAY=10;COUNT=1"]
+)
+def test_rule_with_a_single_reading_gets_no_warning(rule: str) -> None:
+    assert not days_and_warnings(f"RRULE:FREQ={rule}")[1]

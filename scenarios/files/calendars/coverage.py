@@ -1,0 +1,86 @@
+"""Finds the years for which the ``holidays`` package knows only some of a calendar's holidays.
+
+The package takes many movable holidays from tables, and omits them in silence where a table ends.
+"""
+
+from __future__ import annotations
+
+import warnings
+from collections import defaultdict
+from datetime import date
+from typing import Any, Final
+
+from scenarios.files.summary import FileSummary
+from scenarios.short_lists import listed
+
+_LAST_DECREED_YEAR: Final = 2027
+"""Holidays that end by this year were abolished, renamed or decreed for single years. Nothing of
+that kind is known further ahead, so a later end is the end of a table."""
+_FIRST_TABLE_YEAR: Final = 2001
+_LAST_TABLE_YEAR: Final = 2035
+"""The first and last year of the package's tables of Hindu holidays."""
+_EVIDENCE_YEARS: Final = 5
+"""A holiday has ended if it occurs in this many years in a row, and then in as many it doesn't."""
+
+
+def warn_of_missing_years(calendar: Any, years: range, summary: FileSummary) -> None:
+    """Warn of the ``years`` that a calendar covers only in part, or not at all."""
+    covered = range(max(years[0], calendar.start_year), min(years[-1], calendar.end_year) + 1)
+    tables = _ended_tables(calendar, covered)
+    remedy = "if payments fall in those years, add the missing dates to genesis.calendar"
+
+    by_last_year: dict[int, list[str]] = defaultdict(list)
+    for name, known in tables.items():
+        if known[-1] < covered[-1]:
+            by_last_year[known[-1]].append(name)
+    if by_last_year:
+        span = _span(max(min(by_last_year) + 1, covered[0]), covered[-1])
+        ends = (
+            f"after {year} it lacks {listed(by_last_year[year], 3)}"
+            for year in sorted(by_last_year)
+        )
+        # A bond's payments reach beyond the run, so this concerns a run of any date.
+        summary.caution(f"the calendar covers {span} only in part: {'; '.join(ends)}; {remedy}")
+
+    late = [name for name, known in tables.items() if known[0] == _FIRST_TABLE_YEAR]
+    first_run_year = years[1]
+    if late and first_run_year < _FIRST_TABLE_YEAR:
+        span = _span(first_run_year, _FIRST_TABLE_YEAR - 1)
+        lacks = f"before {_FIRST_TABLE_YEAR} it lacks {listed(late, 3)}"
+        summary.caution(f"the calendar covers {span} only in part: {lacks}; {remedy}")
+
+    # The ledger refuses such years, unless another calendar makes them look covered.
+    if uncovered := range(calendar.end_year + 1, years.stop):
+        text = f"the calendar has no holidays after {calendar.end_year}; {remedy}"
+        days = range(date(uncovered[0], 1, 1).toordinal(), date(uncovered.stop, 1, 1).toordinal())
+        summary.caution(text, map(date.fromordinal, days))
+
+
+def _ended_tables(calendar: Any, covered: range) -> dict[str, list[int]]:
+    """The holidays whose tables end, each with its years in ascending order."""
+    first = min(covered[0], _LAST_DECREED_YEAR - _EVIDENCE_YEARS)
+    last = min(max(covered[-1], _LAST_TABLE_YEAR) + _EVIDENCE_YEARS, calendar.end_year)
+    # Without observance rules, a holiday keeps its name and is listed on weekends too.
+    with warnings.catch_warnings(action="ignore"):  # only India's calendar warns by itself
+        plain = type(calendar)(
+            years=range(first, last + 1),
+            subdiv=calendar.subdiv,
+            categories=calendar.categories,
+            observed=False,
+            language="en_US",
+        )
+    years_of: dict[str, set[int]] = defaultdict(set)
+    for day in sorted(plain):
+        for name in plain.get_list(day):
+            years_of[name.removesuffix(" (estimated)")].add(day.year)
+    tables = {}
+    for name, years in years_of.items():
+        end = max(years)
+        was_yearly = years.issuperset(range(end - _EVIDENCE_YEARS + 1, end))
+        if was_yearly and _LAST_DECREED_YEAR < end <= last - _EVIDENCE_YEARS:
+            tables[name] = sorted(years)
+    return tables
+
+
+def _span(first: int, last: int) -> str:
+    return f"the year {first}" if first == last else f"the years {first} to {last}"
