@@ -7,22 +7,12 @@ from pathlib import Path
 import pytest
 import QuantLib as ql  # noqa: N813
 
-from scenarios.loader import load_text
-from scenarios.market.genesis import closed_days
+from tests.unit.scenarios.files.calendars import loaded
 
 YEAR = [date(2025, 1, 1) + timedelta(day) for day in range(365)]
 """A past year, because both sources only guess at future lunar and bridge holidays."""
 PAIRS = Path(__file__).with_name("quantlib_calendars.csv").read_text().splitlines()
 """Each calendar with QuantLib's, and the days of ``YEAR`` that differ without a warning."""
-
-
-def loaded(calendar, start, *settings):
-    """The closed days, and the summary of the first calendar."""
-    read = []
-    text = 'schema = 3\nname = "a"\nduration = "1s"\nvalidators = 4\ngenesis.include = "none"\n'
-    settings = [f"calendar.start={start}", f"genesis.calendar={calendar}", *settings]
-    scenario = load_text(text, overrides=settings, report=read.append)
-    return closed_days(scenario.genesis), read[0]
 
 
 @pytest.mark.slow

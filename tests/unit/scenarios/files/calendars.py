@@ -7,7 +7,7 @@ from pathlib import Path
 
 from scenarios.files.summary import FileSummary
 from scenarios.loader import load_text, resolved_toml
-from scenarios.market.genesis import holidays
+from scenarios.market.genesis import closed_days, holidays
 from tests.unit.scenarios.small_scenarios import BARE
 
 DAYS = (date(2021, 3, 23), date(2021, 5, 13), date(2021, 5, 14))
@@ -47,3 +47,12 @@ def calendar_days(calendar: str, folder: Path | None = None) -> tuple[tuple[date
     assert "country:" not in stored
     assert load_text(stored) == scenario
     return holidays(scenario.genesis.calendar), "\n".join(map(str, read))
+
+
+def loaded(calendar, start, *settings):
+    """The closed days, and the summary of the first calendar."""
+    read = []
+    text = 'schema = 3\nname = "a"\nduration = "1s"\nvalidators = 4\ngenesis.include = "none"\n'
+    settings = [f"calendar.start={start}", f"genesis.calendar={calendar}", *settings]
+    scenario = load_text(text, overrides=settings, report=read.append)
+    return closed_days(scenario.genesis), read[0]

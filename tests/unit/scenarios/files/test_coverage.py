@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 import chainsim
-from tests.unit.scenarios.test_calendar_gaps import loaded
+from tests.unit.scenarios.files.calendars import loaded
 
 pytestmark = pytest.mark.slow
 
@@ -15,6 +15,7 @@ pytestmark = pytest.mark.slow
     [
         ("country:IN", "2026-06-10", "years 2036 to 2056 only in part: after 2035"),
         ("market:XNSE", "2026-06-10", "years 2036 to 2056 only in part: after 2035"),
+        ("market:XBOM", "2026-06-10", "after 2035 it lacks Maha Shivaratri, Holi"),
         ("country:NP", "2026-06-10", "years 2033 to 2056 only in part: after 2032"),
         ("market:XNZE", "2026-06-10", "after 2052 it lacks Matariki"),
         ("country:FJ", "2045-06-14", "years 2044 to 2075 only in part: after 2035 it lacks Diwali"),
