@@ -10,6 +10,7 @@ from consensus.encoding import encode
 from tests.cases import sized
 from tests.fuzz.corpus import program
 from tests.fuzz.program import ACTS, STEPS, play, read
+from tests.reach import must_reach, reached
 from tests.unit.pbft.captured import MESSAGES
 
 FOUND: dict[str, bytes] = {
@@ -59,6 +60,7 @@ def test_rule_32_any_bytes_decode_or_are_refused(data: bytes) -> None:
 
 
 @pytest.mark.slow
+@must_reach(another_message=8)
 @settings(max_examples=sized(200, 500))
 @given(st.sampled_from(MESSAGES), st.data())
 def test_rule_32_damaged_messages_decode_or_are_refused(
@@ -70,4 +72,5 @@ def test_rule_32_damaged_messages_decode_or_are_refused(
         raw[data.draw(st.integers(0, len(raw) - 1))] = data.draw(st.integers(0, 255))
     cut = data.draw(st.integers(0, len(raw)))
     read(bytes(raw[:cut]) + data.draw(st.binary(max_size=8)))
-    read(bytes(raw))
+    if read(bytes(raw)) not in (None, message):
+        reached("another_message")

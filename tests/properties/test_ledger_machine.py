@@ -8,9 +8,10 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
 from hypothesis import settings
 from hypothesis import strategies as st
-from hypothesis.stateful import RuleBasedStateMachine, invariant, rule
+from hypothesis.stateful import RuleBasedStateMachine, invariant, rule, run_state_machine_as_test
 
 from consensus.messages import Batch, Request
 from nodes.ledger.codes import ENVELOPE
@@ -21,6 +22,7 @@ from nodes.ledger.receipts import Receipt
 from nodes.ledger.state import of_kind
 from nodes.ledger.transactions import AnyBody, body_of
 from tests.cases import sized
+from tests.reach import must_reach, reached
 from tests.unit.ledger.samples import bid_body, dvp_body
 from tests.unit.ledger.support import AUCTION_DAY, GENESIS, MILLION, SETTLEMENT_DAY, Desk, money
 
@@ -82,6 +84,8 @@ class LedgerMachine(RuleBasedStateMachine):
         if receipt.code != "OK":
             assert not receipt.postings
             assert not receipt.minted
+        else:
+            reached(receipt.type)
         sums: dict[str, int] = {}
         for posting in receipt.postings:
             assert posting.delta
@@ -100,6 +104,14 @@ class LedgerMachine(RuleBasedStateMachine):
     @rule(who=st.sampled_from(TRADERS), to=accounts, asset=assets, amount=amounts)
     def pay(self, who: str, to: str, asset: str, amount: int) -> None:
         self.transfer(who, f"{who}/main", to, asset, amount)
+
+    @rule(pair=st.permutations(TRADERS[:3]), amount=st.integers(1, MILLION))
+    def pay_and_thaw(self, pair: list[str], amount: int) -> None:
+        """Pay a small amount and freeze it for a while. Arbitrary fields seldom allow either."""
+        target = f"{pair[1]}/main"
+        self.pay(pair[0], target, "PKR", amount)
+        for kind in ("FREEZE", "UNFREEZE"):
+            self.freeze("pvara", target, "PKR", amount, kind, "o-3")
 
     @rule(account=accounts, amount=amounts)
     def cash(self, account: str, amount: int) -> None:
@@ -227,7 +239,8 @@ class LedgerMachine(RuleBasedStateMachine):
         assert (again.state_root, again.reply_root) == self.desk.roots()
 
 
-TestLedgerMachine = LedgerMachine.TestCase
-TestLedgerMachine.settings = settings(
-    max_examples=sized(25, 60), stateful_step_count=40, deadline=None
-)
+@pytest.mark.slow
+@must_reach(TRANSFER=5, CASH_BURN=1, DVP_SETTLE=1, FREEZE=5, UNFREEZE=5)
+def test_ledger_invariants_hold_after_accepted_and_refused_transactions() -> None:
+    options = settings(max_examples=sized(25, 60), stateful_step_count=40, deadline=None)
+    run_state_machine_as_test(LedgerMachine, settings=options)

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import re
 from contextlib import chdir, redirect_stderr, redirect_stdout
 from datetime import date, datetime
 from decimal import Decimal
-from functools import cache
+from functools import cache, reduce
 from io import StringIO
+from operator import getitem
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
@@ -25,6 +27,7 @@ from scenarios.syntax.toml_writer import to_document, to_toml
 from scenarios.workload import WORKLOADS
 from tests.cases import sized
 from tests.properties.documents import places
+from tests.reach import must_reach, reached
 
 
 @cache
@@ -65,6 +68,7 @@ SCALARS: st.SearchStrategy[Any] = st.one_of(
 )  # fmt: skip
 
 
+VALID = {"name": "fuzz", "duration": "20s", "validators": 4}
 SECTIONS = {
     "genesis": ("include", "parties", "accounts", "series", "fx", "policies"),
     "expect": ("receipts", "balance", "metric", "sometimes", "culprits"),
@@ -113,30 +117,63 @@ def document_of(stream: Stream, scalars: list[Any], odd_key: str) -> dict[str, A
     return document | {key(): value() for _ in up_to(2)}
 
 
+Change = tuple[tuple[str | int, ...], Any]
+"""The path of a value in a document, and its replacement."""
+
+
+def other_numbers(name: str) -> st.SearchStrategy[Change]:
+    """Puts a small number into a count or a quantity of a shipped scenario. Unlike an arbitrary
+    value, this often leaves the scenario valid."""
+    document = to_document(load(name))
+    changes: list[Change] = []
+    for path in places(document):
+        value = reduce(getitem, path, document)
+        if type(value) is int:
+            changes += [(path, number) for number in (0, 1, 7)]
+        elif isinstance(value, str) and value[:1].isdigit():
+            changes += [(path, re.sub(r"^[0-9]+", number, value)) for number in "017"]
+    return st.sampled_from(changes)
+
+
+def as_override(change: Change) -> str:
+    path, value = change
+    steps = (f"[{step}]" if isinstance(step, int) else f".{step}" for step in path)
+    return f"{''.join(steps).lstrip('.')}={value}"
+
+
 def check(text: str, overrides: tuple[str, ...] = ()) -> None:
     try:
         scenario = load_text(text, overrides=overrides)
     except ScenarioErrors as wrong:
         errors = wrong.errors
     else:
+        reached("loaded")
         assert load_text(resolved_toml(scenario)) == scenario
         return
+    reached("refused")
     assert errors
     assert all(error.message and str(error).isprintable() for error in errors)
 
 
 @pytest.mark.slow
+@must_reach(loaded=2, refused=10)
 @settings(max_examples=sized(50, 300))
 @given(st.lists(SCALARS, min_size=4, max_size=8), st.text(max_size=4))
 def test_random_document_round_trips_or_raises_scenario_errors(
     scalars: list[Any], odd_key: str
 ) -> None:
-    text = to_toml(document_of(Stream(0, repr((scalars, odd_key))), scalars, odd_key))
-    note(text)
-    check(text)
+    document = document_of(Stream(0, repr((scalars, odd_key))), scalars, odd_key)
+    note(to_toml(document))
+    check(to_toml(document))
+    # A whole document always has some mistake, so each of its settings is also tried alone.
+    for section in SECTIONS:
+        table = document.get(section)
+        for key, value in table.items() if isinstance(table, dict) else ():
+            check(to_toml(VALID | {section: {key: value}}))
 
 
 @pytest.mark.slow
+@must_reach(loaded=4, refused=4)
 @settings(max_examples=sized(50, 150))
 @given(st.sampled_from(shipped()), st.data())
 def test_shipped_file_with_a_typo_round_trips_or_raises_scenario_errors(
@@ -160,10 +197,12 @@ def test_shipped_file_with_a_typo_round_trips_or_raises_scenario_errors(
 
 
 @pytest.mark.slow
+@must_reach(loaded=3, refused=10)
 @settings(max_examples=sized(70, 200))
 @given(
     st.one_of(
         st.text(max_size=30),
+        st.deferred(lambda: other_numbers("quick")).map(as_override),
         st.builds(
             lambda steps, value: "".join(steps).lstrip(".") + "=" + value,
             st.lists(
@@ -193,22 +232,22 @@ DAMAGE: tuple[Any, ...] = (
 
 
 @pytest.mark.slow
-@settings(max_examples=sized(30, 100))
+@must_reach(ran=2, refused=2)
+@settings(max_examples=sized(20, 100))
 @given(st.sampled_from(SAMPLES), st.data())
 def test_run_with_one_damaged_value_never_ends_in_an_internal_error(
     name: str, data: st.DataObject
 ) -> None:
     document = to_document(load(name, ["consensus.signatures=fast"]))
-    *way, last = data.draw(st.sampled_from(list(places(document))))
-    here: Any = document
-    for step in way:
-        here = here[step]
-    here[last] = data.draw(st.sampled_from(DAMAGE))
+    anything = st.tuples(st.sampled_from(list(places(document))), st.sampled_from(DAMAGE))
+    (*way, last), value = data.draw(anything | other_numbers(name))
+    reduce(getitem, way, document)[last] = value
     with TemporaryDirectory() as folder, chdir(folder):
         Path("damaged.toml").write_text(to_toml(document), encoding="utf-8")
         output = StringIO()
         with redirect_stdout(output), redirect_stderr(output), pytest.raises(SystemExit) as end:
             entry.main(["run", "./damaged.toml", "--trace", "off"])
+    reached("refused" if end.value.code == 2 else "ran")
     assert end.value.code in range(6), output.getvalue()
     assert output.getvalue().strip()
 

@@ -9,11 +9,12 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 import pytest
-from hypothesis import event, given, settings
+from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from scenarios.loader import ScenarioErrors
 from tests.cases import sized
+from tests.reach import must_reach, reached
 from tests.unit.scenarios.registers import BOND, ISIN, bid_book, holdings, imported
 
 SCALES = {
@@ -72,6 +73,7 @@ FACES = st.lists(st.integers(1, 30_000).map(lambda n: n * 100_000), min_size=1, 
 
 
 @pytest.mark.slow
+@must_reach(read=2)
 @settings(max_examples=sized(25, 60), deadline=None)
 @given(st.data(), FACES, st.sampled_from(["PKR", "EUR", BOND]))
 def test_register_in_any_style_is_read_correctly_or_refused(
@@ -87,12 +89,13 @@ def test_register_in_any_style_is_read_correctly_or_refused(
         try:
             scenario, _ = imported(Path(folder), "balances", text)
         except ScenarioErrors:
-            event("refused")
             return
+    reached("read")
     assert holdings(scenario) == {(a, asset): 100 * n for a, n in zip(accounts, faces, strict=True)}
 
 
 @pytest.mark.slow
+@must_reach(read=4)
 @settings(max_examples=sized(20, 40), deadline=None)
 @given(st.data(), FACES, st.sampled_from(["Price", "Bid Price per 100", "Yield (%)", "Bid Rate"]))
 def test_bid_book_in_any_style_is_read_correctly_or_refused(
@@ -108,6 +111,6 @@ def test_bid_book_in_any_style_is_read_correctly_or_refused(
         try:
             scenario, _ = imported(Path(folder), "bids", text)
         except ScenarioErrors:
-            event("refused")
             return
+    reached("read")
     assert bid_book(scenario) == [(100 * n, sign * q) for n, q in zip(faces, quotes, strict=True)]

@@ -13,6 +13,7 @@ from consensus.effects import Broadcast
 from consensus.encoding import encode
 from consensus.messages import MESSAGE_TYPES, Commit, Message, Prepare, decode, signed
 from tests.cases import sized
+from tests.reach import must_reach, reached
 from tests.unit.pbft.bench import CHAIN, Bench
 from tests.unit.pbft.captured import MESSAGES
 
@@ -90,9 +91,15 @@ values = st.one_of(
     st.booleans(),
     st.just(()),
 )
+OF_TYPE = {
+    int: st.integers(0, 9) | st.integers(-(2**63), 2**63),
+    bytes: st.binary(min_size=32, max_size=32) | st.binary(max_size=40),
+    str: st.sampled_from(["r0", "r1", "r2", "r3", "c0"]) | st.text(max_size=8),
+}
 
 
 @pytest.mark.slow
+@must_reach(decoded=20)
 @settings(max_examples=sized(100, 300), deadline=None)
 @given(st.sampled_from(MESSAGES), st.data())
 def test_rule_32_replica_never_raises_on_a_message_with_a_corrupted_field(
@@ -101,11 +108,13 @@ def test_rule_32_replica_never_raises_on_a_message_with_a_corrupted_field(
     """One field replaced by anything, signed again or not, decoded as from the wire."""
     name = data.draw(st.sampled_from(message.__struct_fields__))
     raw: dict[str, Any] = msgspec.msgpack.decode(encode(message))
-    raw[name] = data.draw(values)
+    # Hardly any value of another type gets past the decoder.
+    raw[name] = data.draw(OF_TYPE.get(type(raw[name]), values) | st.none())
     try:
         mutated: Message = decode(encode(raw))
     except (msgspec.DecodeError, OverflowError):
         return
+    reached("decoded")
     bench = Bench(4, checkpoint_interval=2, window=4)
     if data.draw(st.booleans()) and mutated.sender in bench.signers:
         mutated = signed(mutated, bench.signers[mutated.sender])

@@ -28,6 +28,7 @@ from consensus.messages import (
     signed,
 )
 from tests.cases import sized
+from tests.reach import must_reach, reached
 from tests.unit.protocol.strategies import BATCHES, BY_TYPE, MESSAGES, PRE_PREPARES, REQUESTS
 
 D = b"\x05" * 32
@@ -119,6 +120,7 @@ def test_random_bytes_raise_nothing_but_decode_errors(data: bytes) -> None:
 
 
 @pytest.mark.slow
+@must_reach(decoded=500)
 @given(MESSAGES, st.integers(1, 255), st.integers(0, 3))
 def test_damaged_bytes_decode_to_a_message_or_raise_a_decode_error(
     message: Message, flip: int, cut: int
@@ -131,6 +133,7 @@ def test_damaged_bytes_decode_to_a_message_or_raise_a_decode_error(
             read = decode(bytes(data[: len(data) - cut]))
         except msgspec.MsgspecError:
             continue
+        reached("decoded")
         assert isinstance(read, MESSAGE_TYPES)
         assert isinstance(read.signing_bytes, bytes)
 
@@ -177,8 +180,16 @@ def test_request_signature_covers_the_list_of_cosigners() -> None:
 
 
 @pytest.mark.slow
+@must_reach(reordered=5)
 @given(BATCHES, BATCHES)
 def test_a_batchs_digest_covers_time_and_order(one: Batch, other: Batch) -> None:
+    # Two drawn batches hardly ever differ in nothing but their time or their order.
+    requests = one.requests + other.requests
+    digest = Batch(0, requests).digest
+    assert (Batch(1, requests).digest != digest) == bool(requests)
+    if requests[::-1] != requests:
+        reached("reordered")
+        assert Batch(0, requests[::-1]).digest != digest
     if one.requests and other.requests:
         assert (one.digest == other.digest) == (one == other)
     else:

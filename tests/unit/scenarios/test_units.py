@@ -6,10 +6,11 @@ from decimal import Decimal
 from typing import Any
 
 import pytest
-from hypothesis import given
+from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from scenarios.units import (
+    NUMERIC_UNITS,
     UNITS,
     Amount,
     UnitError,
@@ -26,6 +27,7 @@ from scenarios.units import (
     show_ppm,
     show_rate,
 )
+from tests.reach import must_reach, reached
 
 ANYTHING: st.SearchStrategy[Any] = st.one_of(
     st.text(max_size=30),
@@ -110,14 +112,37 @@ def test_formatted_quantities_parse_back_unchanged(number: int) -> None:
     assert parse_bandwidth(show_bandwidth(number + 1)) == number + 1
 
 
+NUMBER = r"[0-9]{1,3}(\.[0-9]{1,3})?"
+NEARLY_VALID = {
+    "duration": NUMBER + "(us|ms|s|m|h)",
+    "time": NUMBER + "(us|ms|s|m|h)",
+    "signed-duration": "-?" + NUMBER + "(us|ms|s|m|h)",
+    "hours": r"0[0-9]:[0-6][0-9]-[12][0-4]:[0-6][0-9]",
+    "rate": NUMBER + "/(s|m|h)",
+    "bandwidth": NUMBER + "(k|M|G)?bit",
+    "probability": r"[01](\.[0-9]{1,7})?%?",
+    "factor": NUMBER,
+    "percent": NUMBER + "%?",
+    "money": NUMBER + " (PKR|EUR|JPY)",
+}
+"""A pattern for each unit, because a unit refuses nearly all of ``ANYTHING``."""
+
+
 @pytest.mark.slow
-@given(ANYTHING, st.sampled_from(sorted(UNITS)))
-def test_any_input_parses_or_raises_unit_error(value: Any, unit: str) -> None:
-    try:
-        kept = UNITS[unit].parse(value)
-    except UnitError:
-        return
-    else:
+@pytest.mark.parametrize("unit", UNITS)
+@must_reach(parsed=3)
+@settings(max_examples=40)
+@given(data=st.data())
+def test_any_input_parses_or_raises_unit_error(unit: str, data: st.DataObject) -> None:
+    nearly_valid = st.from_regex(NEARLY_VALID[unit], fullmatch=True)
+    if unit in NUMERIC_UNITS:
+        nearly_valid |= st.decimals(0, 2, places=6)
+    for value in (data.draw(ANYTHING), data.draw(nearly_valid)):
+        try:
+            kept = UNITS[unit].parse(value)
+        except UnitError:
+            continue
+        reached("parsed")
         assert isinstance(kept, int | str | Decimal)
         assert UNITS[unit].parse(UNITS[unit].show(kept)) == kept
 

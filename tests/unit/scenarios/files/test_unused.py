@@ -14,6 +14,7 @@ from hypothesis import strategies as st
 import chainsim
 from chainsim.results.verdict import full_verdict
 from scenarios.loader import ScenarioErrors
+from tests.reach import must_reach, reached
 from tests.unit.scenarios.imported_tables import CLEAN, LOG, WORD, loaded, meaning
 from tests.unit.scenarios.registers import MARKET, holdings, imported, proposal, remedy
 
@@ -29,6 +30,7 @@ FIGURE = st.sampled_from(["", "0", "7", "1,500", "2.500", "05.03.2024", "3/4/202
 
 
 @pytest.mark.slow
+@must_reach(ignored=1)
 @settings(max_examples=25, deadline=None, derandomize=True)
 @pytest.mark.parametrize("kind", CLEAN)
 @given(data=st.data())
@@ -47,6 +49,8 @@ def test_extra_columns_titles_and_notes_are_either_ignored_or_refused(
         changed = loaded(kind, as_csv(rows))
     except ScenarioErrors:
         return
+    if as_csv(rows).splitlines() != CLEAN[kind][2].splitlines():
+        reached("ignored")
     assert meaning(changed) == meaning(loaded(kind, CLEAN[kind][2]))
 
 
