@@ -258,7 +258,6 @@ class Runner:
 
     def _recorded(self, loaded: Scenario) -> RunSummary:
         from chainsim.cli.progress import estimating, terminable, watching
-        from chainsim.runs.paired_run import run_paired, usable_cores
         from chainsim.runs.recorded import record, run_recorded
 
         out, level, live = self.out, self.level, self.live
@@ -283,7 +282,11 @@ class Runner:
         def progress(so_far: Progress) -> None:
             watches[0](so_far)
 
-        run = partial(run_paired, cores=usable_cores())  # before the progress bar starts a thread
+        run = None
+        if loaded.expect.beside is not None:  # other runs needn't import multiprocessing
+            from chainsim.runs.paired_run import run_paired, usable_cores
+
+            run = partial(run_paired, cores=usable_cores())  # before the progress bar's thread
         with terminable(), watching(loaded) as watch:
             summary, played = record(
                 loaded, out, level, progress, further=further, listen=listen, run=run
