@@ -109,7 +109,7 @@ def test_rule_32_replica_never_raises_on_a_message_with_a_corrupted_field(
     name = data.draw(st.sampled_from(message.__struct_fields__))
     raw: dict[str, Any] = msgspec.msgpack.decode(encode(message))
     # Hardly any value of another type gets past the decoder.
-    raw[name] = data.draw(OF_TYPE.get(type(raw[name]), values) | st.none())
+    raw[name] = data.draw(OF_TYPE.get(type(raw.get(name)), values) | st.none())
     try:
         mutated: Message = decode(encode(raw))
     except (msgspec.DecodeError, OverflowError):

@@ -30,7 +30,7 @@ FIGURE = st.sampled_from(["", "0", "7", "1,500", "2.500", "05.03.2024", "3/4/202
 
 
 @pytest.mark.slow
-@must_reach(ignored=1)
+@must_reach(ignored=8)
 @settings(max_examples=25, deadline=None, derandomize=True)
 @pytest.mark.parametrize("kind", CLEAN)
 @given(data=st.data())
@@ -45,13 +45,16 @@ def test_extra_columns_titles_and_notes_are_either_ignored_or_refused(
             row.insert(place, header if row is rows[0] else data.draw(PHRASE | FIGURE))
     for note in data.draw(st.lists(PHRASE, max_size=2)):
         rows.insert(data.draw(st.integers(0, len(rows))), [note])
-    try:
-        changed = loaded(kind, as_csv(rows))
-    except ScenarioErrors:
-        return
-    if as_csv(rows).splitlines() != CLEAN[kind][2].splitlines():
-        reached("ignored")
-    assert meaning(changed) == meaning(loaded(kind, CLEAN[kind][2]))
+    # Most further columns are refused with a question, so a title is also tried alone.
+    titled = f"{data.draw(PHRASE)}\n{CLEAN[kind][2]}"
+    for text in (as_csv(rows), titled):
+        try:
+            changed = loaded(kind, text)
+        except ScenarioErrors:
+            continue
+        if text.splitlines() != CLEAN[kind][2].splitlines():
+            reached("ignored")
+        assert meaning(changed) == meaning(loaded(kind, CLEAN[kind][2]))
 
 
 @pytest.mark.slow
