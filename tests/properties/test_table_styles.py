@@ -1,4 +1,4 @@
-"""A known table, written in any style, gives its values or a refusal, and never other values."""
+"""A known table, written in any style, gives its values, a refusal or a warning of its scale."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from scenarios.loader import ScenarioErrors
+from scenarios.schema import Scenario
 from tests.cases import sized
 from tests.reach import must_reach, reached
 from tests.unit.scenarios.registers import BOND, ISIN, bid_book, holdings, imported
@@ -69,6 +70,11 @@ def styled(draw: st.DrawFn, columns: dict[str, list[str]], faces: list[int], cod
     return text.getvalue()
 
 
+def doubts_the_scale(scenario: Scenario) -> bool:
+    """Whether the reader warns of a title such as "Table 2 thousand PKR", which has two senses."""
+    return any("may give a scale" in warning for warning in scenario.warnings or ())
+
+
 FACES = st.lists(st.integers(1, 30_000).map(lambda n: n * 100_000), min_size=1, max_size=4)
 
 
@@ -90,6 +96,8 @@ def test_register_in_any_style_is_read_correctly_or_refused(
             scenario, _ = imported(Path(folder), "balances", text)
         except ScenarioErrors:
             return
+    if doubts_the_scale(scenario):
+        return
     reached("read")
     assert holdings(scenario) == {(a, asset): 100 * n for a, n in zip(accounts, faces, strict=True)}
 
@@ -112,5 +120,7 @@ def test_bid_book_in_any_style_is_read_correctly_or_refused(
             scenario, _ = imported(Path(folder), "bids", text)
         except ScenarioErrors:
             return
+    if doubts_the_scale(scenario):
+        return
     reached("read")
     assert bid_book(scenario) == [(100 * n, sign * q) for n, q in zip(faces, quotes, strict=True)]
