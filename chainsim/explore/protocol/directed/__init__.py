@@ -10,8 +10,8 @@ quorum, runs phase by phase, while all other messages are held back.
 
 Four ingredients steer the scenes. None knows a protocol.
 
-- The goal (``goal.py``) avoids the steps that would repeat the secret, and prefers messages that
-  speak for a rival (``colours.py``).
+- The goal (``goal.py``) leaves the keeper and the messages for the secret out of most scenes, and
+  prefers messages that speak for a rival (``colours.py``).
 - The attacker tries each forgery on a copy of its receiver first (``tryout.py``).
 - A node restarts or times out early only where a copy of it then says more (``lapses.py``).
 - The attacker seconds honest votes, and returns to its earlier states (``attacker.py``).

@@ -106,9 +106,8 @@ class Attacker:
             is_open = not goal.is_settled(driver.colour(message))
             if message.id == id_ and is_open and message.kind not in driver.habits.reports:
                 continue
-            if not goal.is_given_away_by([Mail(message, id_)]):
-                driver.deliver(Mail(message, id_))
-                driver.serve(process)
+            driver.deliver(Mail(message, id_))
+            driver.serve(process)
         # Most of what it has said again is old. Its messages to itself and its new values are not.
         for mail in driver.hold_back(start):
             is_current = mail.message.round >= driver.rounds[other]

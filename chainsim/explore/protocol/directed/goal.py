@@ -1,7 +1,8 @@
 """The goal of a directed run: keep the first decision secret, and let another node decide a rival.
 
-Once one honest node has decided, a step that repeats that decision can't lead to a fork at its
-index. The *favourite* is the value to beat: the secret, or before it the value of the last scene.
+The *favourite* is the value to beat: the secret, or before it the value of the last scene. Scenes
+hold back messages that speak for it, and a run ends once a second honest node has decided it.
+Trying each delivery on a copy first, to avoid that ending, costs more runs than it saves.
 """
 
 from __future__ import annotations
@@ -10,11 +11,10 @@ from typing import Final
 
 from chainsim.explore.protocol.directed.colours import Statement
 from chainsim.explore.protocol.directed.driver import Driver
-from chainsim.explore.protocol.directed.transit import Mail, Phase, phase_of
 from chainsim.external import wire
 from chainsim.protocol_run.messages import Message
 from chainsim.protocol_run.process import Process
-from chainsim.protocol_run.trial import Trial, image_of
+from chainsim.protocol_run.trial import Trial
 
 
 class Goal:
@@ -27,13 +27,8 @@ class Goal:
         self.keeper: Process | None = None
         self.favourite = 0
         """The favourite's colour; 0 while no value has been proposed."""
-        self.is_confirmed = False
-        """Whether a later round has come so far that it would have repeated the secret."""
         self._past = 0
         """The colour of the decisions below ``index``."""
-        self._secret_round = 0
-        self._secret_phases: Final[set[Phase]] = set()
-        """The phase that has caused the secret decision, and those that announce it."""
 
     def begin_at(self, index: int) -> None:
         """Seek the fork at an index, and take all decisions so far for settled."""
@@ -46,9 +41,9 @@ class Goal:
         if self.keeper is None:
             self.favourite = self._driver.latest_colour & ~self._past
 
-    def note_decision(self, process: Process, cause: Message, sent: list[Message]) -> None:
-        """Note a step in which a process has decided, and has ``sent`` these messages. The first
-        honest decision of ``index`` becomes the secret."""
+    def note_decision(self, process: Process, cause: Message) -> None:
+        """Note that a message has made a process decide. The first honest decision of ``index``
+        becomes the secret."""
         driver = self._driver
         driver.habits.deciding.add(cause.kind)
         is_first = self.keeper is None and self.index in driver.kernel.log
@@ -58,8 +53,6 @@ class Goal:
         self.favourite = driver.colours.of_token(driver.kernel.log[self.index]) & ~self._past
         if not self.favourite:  # an empty block
             self.favourite = driver.latest_colour & ~self._past
-        self._secret_round = cause.round
-        self._secret_phases.update(phase_of(message) for message in (cause, *sent))
 
     @property
     def is_over(self) -> bool:
@@ -70,8 +63,6 @@ class Goal:
         if self.index not in kernel.log:
             return False
         return sum(1 for process in kernel.honest if process.decided >= self.index) > 1
-
-    # Values
 
     def is_settled(self, colour: int) -> bool:
         """Whether a colour speaks for no open value."""
@@ -96,8 +87,6 @@ class Goal:
                 return False
         return True
 
-    # Steps that would repeat the secret
-
     def is_repeated_by(self, trial: Trial) -> bool:
         """Whether a trial has made the secret decision again."""
         if self.keeper is None:
@@ -108,58 +97,3 @@ class Goal:
             if isinstance(decision, wire.Decide) and decision.index == self.index:
                 return decision.token == self._driver.kernel.log[self.index]
         return False
-
-    def is_given_away_by(self, inbox: list[Mail]) -> bool:
-        """Whether the messages of one phase would make their receiver repeat the secret."""
-        driver = self._driver
-        first = inbox[0].message
-        process = driver.acting[inbox[0].receiver]
-        if self.keeper is None or process.decided >= self.index:
-            return False
-        # A trial costs several events, so only likely messages get one.
-        is_deciding = first.kind in driver.habits.deciding
-        is_secret_phase = phase_of(first) in self._secret_phases
-        if not (is_secret_phase or is_deciding or first.id == self.keeper.id):
-            return False
-        colours = [driver.colour(mail.message) for mail in inbox]
-        if all(self.is_rival(colour) for colour in colours):
-            return False
-        image = image_of(process)
-        if image is None:  # without a trial, the phase and the colour must suffice
-            is_favourite = any(colour & self.favourite for colour in colours)
-            return is_secret_phase or (is_deciding and is_favourite)
-        trial = Trial(driver.kernel, process, image)
-        for mail in inbox:
-            trial.receive(mail.message)
-        if not self.is_repeated_by(trial):
-            return False
-        if first.round > self._secret_round and first.id != self.keeper.id:
-            self.is_confirmed = True
-        return True
-
-    def is_spread_by(self, inbox: list[Mail]) -> bool:
-        """Whether the messages of one phase would make an honest node speak for the secret that has
-        not done so yet. Reports must arrive anyway, or no round would begin."""
-        driver = self._driver
-        first = inbox[0].message
-        process = driver.acting[inbox[0].receiver]
-        if (
-            self.keeper is None
-            or process.is_byzantine
-            or driver.support(process.name, self.favourite)
-        ):
-            return False
-        if not first.is_labelled or first.kind in driver.habits.reports:
-            return False
-        if not any(self.favours(mail.message) for mail in inbox):
-            return False
-        if first.kind not in driver.habits.usual:
-            return True  # a forwarded certificate may act only in a later round
-        image = image_of(process)
-        if image is None:
-            return False
-        trial = Trial(driver.kernel, process, image)
-        for mail in inbox:
-            trial.receive(mail.message)
-        statements = driver.new_statements(process, trial.sent, self.favourite)
-        return any(statement.colour & self.favourite for statement in statements)

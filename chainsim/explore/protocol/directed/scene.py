@@ -113,9 +113,7 @@ class Scene:
             news = driver.news
             statements = len(driver.statements)
             if not self._go_on():
-                # Without a forgery, no later round does better than one that confirms the secret.
-                is_hopeless = goal.is_confirmed and not self._manner.forges
-                if nudges == len(NUDGES) or len(time_outs) >= patience + spare or is_hopeless:
+                if nudges == len(NUDGES) or len(time_outs) >= patience + spare:
                     return
                 if self._nudge(NUDGES[nudges], is_first=not nudges):
                     time_outs.add(self._round())
@@ -270,17 +268,13 @@ class Scene:
             self._search.time_outs.at(process)
 
     def _receive(self, process: Process, inbox: list[Mail]) -> None:
-        kernel = self._driver.kernel
-        if not inbox or self._goal.is_given_away_by(inbox):
-            return
-        if self._manner.favourite_depth == 0 and self._goal.is_spread_by(inbox):
+        if not inbox:
             return
         self._search.lapses.before_delivery(process, inbox)
         for mail in inbox:
             if self.is_over:
                 return
             decided = process.decided
-            start = len(kernel.sent)
             self._driver.deliver(mail)
             if process.decided > decided:
-                self._goal.note_decision(process, mail.message, kernel.sent[start:])
+                self._goal.note_decision(process, mail.message)
