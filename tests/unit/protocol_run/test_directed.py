@@ -50,12 +50,14 @@ def secret_of(kernel):
     return search
 
 
-def test_a_second_node_gets_no_phase_that_would_repeat_the_secret():
+def test_a_run_is_over_once_a_second_node_has_repeated_the_secret():
     with started(qbft.QBFT) as kernel:
         search = secret_of(kernel)
+        assert not search.goal.is_over
         search.driver.queue = list(search.driver.held_back)
         Scene(search, Manner()).play(100, patience=1)
-        assert [node for node in kernel.honest if node.decided] == [search.goal.keeper]
+        assert search.goal.is_over
+        assert sum(node.decided for node in kernel.honest) == 2
 
 
 def test_a_vote_for_an_id_has_the_colour_of_the_proposal_that_caused_it():
@@ -124,5 +126,5 @@ def test_the_goal_keeps_a_decision_secret_behind_the_pipe():
     runs = studied(load("explore-protocol", [commands.setting(command)]), sizes=(4,))
     kernels = [runs.directed(number).kernel for number in range(10)]
     knowing = [sum(node.decided == len(k.log) > 0 for node in k.honest) for k in kernels]
-    # Without trials, the search learns only from a lost secret which other kinds give it away.
-    assert knowing.count(1) >= len(knowing) / 2
+    # Some runs keep the secret to their end, and the others end as soon as it is lost.
+    assert {1, 2} == set(knowing) - {0}
