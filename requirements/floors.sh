@@ -26,6 +26,10 @@ sed -n 's/^\([a-z].*\) \\$/\1/p' requirements/run.lock | grep -ivE "^($direct)==
     --no-compile --constraint $venv/indirect.txt $floors
 printf '%s\n' BEGIN:VCALENDAR BEGIN:VEVENT DTSTART:20260323 RRULE:FREQ=YEARLY END:VEVENT \
     END:VCALENDAR >$venv/days.ics
+printf '%s\n' Date,Time,From,To,Amount '3 mars 2021,오전 12:00,bank-a,bank-b,Rs 5' >$venv/log.csv
+printf '%s\n' 'name = "log"' 'duration = "10s"' 'validators = 4' 'calendar.start = 2021-03-03' \
+    'genesis.include = "market"' 'workload = [{ kind = "log", rows = "log.csv" }]' >$venv/log.toml
+$venv/bin/python -m chainsim validate $venv/log.toml >/dev/null
 short='quick --set workload[0].stop=2s --set expect={}'
 set -f # the brackets are no pattern
 for command in "run $short --set genesis.calendar=$venv/days.ics" \

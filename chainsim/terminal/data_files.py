@@ -122,9 +122,10 @@ class Preview:
         planned = list(log.transactions(replace(self._context, index=index)))
         first = self._genesis.first_business_day
         yield from _first(
-            f"{self._action(body)} at {row.time[:5]}{row.time[5:].removesuffix(':00')} "
-            f"on {row.date or first}"
+            f"{self._action(body)} at {_clock(row.time)} on {row.date or first}"
             + (f", to settle on {row.settlement_date}" if row.settlement_date else "")
+            + (f", to expire at {_clock(row.deadline)}" if row.deadline else "")
+            + (f" on {row.deadline_date}" if row.deadline_date else "")
             for row, body in planned
         )
         yield from self._totals(body for _, body in planned)
@@ -190,6 +191,11 @@ def _latencies(latency: MatrixLatency) -> Iterator[str]:
         f"{seconds(matrix.one_way_us(it.from_, it.to))} one way"
         for it in latency.pairs
     )
+
+
+def _clock(time: str) -> str:
+    """A log's time of day, without seconds if they are zero."""
+    return time[:5] + time[5:].removesuffix(":00")
 
 
 def _legs(body: tx.Body) -> tuple[tx.Leg, ...]:

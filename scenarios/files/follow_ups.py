@@ -11,7 +11,7 @@ from typing import Final
 
 from scenarios.files.formats import DateOrder, Dates, Unclear, plain_sign, written
 from scenarios.files.headerless import kind_of
-from scenarios.files.logs.clock_times import zone_of
+from scenarios.files.logs.zones import zone_of
 from scenarios.files.meanings import Samples
 from scenarios.files.options import OPEN, OptionNeeded, Reading, merged
 from scenarios.files.quantities.quotes import BASES

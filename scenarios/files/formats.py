@@ -17,6 +17,8 @@ import msgspec
 
 from scenarios.errors import WithRemedy
 from scenarios.files.extent import CURRENCY_SIGNS
+from scenarios.files.locales.cldr import Codes
+from scenarios.files.locales.moments import worded_dates
 from scenarios.files.sheets import MAX_TEXT
 
 DecimalMark = Literal[".", ","]
@@ -42,7 +44,7 @@ class AmbiguousOrder(Unclear):
 _SPACED: Final = re.compile(r"(?<=\d)[ '\u2019\u00a0\u202f](?=\d{3}(?!\d))")
 """Matches a space or apostrophe used as a thousands separator."""
 _NUMBER: Final = re.compile(
-    r"(?P<before>(?:[a-z]+\.)?[^\d.,()+-]*)(?P<sign>[+-]?)"
+    r"(?P<before>(?:(?:[^\W\d_]|[/\u0900-\u0dff])+\.)*[^\d.,()+-]*)(?P<sign>[+-]?)"
     r"(?P<digits>[.,]?\d[\d.,]*)(?P<power>e[+-]?\d{1,3})?(?P<after>[^\d,()+-]*)",
     re.IGNORECASE,
 )
@@ -175,17 +177,30 @@ class Numbers:
 
 _SAY_MARK: Final = 'say which: decimal = "." or ","'
 
-MONTHS: Final = ("jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec")
+_ENGLISH: Final = (
+    "january", "february", "march", "april", "may", "june", "july", "august", "september",
+    "october", "november", "december",
+)  # fmt: skip
+"""The months that are read without loading any locale."""
+MONTHS: Final = tuple(name[:3] for name in _ENGLISH)
 _MONTH: Final = r"(?P<name>[a-z]{3,9})\.?"
 _YEAR: Final = r"(?P<year>\d{4}|'?\d\d)"
 _WEEKDAY: Final = re.compile(r"(mon|tue|wed|thu|fri|sat|sun)[a-z]*\.?,?\s+")
-_TIME: Final = re.compile(r"[t ]\d{1,2}:\d\d(:\d\d(\.\d+)?)?( ?[ap]m)?(z|[+-]\d\d:?\d\d)?$")
+_TIME: Final = re.compile(
+    r"(t|,? )\d{1,2}:\d\d(:\d\d(\.\d+)?)?( ?[ap]\.? ?m\.?)?(z|[+-]\d\d:?\d\d)?$"
+)
+_SPACED_DATE: Final = re.compile(r"(\d+)\. ?(\d+)\. ?(\d+)\.?")
+"""Matches a date such as "10. 3. 2027."."""
+_DIRECTION_MARKS: Final = dict.fromkeys(map(ord, "\u061c\u200e\u200f"))
 _NAMED: Final = (
     re.compile(rf"(?P<day>\d\d?)(?:st|nd|rd|th)?[\s./-]*{_MONTH}[\s,./-]*{_YEAR}"),
     re.compile(rf"{_MONTH}[\s./-]*(?P<day>\d\d?)(?:st|nd|rd|th)?[\s,./-]+{_YEAR}"),
 )
 _YEAR_FIRST: Final = re.compile(r"(\d{4})([-/.]|(?=\d{3}))(\d\d?)\2(\d\d?)")
 _YEAR_LAST: Final = re.compile(r"(\d\d?)([-/.])(\d\d?)\2(\d{4}|\d\d)")
+_SHORT_DAY_LAST: Final = re.compile(r"(\d\d)([-/.])(\d\d?)\2(\d)")
+"""Matches a date such as 27/4/1, whose last number is too short for a year."""
+_DATE_LIKE: Final = re.compile(r"\d\W{1,2}\d\d?\W{1,2}\d\d")
 _COMPACT: Final = re.compile(r"(\d\d)()(\d\d)(\d\d|(?:19|20)\d\d)")
 """Matches six digits, or eight that end in a year, in the groups of ``_YEAR_LAST``. The latter
 can't be YYYYMMDD, because their month would be 19 or 20."""
@@ -197,11 +212,16 @@ _NEAR_DAYS: Final = 366
 class Dates:
     """A date parser that infers the order of day and month from a column's cells."""
 
-    def __init__(self, texts: Iterable[str], setting: str | None) -> None:
+    def __init__(
+        self, texts: Iterable[str], setting: str | None, codes: Codes = frozenset()
+    ) -> None:
+        """Infer the order from ``texts``, or use ``setting``. The languages of the currencies
+        ``codes`` are preferred for the names of months."""
+        self._codes: Final = codes
         self.order = setting or ""
         self._is_stated: Final = bool(setting)
         for text in texts if setting is None else ():
-            found = _year_last(text) if _YEAR_LAST.search(text) else None
+            found = _year_last(text) if _DATE_LIKE.search(text) else None
             if found is None or self.order or len(found[4]) == 2:
                 continue
             if int(found[1]) > 12 or found[2] == ".":
@@ -217,16 +237,32 @@ class Dates:
             found = pattern.fullmatch(alone)
             if found is not None and found["name"][:3] in MONTHS:
                 month = MONTHS.index(found["name"][:3]) + 1
+                # Another language may begin another month alike: "marras" is November in Finnish.
+                if not _ENGLISH[month - 1].startswith(found["name"]):
+                    months = {it for _, it, _ in worded_dates(alone, self._codes)}
+                    month = months.pop() if len(months) == 1 else month
                 return _date(text, found["year"].lstrip("'"), month, int(found["day"]))
         if found := _year_last(text):
             return _in_order(text, found, self._order_of(text, found, six_digits))
+        if self.order == "year-first" and (found := _SHORT_DAY_LAST.fullmatch(alone)):
+            return _in_order(text, found, self.order)
         if found := _YEAR_FIRST.fullmatch(alone):
             return _date(text, found[1], int(found[3]), int(found[4]))
         if re.fullmatch(r"[3-6]\d{4}(\.0*)?", alone):
             raise Misformatted(
                 f'"{text}" is a spreadsheet\'s day number; show the column as dates there'
             )
-        raise Unclear(f'expected a date, like 2026-01-05, got "{text[:40]}"')
+        readings = sorted(worded_dates(alone, self._codes))
+        if len(readings) == 1:
+            year, month, day = readings[0]
+            return _date(text, str(year), month, day)
+        if readings:
+            shown = " or ".join(f"{year}-{month:02}-{day:02}" for year, month, day in readings)
+            raise Misformatted(f'"{text}" may be {shown}; write the dates like that')
+        hint = '; if its year is first, set dates = "year-first"'
+        if self._is_stated or not _SHORT_DAY_LAST.fullmatch(alone):
+            hint = ""
+        raise Unclear(f'expected a date, like 2026-01-05, got "{text[:40]}"{hint}')
 
     def _order_of(self, text: str, found: re.Match[str], six_digits: str) -> str:
         """The order of a date whose year is last or short. Raises ``AmbiguousOrder``."""
@@ -281,7 +317,10 @@ def order_near(texts: Iterable[str], first_day: date) -> str:
 
 def _date_alone(text: str) -> str:
     """Lower-case a date and strip its weekday and time of day."""
-    return _TIME.sub("", _WEEKDAY.sub("", text[:MAX_TEXT].lower(), count=1).strip()).strip()
+    plain = text[:MAX_TEXT].lower().translate(_DIRECTION_MARKS)
+    alone = _TIME.sub("", _WEEKDAY.sub("", plain, count=1).strip()).strip()
+    spaced = _SPACED_DATE.fullmatch(alone)
+    return ".".join(spaced.groups()) if spaced else alone
 
 
 def _date(text: str, year: str, month: int, day: int) -> date:

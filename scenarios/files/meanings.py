@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import islice, pairwise, product
@@ -23,6 +24,7 @@ _FEW: Final = 12
 _MAX_SAMPLED: Final = 1_000
 """The number of a column's cells that decide which fields it may hold."""
 _OF_TRADES: Final = frozenset(("seller", "buyer", "quantity", "price", "isin", "asset"))
+_CLOCK: Final = re.compile(r"\d ?[:.h] ?\d\d")
 _WITH_DIGITS: Final = ("time", "date", "settlement_date", "amount", "paid", "received")
 
 
@@ -47,6 +49,8 @@ def possible_fields(
         impossible |= _OF_TRADES
     if not any(map(str.isdigit, "".join(values))):
         impossible.update(_WITH_DIGITS)
+    if not options.parent.get("queue") or not any(map(_CLOCK.search, values)):
+        impossible.add("deadline")
     return [field for field in fields if field.key not in impossible]
 
 

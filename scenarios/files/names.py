@@ -11,8 +11,10 @@ from typing import Any, Final
 from scenarios.errors import did_you_mean, quoted
 from scenarios.files.directory import Directory
 from scenarios.files.header import Column
+from scenarios.files.locales.cldr import Codes
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.quantities.money_words import is_unit, unit_of
+from scenarios.files.quantities.shared_signs import chosen_currency
 from scenarios.files.records import ERRORS, Entry, Table
 from scenarios.files.sheets import FileError, Remedy
 from scenarios.short_lists import MAX_LISTED, listed
@@ -44,16 +46,31 @@ def renamed(cell: Entry, options: Reading) -> str:
     return given.get(shown) or given.get(text) or options.directory.spelling(shown, text)
 
 
-def currency_code(name: str, directory: Directory) -> str | None:
-    """The currency that a cell names by its code, symbol or name."""
+def currency_code(name: str, directory: Directory, *, local_signs: bool = True) -> str | None:
+    """The currency that a cell names by its code, symbol or name. ``local_signs`` such as "R" and
+    "kr" count only where a currency is expected, since they may be any other code."""
     if name in directory.currencies:
         return name
-    is_currency = is_unit(name) and unit_of(name).scale is None
-    by_word = unit_of(name).currency if is_currency else ()
-    meant = (name.upper(),) if name.upper() in CURRENCIES else by_word
+    codes = frozenset(directory.currencies if local_signs else ()).intersection(CURRENCIES)
+    meant = _currencies_called(name, codes)
     return next(
         (code for code in meant if code in directory.currencies), meant[0] if meant else None
     )
+
+
+def _currencies_called(name: str, codes: Codes) -> tuple[str, ...]:
+    """The currencies that a code, symbol or name may mean."""
+    if name.upper() in CURRENCIES:
+        return (name.upper(),)
+    if is_unit(name, codes) and unit_of(name, codes).scale is None:
+        return unit_of(name, codes).currency
+    return ()
+
+
+def _doubt_shared_sign(text: str, name: str, options: Reading) -> None:
+    """Report a cell that several of the scenario's currencies fit; ``names`` makes it ``name``."""
+    if users := _currencies_called(name, options.codes):
+        chosen_currency(quoted(text), users, options, lambda code: {"names": {text: code}})
 
 
 def series_in(text: str, directory: Directory) -> list[str]:
@@ -109,6 +126,9 @@ def refuse_unknown_assets(found: Table, options: Reading) -> None:
         by_text = {str(cell.value): cell for cell in reversed(cells)}
         meant = {text: renamed(by_text[text], options) for text, _ in counts.most_common()}
         codes = {text: currency_code(name, directory) for text, name in meant.items()}
+        for text, name in meant.items():
+            if codes[text] and not directory.security(name):
+                _doubt_shared_sign(text, name, options)
         unknown = [it for it in meant if not codes[it] and not directory.security(meant[it])]
         lacking = sorted({it for it in codes.values() if it and it not in directory.currencies})
         is_cash = key == "currency" or ("time" in found.headers and "quantity" not in found.headers)

@@ -14,7 +14,8 @@ from operator import add
 from typing import Final
 
 from scenarios.files.formats import plain_sign, stray_symbol
-from scenarios.files.quantities.money_words import MoneyUnit, unit_of
+from scenarios.files.locales.cldr import Codes, is_sign
+from scenarios.files.quantities.money_words import MoneyUnit, is_unit, unit_of
 from scenarios.files.sheets import words
 
 _SECTION: Final = re.compile(r'(?:^|;)((?:"[^"]*"|[\\_*].|[^;])*)')
@@ -94,14 +95,20 @@ def are_alike(codes: frozenset[str]) -> bool:
     return len({words(format_text(it, Decimal(1))) for it in codes}) == 1
 
 
-def format_unit(code: str, number: Decimal, *, has_credits: bool) -> MoneyUnit:
-    """The unit in a number format, such as ``[$€-407] #,##0``. Raises ``ValueError``."""
+def format_unit(
+    code: str, number: Decimal, *, has_credits: bool, currencies: Codes = frozenset()
+) -> MoneyUnit:
+    """The unit in a number format, such as ``[$€-407] #,##0``, which may have the signs of the
+    ``currencies``. Raises ``ValueError``."""
     text = format_text(code, number)
-    if symbol := stray_symbol(text):
+    if (symbol := stray_symbol(text)) and not is_sign(text, currencies):
         raise ValueError(f"unknown symbol {symbol}")
-    unit = unit_of(re.sub(r"(?i)\bcr\b", "", text) if has_credits else text)
+    unit = unit_of(re.sub(r"(?i)\bcr\b", "", text) if has_credits else text, currencies)
+    if symbol and not unit.currency:  # "B/." is the balboa, and no scale
+        raise ValueError(f"unknown symbol {symbol}")
     place = re.search(r"\[\$[^\]-]+-(?:([0-9A-F]+)|[a-z]+-([A-Z]{2}))\]", code)
-    if place and len(unit.currency) > 1:  # the locale says which dollar or rupee it is
+    may_be_shared = len(unit.currency) > 1 or (unit.currency and not is_unit(text))
+    if place and may_be_shared:  # the locale says which dollar, rupee or krone it is
         country = place[2] or windows_locale.get(int(place[1], 16) & 0xFFFF, "")[-2:]
         unit = MoneyUnit(unit.scale, tuple(it for it in unit.currency if it.startswith(country)))
         if not unit.currency:

@@ -12,9 +12,11 @@ import msgspec
 from msgspec.structs import asdict, replace
 
 from nodes.ledger.closed_days import USUAL_WEEKEND, Weekend
+from nodes.ledger.currencies import CURRENCIES
 from scenarios.errors import option_advice
 from scenarios.files.directory import Directory
 from scenarios.files.formats import DateOrder, DecimalMark
+from scenarios.files.locales.cldr import Codes
 from scenarios.files.sheets import FileError, Remedy, header_key
 from scenarios.files.summary import FileSummary, assignments
 from scenarios.market.genesis import USUAL_START
@@ -204,6 +206,11 @@ class Reading(FileTable, frozen=True, kw_only=True):
             both = f"{self.units.get(key, '')} {unit}".split()
             answers["units"][key] = " ".join(dict.fromkeys(both))
         return Reading(**merged(given, answers)).resolved()
+
+    @property
+    def codes(self) -> Codes:
+        """The scenario's currencies that ISO 4217 lists."""
+        return frozenset(code for code in self.currencies.values() if code in CURRENCIES)
 
     @property
     def ignores_rest(self) -> bool:

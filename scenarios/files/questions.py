@@ -14,11 +14,13 @@ from typing import Any, Final
 
 from msgspec.structs import asdict, replace
 
+from scenarios.errors import option_advice
 from scenarios.files.options import IGNORE, OPEN, FileTable, OptionNeeded, Reading, answered, merged
 from scenarios.files.references import FRAME
 from scenarios.files.remedies import explained
 from scenarios.files.sheets import FileError, Sheet
 from scenarios.files.summary import FileSummary, assignments
+from scenarios.syntax.earlier_amounts import EarlierReading
 from scenarios.syntax.toml_writer import inline
 
 MAX_TRIALS: Final = 30
@@ -72,6 +74,36 @@ def refusal(
     return [*lines, _written(given, options.summary.field)]
 
 
+def settle_proposals(options: Reading, read: Callable[[Reading], Any]) -> None:
+    """Turn the proposals about a file that was read into warnings and notes. Each setting is tried
+    first, on the directory of ``options``, which must be as it was before the file was read."""
+    summary = options.summary
+    for proposal in {it.cause: it for it in summary.proposals}.values():
+        try:
+            read(_for_trial(options.assuming(proposal.setting)))
+        except FileError:
+            if not proposal.is_hint:
+                summary.warn(proposal.cause)
+            continue
+        # An option can be written only once, so the advice includes its present entries.
+        given = {name: getattr(options, name) for name in proposal.setting}
+        advice = option_advice(assignments(merged(given, proposal.setting)))
+        report = summary.note if proposal.is_hint else summary.warn
+        report(f"{proposal.cause}; {proposal.condition}{advice}")
+    summary.proposals.clear()
+
+
+def _for_trial(options: Reading) -> Reading:
+    """A copy of the options with which reading leaves no trace in the summary or the scenario."""
+    return replace(
+        options.resolved(),
+        summary=FileSummary(file=options.file, decimals=options.decimals),
+        directory=options.directory.detached(),
+        earlier=EarlierReading({}),
+        is_trial=True,
+    )
+
+
 class _Trials:
     """Reads a file repeatedly, each time with an example answer to the latest question."""
 
@@ -84,10 +116,8 @@ class _Trials:
         if not self._left:
             return [], None
         self._left -= 1
-        summary = FileSummary(file=options.file, decimals=options.decimals)
-        trial = replace(options.resolved(), summary=summary, directory=options.directory.detached())
         try:
-            self._read(replace(trial, is_trial=True, is_strict=True))
+            self._read(replace(_for_trial(options), is_strict=True))
         except OptionNeeded as question:
             return self.following(question, options)
         except FileError as error:

@@ -22,6 +22,7 @@ from scenarios.files.formats import (
     stray_symbol,
     written,
 )
+from scenarios.files.locales.cldr import Codes, signs_of
 from scenarios.files.number_formats import shown_id, shown_number
 from scenarios.files.options import OptionNeeded
 from scenarios.files.sheets import Cell, FileError, Remedy, Row
@@ -146,6 +147,8 @@ class Table(msgspec.Struct, frozen=True):
     """Each column's unit as the file states it, whatever the options say."""
     six_digits: Callable[[int], str] | None = None
     """A function that returns the order of a column's dates of six digits; empty if unknown."""
+    codes: Codes = frozenset()
+    """The scenario's currencies, whose signs and languages the cells may use."""
     _marks: dict[str, frozenset[str]] = {}
 
     def column(self, key: str) -> list[Entry]:
@@ -181,7 +184,13 @@ class Table(msgspec.Struct, frozen=True):
             return shown_number(cell.format, cell.value, codes) if cell.format else cell.value, ""
         text = plain_sign(str(cell.value))
         number, unit = self.number(Entry(text, cell.line, cell.column))
-        if unit and (symbol := stray_symbol(unit)):
+        symbol = unit and stray_symbol(unit)
+        may_be_scale = unit.lower() in ("k", "m", "b") and text.startswith(unit)
+        if symbol or may_be_scale:  # as in S/5, and in K5, which is five kwacha
+            users = [code for code in self.codes if unit in signs_of(code)]
+            if len(users) == 1:
+                return number, users[0]
+        if symbol:
             text = f'"{cell.value}" has the unknown symbol {symbol}; write a sign as a minus, '
             raise FileError(f"{text}and a currency as its code", cell.line, cell.column)
         if _OVERPUNCHED.fullmatch(text):
@@ -189,7 +198,7 @@ class Table(msgspec.Struct, frozen=True):
             raise FileError(
                 f"{text}it; export plain numbers", cell.line, cell.column, Remedy.STATED
             )
-        if unit.lower() in ("k", "m", "b") and text.startswith(unit):  # K5 is five kwacha
+        if may_be_scale:
             text = f'"{unit}" before a number may be a currency or a scale'
             raise FileError(text, cell.line, cell.column)
         return number, unit

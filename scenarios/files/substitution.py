@@ -32,7 +32,7 @@ from scenarios.files.line_ends import unfolded
 from scenarios.files.logs.log_columns import SIZE as LOG_SIZE
 from scenarios.files.matrix import SIZE as LATENCY_SIZE
 from scenarios.files.options import FileTable, OptionNeeded, Reading, SkippedLines, answered
-from scenarios.files.questions import refusal, sampled
+from scenarios.files.questions import refusal, sampled, settle_proposals
 from scenarios.files.references import Located, is_country_or_market, is_file, is_reference
 from scenarios.files.remedies import explained, skipping
 from scenarios.files.sheets import WORKBOOK, FileError, Remedy, decoded, file_bytes, sheets
@@ -288,12 +288,14 @@ def _content_or_refusal(
         read = _reader(use, options.resolved(), folder)
     except FileError as error:
         return [explained(error, options)]
+    if unanswered:
+        return refusal(untouched, None, unanswered, read)
     try:
-        return (
-            refusal(untouched, None, unanswered, read) if unanswered else read(options.resolved())
-        )
+        content = read(options.resolved())
     except FileError as error:
         return refusal(untouched, error, unanswered, read)
+    settle_proposals(untouched, read)
+    return content
 
 
 def _reader(use: str, options: Reading, folder: Path) -> Callable[[Reading], Content]:

@@ -15,6 +15,17 @@ from scenarios.short_lists import listed
 from scenarios.syntax.toml_writer import inline
 
 
+class Proposal(msgspec.Struct, frozen=True):
+    """A warning or hint with a setting, which is shown only if the file can be read with it."""
+
+    cause: str
+    condition: str
+    """The words that lead up to the setting: "if the column means something else"."""
+    setting: dict[str, Any]
+    is_hint: bool = False
+    """Whether it is a note, which is dropped if the setting fails, and not a warning."""
+
+
 class FileSummary(msgspec.Struct, kw_only=True):
     """The rows, totals, ignored columns and assumptions of one file; its reader fills them in."""
 
@@ -46,6 +57,8 @@ class FileSummary(msgspec.Struct, kw_only=True):
     """The lines of the rows that were read although the workbook hides them."""
     hidden_totals: dict[str, int] = {}
     """The part of ``totals`` that comes from hidden rows."""
+    proposals: list[Proposal] = []
+    """Warnings and hints whose settings have yet to be tried; empty once the file is loaded."""
 
     def warn(self, text: str) -> None:
         """Add a warning, unless it is there already."""

@@ -200,6 +200,6 @@ def amount_of(found: Table, key: str, record: Record) -> Decimal | None:
         number, unit = found.number(cell)
         if unit and not is_unit(unit) and len(found.marks(key)) == 1:
             return found.figure(cell)[0]  # a word that all amounts share doesn't affect their sum
-        return number * (unit_of(unit).scale or 1)
+        return number * (unit_of(unit, found.codes).scale or 1)
     except (FileError, ValueError):
         return None

@@ -15,6 +15,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from scenarios.errors import did_you_mean, quoted
+from scenarios.files.absent_values import apply_nil_names, warn_of_unused_defaults
 from scenarios.files.double_counting import doubt_double_counting
 from scenarios.files.formats import SIX_DIGITS, Dates, Numbers, order_near, written
 from scenarios.files.header import DEEPEST_HEADER, Column, Header, Places
@@ -64,10 +65,12 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
     if len(records) > (limit := MAX_ROWS * (size if sheet.separator else min(size, 2))):
         raise too_large(limit, "rows")
     names = header.names
+    apply_nil_names(records, options)
     found = Table(
         records=tuple(records),
         units=units | {key: words(unit) for key, unit in options.units.items()},
         own_units=units,
+        codes=options.codes,
         numbers=_number_formats(header, records, columns, options),
         dates=_date_format(records, options),
         six_digits=_six_digit_orders(records, names, options),
@@ -112,6 +115,7 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
     found = replace(found, records=tuple(records), unread=unread)
     for number, (key, _) in () if sheet.separator else places.items():
         found.formats[number + 1] = frozenset(it.format for it in found.column(key))
+    warn_of_unused_defaults(found, options)
     return found
 
 
@@ -260,10 +264,11 @@ def _date_format(records: list[Record], options: Reading) -> Callable[[], Dates]
 
     @cache
     def dates() -> Dates:
-        own = Dates(_texts(it.value for r in records for it in r.cells.values()), options.dates)
+        cells = (cell.value for record in records for cell in record.cells.values())
+        own = Dates(_texts(cells), options.dates, options.codes)
         if own.order or options.is_strict:
             return own
-        return Dates(_texts(cell for record in records for cell in record.row), None)
+        return Dates(_texts(cell for record in records for cell in record.row), None, options.codes)
 
     return dates
 

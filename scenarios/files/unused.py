@@ -90,8 +90,8 @@ def refuse_contradictions(found: Table, options: Reading, home: str, *keys: str)
     or unit than applies to all rows. ``keys`` selects which of these to check; ``home`` is the
     default currency."""
     unit, directory = found.units.get("amount", ""), options.directory
-    stated = unit_of(unit).currency if is_unit(unit) else ()
-    usual = {*(stated or next(iter(titles(found.remarks).currencies), (home,)))}
+    stated = unit_of(unit, found.codes).currency if is_unit(unit, found.codes) else ()
+    usual = {*(stated or next(iter(titles(found.remarks, found.codes).currencies), (home,)))}
     usual |= {options.defaults.get("currency") or options.defaults.get("asset", ""), ""}
 
     def names_other(key: str, cell: str) -> bool:
@@ -102,7 +102,8 @@ def refuse_contradictions(found: Table, options: Reading, home: str, *keys: str)
         if key == "asset":
             return "isin" not in found.headers and bool({*names.series_in(name, directory)} - usual)
         is_word = len(cell) == 3 and not cell.isupper()  # "Top" is no currency
-        return not is_word and (names.currency_code(name, directory) or "") not in usual
+        code = names.currency_code(name, directory, local_signs=False)
+        return not is_word and (code or "") not in usual
 
     for index, header in found.unread.items():
         cells = [] if options.ignores(header) else [it.at(index) for it in found.records]

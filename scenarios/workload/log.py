@@ -74,6 +74,10 @@ class LogRow(Table, frozen=True, kw_only=True, rename={"from_": "from"}, gc=Fals
     """The earliest day of settlement, if it is later than ``date``."""
     urgent: bool | None = None
     """With ``queue``: whether a payment goes before its payer's ordinary ones."""
+    deadline: ClockTime | None = None
+    """With ``queue``: the local time at which a waiting payment expires."""
+    deadline_date: datetime.date | None = None
+    """The date of ``deadline``. Left out: the day on which the payment is sent."""
 
     @property
     def is_trade(self) -> bool:
@@ -83,8 +87,12 @@ class LogRow(Table, frozen=True, kw_only=True, rename={"from_": "from"}, gc=Fals
     @property
     def clock_us(self) -> int:
         """The microseconds since midnight."""
-        time = datetime.time.fromisoformat(self.time)
-        return ((time.hour * 60 + time.minute) * 60 + time.second) * 10**6 + time.microsecond
+        return _since_midnight_us(self.time)
+
+
+def _since_midnight_us(clock: str) -> int:
+    time = datetime.time.fromisoformat(clock)
+    return ((time.hour * 60 + time.minute) * 60 + time.second) * 10**6 + time.microsecond
 
 
 class Log(Workload, frozen=True, kw_only=True, tag="log"):
@@ -234,6 +242,7 @@ class _Planner:
             return None
         if row.urgent and row.quantity is not None:
             raise BadRow("urgent", "only payments can be urgent, but this row delivers securities")
+        deadline_us = self._deadline_us(row, at_us)
         if row.is_trade:
             return at_us, *self._trade(index)
         if row.quantity is not None:
@@ -253,6 +262,7 @@ class _Planner:
             target=target.id,
             amount=moved,
             id=id_,
+            deadline_us=deadline_us,
             urgent=row.urgent or msgspec.UNSET,
         )
         return at_us, source.owner, queued
@@ -269,6 +279,26 @@ class _Planner:
             if self._log.outside == "skip":
                 return None
             raise
+
+    def _deadline_us(self, row: LogRow, sent_us: int) -> int | None:
+        """When a row's payment expires; None if it never does. Raises ``BadRow``."""
+        if row.deadline is None:
+            if row.deadline_date is not None:
+                raise BadRow("deadline", "missing; deadline_date needs a time of day")
+            return None
+        if row.quantity is not None:
+            raise BadRow("deadline", "only payments have a deadline, but this row has securities")
+        if not self._log.queue:
+            text = "only queued payments expire; set queue = true in the workload"
+            raise FixableRow("deadline", text)
+        day = row.date or self._clock.first
+        day = row.deadline_date or max(day, row.settlement_date or day)
+        deadline_us = self._clock.deadline_us(day, _since_midnight_us(row.deadline))
+        if deadline_us <= sent_us:
+            text = f"the deadline, {row.deadline} on {day}, is not after the payment is sent; "
+            text += "a deadline on a later day needs its date"
+            raise BadRow("deadline", text)
+        return deadline_us
 
     def _trade(self, index: int) -> tuple[str, tx.DvpPropose]:
         row, directory = self._log.rows[index], self._directory

@@ -80,6 +80,14 @@ class Clock:
             raise FixableRow("time", f"{text}; {remedy}", "late", at_us)
         return at_us
 
+    def deadline_us(self, day: datetime.date, clock_us: int) -> int:
+        """The virtual time of a deadline, which may be after the run; 0 if it is before the run."""
+        if day < self.first:
+            return 0
+        if not is_business_day(day, self._timetable.closed):
+            clock_us = 0  # closed days take no time, so it passes as the next business day begins
+        return min(self._timetable.time_on(day, clock_us), 2**62 - 1)
+
     def end_us(self, day: datetime.date) -> int:
         """The end of ``day`` or, if the market is closed then, of the next business day."""
         return min(self._timetable.time_on(day, CLOCK_DAY_US), 2**62 - 1)

@@ -36,6 +36,10 @@ CLEAN = {
     "latency": ("network.latency", CITIES, "to,from,rtt\nOslo,Rome,40\nRome,Oslo,41"),
 }
 LABELS = ("debit", "credit", "free", "frozen")
+FIELDS = {"party": "from", "counterparty": "to", "rtt": "latency"}
+"""The fields of the headers that differ from their field's name."""
+MAX_ROUNDS = 3
+"""Labels can be asked about only once their column is known, and may raise a further question."""
 LOOKALIKES = ["Betrag", "Dest", "Orig", "Amt", "Kurs", "Inhaber", "Shares", "Datum", "OUTFLOW"]
 
 
@@ -56,29 +60,60 @@ def renamed(text: str, names: dict[str, str]) -> dict[str, Any]:
     return {"file": "t.csv", "text": "\n".join(rows)}
 
 
+def true_answers(text: str, names: dict[str, str]) -> dict[str, Any]:
+    """The answers of a user who knows the file that was renamed with ``names``."""
+    headers = text.partition("\n")[0].split(",")
+    return {
+        "meanings": {names.get(it, it): FIELDS.get(it, it) for it in headers},
+        "names": {new: old for old, new in names.items() if old in LABELS},
+        "units": {"amount": "ones", "latency": "ms"},
+        "measured": "round-trip",
+    }
+
+
+def filled_in(proposed: dict[str, Any], truth: dict[str, Any]) -> dict[str, Any]:
+    """A proposal with the true answer for each "?", and without the questions that don't apply."""
+    answers = {}
+    for name, asked in answered(proposed, is_open=True).items():
+        if isinstance(asked, dict):
+            answers[name] = {key: it for key, it in truth.get(name, {}).items() if key in asked}
+        elif name in truth:
+            answers[name] = truth[name]
+    return merged(answered(proposed), answers)
+
+
 @pytest.mark.slow
 @settings(max_examples=sized(10, 60), deadline=None)
 @pytest.mark.parametrize("kind", CLEAN)
 @given(data=st.data())
-def test_renamed_file_is_right_or_refused_after_each_proposal_is_pasted_unread(
+def test_renamed_file_is_refused_until_its_questions_are_answered_and_is_then_right(
     kind: str, data: st.DataObject
 ) -> None:
     text = CLEAN[kind][2]
     known = [*text.partition("\n")[0].split(","), *(it for it in LABELS if it in text)]
     old = data.draw(st.lists(st.sampled_from(known), min_size=1, unique=True))
     new = st.lists(WORD | st.sampled_from(LOOKALIKES), min_size=len(old), unique=True)
-    options = renamed(text, dict(zip(old, data.draw(new), strict=False)))
-    expected = read(kind, renamed(text, {}))
-    for _ in range(3):
+    names = dict(zip(old, data.draw(new), strict=False))
+    options = renamed(text, names)
+    truth = true_answers(text, names)
+    for _ in range(MAX_ROUNDS + 1):
         try:
             result = read(kind, options)
+            break
         except ScenarioErrors as refusal:
-            if (mapping := proposal(refusal)) is None:
-                return
-            options = tomllib.loads(f"it = {mapping}")["it"] | {"text": options["text"]}
-        else:
-            assert result == expected
-            return
+            mapping = proposal(refusal)
+        if mapping is None:
+            # A script takes any header for a transaction's field, so it can't ask about these.
+            assert kind == "steps"
+            options = merged(options, {"meanings": truth["meanings"]})
+            continue
+        proposed = tomllib.loads(f"it = {mapping}")["it"] | {"text": options["text"]}
+        with pytest.raises(ScenarioErrors):
+            read(kind, proposed)  # pasted unread
+        options = filled_in(proposed, truth)
+    else:
+        pytest.fail(f"still refused after {MAX_ROUNDS} rounds of true answers: {options}")
+    assert result == read(kind, renamed(text, {}))
 
 
 @pytest.mark.parametrize("kind", ["balances", "bids", "payments", "trades", "calendar"])
@@ -87,7 +122,6 @@ def test_file_with_only_unknown_headers_is_right_after_one_round_of_answers(kind
     fields = {f"Zork{'x' * n}": it for n, it in enumerate(text.partition("\n")[0].split(","))}
     mapping = asked(kind, renamed(text, {it: name for name, it in fields.items()}))
     assert mapping["meanings"] == dict.fromkeys(fields, "?")
-    sides = {"party": "from", "counterparty": "to"}
-    answers = {"meanings": {name: sides.get(it, it) for name, it in fields.items()}}
+    answers = {"meanings": {name: FIELDS.get(it, it) for name, it in fields.items()}}
     answers |= {"units": {"amount": "ones"}} if "units" in mapping else {}
     assert read(kind, merged(answered(mapping), answers)) == read(kind, renamed(text, {}))

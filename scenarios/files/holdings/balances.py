@@ -11,6 +11,7 @@ import msgspec
 
 from nodes.ledger.currencies import Units
 from scenarios.files import names, table
+from scenarios.files.absent_values import question_missing_balances
 from scenarios.files.header import Column, find
 from scenarios.files.holdings.balance_assets import Assets
 from scenarios.files.holdings.holder_cities import city_column, place_holders
@@ -65,6 +66,7 @@ def balances(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
     account_for(found, columns, options, used=(*assets.used, *other))
     holders = _Holders(options, bics_and_names)
     names.refuse_unknown_assets(found, options)
+    question_missing_balances(found, options)
 
     def row(record: Record) -> Raw:
         amount = money(found, record, options, "amount", assets.of(record))

@@ -17,10 +17,11 @@ from scenarios.files.header import DEEPEST_HEADER, Header, cells_below, find, ma
 from scenarios.files.headerless import counts_rows, kind_of, numbered
 from scenarios.files.holdings import balances
 from scenarios.files.holdings.balance_assets import CASH
+from scenarios.files.locales.cldr import is_sign
 from scenarios.files.meanings import meanings_needed
 from scenarios.files.options import IGNORE, SECOND_ID, OptionNeeded, Reading, SkippedLines
 from scenarios.files.quantities.money_words import MONEY, is_unit, unit_of
-from scenarios.files.records import HARMLESS, NIL, Column
+from scenarios.files.records import HARMLESS, NIL, Column, is_placeholder
 from scenarios.files.sheets import FileError, Remedy, Sheet, same, words
 from scenarios.market.genesis_spec import PARTY_ROLES
 from scenarios.syntax.shorthands import city_key
@@ -130,7 +131,7 @@ def find_columns(sheets: list[Sheet], options: Reading) -> tuple[Header, dict[st
             del unknown[index]
         elif is_serial or any(same(titles[index], name) for name in options.where):
             del unknown[index]
-    distinct = [index for index, cells in unknown.items() if _are_names(cells)]
+    distinct = [index for index, cells in unknown.items() if _are_names(cells, options)]
     if "name" not in places and len(distinct) == 1:
         places["name"] = distinct[0]
         del unknown[distinct[0]]
@@ -193,7 +194,7 @@ def _meaning(header: Header, index: int, cells: list[str], options: Reading) -> 
     directory = options.directory
     if known := match(title, FIELDS):
         return known[0].key
-    if _are_figures(cells):
+    if _are_figures(cells, options):
         asset = _asset_in(title, options)
         above = header.sheet.rows[: header.index]
         is_about_series = any(names.series_in(row.text, directory) for row in above)
@@ -224,7 +225,7 @@ def _asset_in(title: str, options: Reading) -> str:
 
 def _currency_in(title: str, options: Reading) -> str:
     unit = unit_in(title)
-    codes = unit_of(unit).currency if is_unit(unit) else ()
+    codes = unit_of(unit, options.codes).currency if is_unit(unit) else ()
     return min(codes, key=lambda code: code not in options.currencies, default="")
 
 
@@ -232,24 +233,28 @@ def _mostly(cells: list[str], test: Callable[[str], bool]) -> bool:
     return 2 * sum(map(test, cells)) >= len(cells)
 
 
-def _are_figures(cells: list[str]) -> bool:
+def _are_figures(cells: list[str], options: Reading) -> bool:
     def is_figure(cell: str) -> bool:
         number = written(plain_sign(cell))
-        return cell in NIL or bool(number and (not number.unit or is_unit(number.unit)))
+        if number is None:
+            return cell in NIL
+        return not number.unit or is_unit(number.unit) or is_sign(number.unit, options.codes)
 
-    return _mostly(cells, is_figure)
+    # A placeholder such as "N/A" says nothing about the kind of its column.
+    known = [cell for cell in cells if is_figure(cell) or not is_placeholder(cell)]
+    return _mostly(known or cells, is_figure)
 
 
-def _are_names(cells: list[str]) -> bool:
+def _are_names(cells: list[str], options: Reading) -> bool:
     """Whether nearly all cells are different texts. Some names may repeat."""
-    return 4 * len(set(cells)) >= 3 * len(cells) and not _are_figures(cells)
+    return 4 * len(set(cells)) >= 3 * len(cells) and not _are_figures(cells, options)
 
 
 def _question(
     samples: dict[str, list[str]], places: dict[str, int], options: Reading, *, names_repeat: bool
 ) -> OptionNeeded:
     """The question about the unknown columns, with only the choices that fit their cells."""
-    figures = [title for title, cells in samples.items() if _are_figures(cells)]
+    figures = [title for title, cells in samples.items() if _are_figures(cells, options)]
     texts = [title for title in samples if title not in figures]
     fields = [field for field in FIELDS if texts or field.key in ("name", "id")]
     if figures:
@@ -278,7 +283,7 @@ def _question(
                 question.examples.append({"meanings": example | {title: asset}})
                 break
     for title in texts[:3]:
-        is_few = len(set(samples[title])) <= _MAX_ROLES and not _are_names(samples[title])
+        is_few = len(set(samples[title])) <= _MAX_ROLES and not _are_names(samples[title], options)
         if "role" not in places and is_few:
             question.examples.append({"meanings": example | {title: "role"}})
     return question

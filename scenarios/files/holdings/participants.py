@@ -12,6 +12,7 @@ from msgspec.structs import replace
 
 from scenarios.errors import did_you_mean, quoted
 from scenarios.files import names, table
+from scenarios.files.absent_values import question_missing_balances
 from scenarios.files.header import Header
 from scenarios.files.holdings.balances import check_denominations
 from scenarios.files.holdings.holder_cities import place_holders
@@ -26,6 +27,7 @@ from scenarios.files.holdings.participant_columns import (
 from scenarios.files.options import OPEN, SECOND_ID, OptionNeeded, Reading
 from scenarios.files.quantities.amounts import money
 from scenarios.files.quantities.money_words import is_unit, unit_of
+from scenarios.files.quantities.shared_signs import doubt_column_sign
 from scenarios.files.records import SECTION, Record, Table
 from scenarios.files.remedies import converted
 from scenarios.files.sheets import FileError, Remedy, Sheet
@@ -57,6 +59,8 @@ def participants(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Tabl
     readings = {asset: _for_column(title, options) for asset, title in titles.items()}
     tables = {asset: _holdings(header, assets[asset], readings[asset]) for asset in assets}
     _question_scales(tables, titles)
+    for holdings in tables.values():
+        question_missing_balances(holdings, options)
 
     # A row that is a total in any column is no party.
     listing, *others = tables.values() or [table.read(header, FIELDS, options)]
@@ -76,6 +80,8 @@ def participants(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Tabl
     records: list[Record] = []
     for asset, holdings in tables.items():
         options.summary.note(f"{quoted(titles[asset])} holds {asset}")
+        if asset not in options.columns:
+            doubt_column_sign(titles[asset], unit_in(titles[asset]), asset, options)
         balances, read = _balances(holdings, asset, owners, readings[asset])
         rows += balances
         records += read.records

@@ -3,39 +3,39 @@
 from __future__ import annotations
 
 import re
-from datetime import UTC, date, datetime, time, timedelta, timezone, tzinfo
+from collections.abc import Iterable
+from contextlib import suppress
+from datetime import UTC, date, datetime, time, timedelta, tzinfo
 from itertools import islice
-from typing import Final
-from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
+from typing import Any, Final
+
+from msgspec.structs import replace
 
 from nodes.ledger.calendar import business_days
 from nodes.ledger.closed_days import ClosedDays
 from scenarios.errors import quoted
+from scenarios.files.locales.moments import plain_moment
+from scenarios.files.logs.time_settings import layout_settings, zone_settings
+from scenarios.files.logs.zones import HEADER_ZONES, abbreviated, region_of, zone_of
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.records import Entry, Table
 from scenarios.files.sheets import MAX_TEXT, FileError, Remedy
+from scenarios.files.summary import FileSummary
+from scenarios.market.genesis import USUAL_START
 
 Moment = tuple[date | None, time]
+_Written = tuple[date | None, time, tzinfo | None]
 
-_HOURS: Final = {
-    "Z": 0, "UTC": 0, "GMT": 0, "WET": 0, "WEST": 1, "CET": 1, "CEST": 2, "EET": 2, "EEST": 3,
-    "PKT": 5, "HKT": 8, "SGT": 8, "JST": 9,
-}  # fmt: skip
-"""The UTC offsets of the abbreviations that have only one meaning."""
-
-HEADER_ZONES: Final = frozenset(name.lower() for name in _HOURS)
-_SEASONAL: Final = ("WET", "CET", "EET")
-"""Zone abbreviations that, in a header, include the zone's summer time."""
-
-_OFFSET: Final = re.compile(r"(?:UTC|GMT)? ?([+-])([01]?\d)(?::?([0-5]\d))?", re.IGNORECASE)
 _CLOCK: Final = re.compile(
     r"(?:(?P<date>.*?)[T ,_-] ?)??(?P<h>\d\d?):(?P<m>\d\d)(?::(?P<s>\d\d)(?:[.,](?P<f>\d{1,9}))?)?"
-    r" ?(?P<half>[ap]\.?m\.?(?![a-z]))? ?(?P<zone>[a-z+-].*)?",
+    r"\s?(?P<half>[ap]\.?\s?m\.?(?![a-z]))?\s?(?P<zone>[a-z+-].*)?",
     re.IGNORECASE,
 )
 _COMPACT: Final = re.compile(r"(\d{8}|\d{6})T(\d\d)(\d\d)(\d\d)(.*)")
 _DAY: Final = re.compile(r"(19|20)\d{6}|\w{1,9}([-/]|\.? )\w{1,9},?[-/ ]\d{2,4}|\d+\.\d+\.\d{4}")
 """Matches the form of a date without a time."""
+_WORDED_DAY: Final = re.compile(r"[^\d:]*\d{1,4}(?:[^\d:]+\d{1,4}){1,2}[^\d:]*")
+"""Matches the numbers of a date among any words, as in "10 de mar. de 2027"."""
 _DAY_NUMBER: Final = re.compile(r"[0-9]{1,3}")
 DATES_ALONE: Final = "dates"
 """The unit of a column of dates that stands in for that of the times."""
@@ -44,25 +44,6 @@ _DOTTED: Final = re.compile(r"\d\d?\.\d\d?\.\d\d")
 _TIMEDELTA: Final = re.compile(r"(-?[0-9]{1,18})us")
 """A DataFrame's timedelta, as the API writes it."""
 _UNIX: Final = {"unix": 10**6, "unix-ms": 10**3, "unix-us": 1}
-_FORMATS: Final = {6: "%H%M%S", 10: "unix", 13: "unix-ms", 14: "%Y%m%d%H%M%S", 16: "unix-us"}
-"""The likely ``strptime`` format of a numeric time, by its number of digits."""
-
-
-def zone_of(name: str) -> tzinfo | None:
-    """The time zone for an IANA name, a UTC offset or an abbreviation; None if it is unknown."""
-    if name.upper() in _HOURS:
-        return timezone(timedelta(hours=_HOURS[name.upper()]))
-    if found := _OFFSET.fullmatch(name):
-        offset = timedelta(hours=int(found[2]), minutes=int(found[3] or 0))
-        return timezone(-offset if found[1] == "-" else offset)
-    try:
-        return ZoneInfo(name) if "/" in name else None
-    except (ZoneInfoNotFoundError, ValueError, OSError):
-        return None
-
-
-def _region(name: str) -> tzinfo | None:
-    return ZoneInfo(name.upper()) if name.upper() in _SEASONAL else zone_of(name)
 
 
 class ClockTimes:
@@ -75,15 +56,14 @@ class ClockTimes:
         self._table: Final = found
         self._options: Final = options
         self._format: Final = options.time_format
-        self._market: Final = _region(options.timezone) if options.timezone else None
+        self._market: Final = region_of(options.timezone) if options.timezone else None
         if options.timezone and self._market is None:
             examples = '"Europe/Berlin" or "+05:00"'
             raise FileError(
                 f"unknown timezone {quoted(options.timezone)}; write it like {examples}",
                 remedy=Remedy.STATED,
             )
-        unit = found.units.get("time", "").split()
-        self._column_zone: Final = next((_region(w) for w in unit if w in HEADER_ZONES), None)
+        self._column_zone: Final = self._header_zone("time")
         self._dates: Final[dict[tuple[object, int], date]] = {}
         self._has_parsed = False
         is_dated = options.dates and not (found.column("date") or found.column("settlement_date"))
@@ -92,6 +72,7 @@ class ClockTimes:
         self.has_dates_only: Final = not self._format and all(
             isinstance(it.value, date)
             or (is_of_dates and it.text.isdecimal() and len(it.text) <= len("YYYYMMDD"))
+            or (is_of_dates and _WORDED_DAY.fullmatch(it.text))
             or _DAY.fullmatch(str(it.value))
             or (is_dated and _DOTTED.fullmatch(str(it.value)))
             for it in found.column("time")
@@ -145,11 +126,58 @@ class ClockTimes:
 
     def moment(self, cell: Entry, day: date | None, zone_cell: Entry | None) -> Moment:
         """A cell's local date and time; ``day`` applies if it has none. Raises ``FileError``."""
-        own_day, clock, zone = self._formatted(cell) if self._format else self._parsed(cell)
-        if zone is None and zone_cell is not None:
-            zone = self._zone(str(zone_cell.value), zone_cell)
+        try:
+            own_day, clock, zone = self._as_written(cell, day, zone_cell)
+        except _UnknownZone as error:
+            raise self._advised(error) from None
+        except _NotATime as error:
+            if self._has_parsed or sum(map(str.isdigit, error.text)) < 3:
+                raise  # the row is at fault, and not the column's layout
+            raise self._advised(error) from None
         self.had_date = own_day is not None
-        day, zone = own_day or day, zone or self._column_zone
+        return self._local(cell, own_day or day, clock, zone or self._column_zone)
+
+    def deadline(self, cell: Entry, day: date | None, zone_cell: Entry | None) -> Moment:
+        """The local date and time of a deadline for a payment that is sent on ``day``. The date is
+        None if the cell has none. Raises ``FileError``."""
+        if isinstance(cell.value, date):
+            text = f"the deadline {cell.value} has no time of day; add one, such as 23:59:59"
+            raise FileError(text, cell.line, cell.column)
+        written = None
+        if self._format:
+            with suppress(FileError):  # the format describes the times, and may not fit here
+                written = self._formatted(cell)
+        try:
+            own_day, clock, zone = written or self._parsed(cell, day)
+        except _UnknownZone as error:
+            raise FileError(error.message, cell.line, cell.column) from None
+        zone = zone or self._header_zone("deadline")
+        if zone is None and zone_cell is not None:
+            zone = self._zone(str(zone_cell.value), zone_cell, own_day or day)
+        zone = zone or self._column_zone
+        if zone is None:
+            return own_day, clock
+        local_day, clock = self._local(cell, own_day or day, clock, zone)
+        return own_day and local_day, clock
+
+    def _header_zone(self, key: str) -> tzinfo | None:
+        unit = self._table.units.get(key, "").split()
+        return next((region_of(word) for word in unit if word in HEADER_ZONES), None)
+
+    def _as_written(self, cell: Entry, day: date | None, zone_cell: Entry | None) -> _Written:
+        """The date, time and zone of a row's time, before any conversion."""
+        if self._format:
+            own_day, clock, zone = self._formatted(cell)
+        elif self.has_dates_only or isinstance(cell.value, date):  # or a workbook's midnight
+            own_day, clock, zone = self.day(cell), time(), None
+        else:
+            own_day, clock, zone = self._parsed(cell, day)
+        if zone is None and zone_cell is not None:
+            zone = self._zone(str(zone_cell.value), zone_cell, own_day or day)
+        return own_day, clock, zone
+
+    def _local(self, cell: Entry, day: date | None, clock: time, zone: tzinfo | None) -> Moment:
+        """Convert a time in ``zone`` to the market's."""
         if self._market is None:
             self._first = self._first or (zone, cell.line)
             if zone != self._first[0]:
@@ -166,21 +194,31 @@ class ClockTimes:
             raise FileError(f"the date {day} is out of range", cell.line, cell.column) from None
         return local.date(), local.time()
 
-    def _parsed(self, cell: Entry) -> tuple[date | None, time, tzinfo | None]:
-        if self.has_dates_only or isinstance(cell.value, date):  # or a workbook's midnight
-            return self.day(cell), time(), None
+    def _parsed(self, cell: Entry, day: date | None) -> _Written:
         text = cell.value if isinstance(cell.value, str) else f"{cell.value:f}"
         if len(text) > MAX_TEXT:
-            raise _not_a_time(text, cell, is_exception=True)
+            raise _NotATime(text, cell)
         if since_midnight := _TIMEDELTA.fullmatch(text):
             text = str(timedelta(microseconds=int(since_midnight[1])))
             if "day" in text:
                 message = f"expected a time since midnight below 24 hours, got {quoted(text)}; "
                 message += "put the day in a date column"
                 raise FileError(message, cell.line, cell.column, Remedy.STATED)
+        try:
+            return self._clock(text, cell, day)
+        except OptionNeeded:
+            raise
+        except FileError:
+            plain = plain_moment(text, self._table.codes)
+            if plain is None:
+                raise
+        return self._clock(plain, cell, day)
+
+    def _clock(self, text: str, cell: Entry, day: date | None) -> _Written:
+        """Parse a time with colons, which may have a date, "am" or "pm", and a zone."""
         found = _CLOCK.fullmatch(text) or _CLOCK.fullmatch(_COMPACT.sub(r"\1T\2:\3:\4\5", text))
         if found is None:
-            raise _not_a_time(text, cell, is_exception=self._has_parsed)
+            raise _NotATime(text, cell)
         self._has_parsed = True
         hour = int(found["h"])
         if found["half"]:
@@ -190,10 +228,14 @@ class ClockTimes:
             clock = time(hour, int(found["m"]), int(found["s"] or 0), micros)
         except ValueError:
             raise FileError(f"{quoted(text)} is not a valid time", cell.line, cell.column) from None
-        day = found["date"] and self.day(Entry(found["date"].strip(" ,"), cell.line, cell.column))
-        return day or None, clock, self._zone(found["zone"], cell) if found["zone"] else None
+        own_day = zone = None
+        if found["date"]:
+            own_day = self.day(Entry(found["date"].strip(" ,\u060c"), cell.line, cell.column))
+        if found["zone"]:
+            zone = self._zone(found["zone"], cell, own_day or day)
+        return own_day, clock, zone
 
-    def _formatted(self, cell: Entry) -> tuple[date | None, time, tzinfo | None]:
+    def _formatted(self, cell: Entry) -> _Written:
         assert self._format
         text = str(cell.value)
         try:
@@ -210,24 +252,73 @@ class ClockTimes:
         has_date = re.search("%[Yy]", self._format)
         return moment.date() if has_date else None, moment.time(), moment.tzinfo
 
-    def _zone(self, name: str, cell: Entry) -> tzinfo:
-        zone = zone_of(name)
-        if zone is None:
-            text = f"the time zone {quoted(name)} is unknown or ambiguous; if all times are local, "
-            text += f'set a time_format that ends in it, like "%Y-%m-%d %H:%M:%S {name}"'
-            raise FileError(text, cell.line, cell.column, Remedy.STATED)
-        return zone
+    def _zone(self, name: str, cell: Entry, day: date | None) -> tzinfo:
+        """The zone that a cell names for a time on ``day``."""
+        if zone := zone_of(name):
+            return zone
+        day = day or self._options.first_day or USUAL_START
+        own = self._market and abbreviated(name, self._market, day.year)
+        if own is None:
+            raise _UnknownZone(name, cell, day.year)
+        # On the day on which the clocks change, both abbreviations are in force.
+        ends = (datetime.combine(day, clock, self._market) for clock in (time.min, time.max))
+        offsets = {moment.utcoffset() for moment in ends}
+        if own == self._market or offsets == {own.utcoffset(None)}:
+            return self._market or own
+        if len(offsets) == 1:
+            text = f"{self._market} does not keep {quoted(name)} on {day}, so such times are "
+            self._options.summary.warn(f"{text}converted from {own}")
+        return own
+
+    def _advised(self, error: _UnknownZone | _NotATime) -> FileError:
+        """An error with the first setting, if any, that makes all the times readable."""
+        settings: Iterable[tuple[str, dict[str, Any]]]
+        if isinstance(error, _UnknownZone):
+            settings = zone_settings(
+                error.name, error.year, error.column, self._table, self._market
+            )
+            otherwise = 'write offsets such as "+05:00" in its place, and set timezone'
+        else:
+            settings = layout_settings(error.text)
+            otherwise = "write the times like that, or state their strptime layout in time_format"
+        for condition, setting in settings:
+            if self._is_readable_with(setting):
+                text = f"{error.message}; {condition}"
+                return OptionNeeded(text, error.line, error.column, **setting)
+        return FileError(f"{error.message}; {otherwise}", error.line, error.column, Remedy.STATED)
+
+    def _is_readable_with(self, setting: dict[str, Any]) -> bool:
+        """Whether every row's time can be read with a further option."""
+        options = replace(self._options.assuming(setting), summary=FileSummary(file=""))
+        trial = ClockTimes(self._table, options)
+        for record in self._table.records:
+            cell = record.cells.get("time")
+            if cell is None or not any(map(str.isdecimal, cell.text)):
+                continue  # no setting repairs such a row, and its own error follows
+            zone_cell = None if "ignore" in setting else record.cells.get("zone")
+            try:
+                trial._as_written(cell, None, zone_cell)
+            except OptionNeeded:
+                continue  # such as the order of a date, which is asked about next
+            except FileError:
+                return False
+        return True
 
 
-def _not_a_time(text: str, cell: Entry, *, is_exception: bool) -> FileError:
-    """The error for a cell that is not a time; it may suggest a ``time_format``."""
-    wanted = f"expected a time like 09:30:00 or 2026-01-05T09:30:00Z, got {quoted(text)}"
-    if is_exception or sum(map(str.isdigit, text)) < 3:
-        return FileError(wanted, cell.line, cell.column)
-    digits = text.partition(".")[0]
-    if digits.isdigit() and (likely := _FORMATS.get(max(6, len(digits)) if len(digits) > 4 else 0)):
-        return OptionNeeded(
-            f"{wanted}; if it is {likely}", cell.line, cell.column, time_format=likely
-        )
-    remedy = 'state its layout, like time_format = "%d.%m.%Y %H.%M.%S"'
-    return FileError(f"{wanted}; {remedy}", cell.line, cell.column, Remedy.STATED)
+class _UnknownZone(FileError):
+    """A cell names a zone that is neither unique in the world nor the market's own."""
+
+    def __init__(self, name: str, cell: Entry, year: int) -> None:
+        text = f"the time zone {quoted(name)} is unknown or ambiguous"
+        super().__init__(text, cell.line, cell.column, Remedy.STATED)
+        self.name: Final = name
+        self.year: Final = year
+
+
+class _NotATime(FileError):
+    """A cell has no known layout of a time."""
+
+    def __init__(self, text: str, cell: Entry) -> None:
+        wanted = f"expected a time like 09:30:00 or 2026-01-05T09:30:00Z, got {quoted(text)}"
+        super().__init__(wanted, cell.line, cell.column)
+        self.text: Final = text[:MAX_TEXT]

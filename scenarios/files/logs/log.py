@@ -16,8 +16,10 @@ from scenarios.files import names
 from scenarios.files.follow_ups import PRICES
 from scenarios.files.logs.clock_times import ClockTimes
 from scenarios.files.logs.log_columns import COLUMNS, SIDES, read_table
+from scenarios.files.logs.log_deadlines import deadline_of, hint_at_deadlines
 from scenarios.files.logs.log_parties import Sides, resolve_parties
 from scenarios.files.logs.log_priorities import priority_of, urgent_values
+from scenarios.files.logs.repeated_rows import warn_of_repeats
 from scenarios.files.logs.statements import check_signs
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.quantities.amounts import money
@@ -39,6 +41,8 @@ def log(sheets: list[Sheet], options: Reading) -> tuple[list[dict[str, Any]], Ta
     if options.rounding:
         rows, found = _without_zeros(rows, found, options)
     reader.summarise(rows)
+    warn_of_repeats(rows, found, options)
+    hint_at_deadlines(found, options)
     ids = resolve_parties([row[side] for row in rows for side in SIDES], options)
     for row in rows if ids else ():
         row.update({side: ids[row[side]] for side in SIDES if row[side] in ids})
@@ -114,7 +118,21 @@ class _Reader:
                 row["urgent"] = True
             else:
                 self._options.summary.note("the priority of trades and deliveries has no effect")
+        if cell := deadline_of(record):
+            if _kind(row) == "payments":
+                row |= self._deadline(cell, record, row)
+            else:
+                self._options.summary.warn("the deadline of trades and deliveries has no effect")
         return row
+
+    def _deadline(self, cell: Entry, record: Record, row: dict[str, Any]) -> dict[str, Any]:
+        """The fields for the deadline of a payment, whose other fields are in ``row``."""
+        sent = row.get("settlement_date") or row.get("date") or self._options.first_day
+        day, clock = self._times.deadline(cell, sent, record.cells.get("zone"))
+        if day is None:
+            return {"deadline": _shown(clock)}
+        self._options.require_near(day, record.line)
+        return {"deadline": _shown(clock), "deadline_date": self._moved(day)}
 
     def _when(self, record: Record) -> dict[str, Any]:
         cells, times = record.cells, self._times
@@ -132,9 +150,7 @@ class _Reader:
             day = moved
             clock = datetime.time()
             self._options.summary.note(f"rows on {kind} are sent as the next {day:%A} begins")
-        when: dict[str, Any] = {"time": clock.isoformat()}
-        if clock.microsecond:
-            when["time"] = when["time"].rstrip("0")
+        when: dict[str, Any] = {"time": _shown(clock)}
         if day is not None:
             when["date"] = day
             due = due or (stated if times.had_date else None)  # an evening's next business day
@@ -267,6 +283,8 @@ class _Reader:
         summary.note(", ".join(f"{kind}: {count:,}" for kind, count in kinds.items()))
         if self._options.urgent:
             summary.note(f"urgent payments: {sum('urgent' in row for row in rows):,}")
+        if "deadline" in headers:
+            summary.note(f"payments with a deadline: {sum('deadline' in row for row in rows):,}")
         if self._sides.direction:
             summary.note(self._sides.direction)
         first, last = (
@@ -281,6 +299,10 @@ class _Reader:
         if is_priced:
             trades = "securities" if self._weights.has_read_prices else "trades"
             summary.note(f"the cash of {trades} with a price is computed, and is not in the total")
+
+
+def _shown(clock: datetime.time) -> str:
+    return clock.isoformat().rstrip("0") if clock.microsecond else clock.isoformat()
 
 
 def _kind(row: dict[str, Any]) -> str:

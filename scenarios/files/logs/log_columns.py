@@ -9,8 +9,9 @@ from msgspec.structs import replace
 
 from scenarios.files import names, table
 from scenarios.files.header import Column, Header, find
-from scenarios.files.logs.clock_times import DATES_ALONE, HEADER_ZONES
+from scenarios.files.logs.clock_times import DATES_ALONE
 from scenarios.files.logs.statements import WAYS, by_way
+from scenarios.files.logs.zones import HEADER_ZONES
 from scenarios.files.options import Reading
 from scenarios.files.quantities.amounts import UNIT_COLUMN
 from scenarios.files.quantities.money_words import CURRENCY_WORDS, MONEY, is_unit
@@ -84,6 +85,8 @@ COLUMNS: Final = (
                            for how in ("id", "ref", "reference", "no", "number"))),
            required=False),
     Column("priority", (), required=False, meaning="marks urgent payments"),
+    Column("deadline", (), required=False, units=(*HEADER_ZONES, "local"),
+           meaning="when a queued payment expires"),
     Column("role", (), required=False),
     *names.ASSET_COLUMNS,
     UNIT_COLUMN,

@@ -21,17 +21,20 @@ from nodes.ledger.records import MAX_AMOUNT
 from scenarios.errors import quoted
 from scenarios.files.extent import DIVISION
 from scenarios.files.formats import plain_sign, stray_symbol
+from scenarios.files.locales.cldr import Codes
 from scenarios.files.number_formats import are_alike, format_text, format_unit, has_debits
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.quantities.money_words import (
     MINOR,
     MONEY,
+    USUAL_CURRENCIES,
     MoneyUnit,
     is_unit,
     suggested_scale,
     titles,
     unit_of,
 )
+from scenarios.files.quantities.shared_signs import chosen_currency
 from scenarios.files.quantities.title_units import title_currency, title_scale
 from scenarios.files.records import NIL, Column, Entry, Record, Table
 from scenarios.files.sheets import FileError, Remedy, words
@@ -103,6 +106,9 @@ def in_notation(cell: Entry, options: Reading) -> str | None:
         if errors := from_minor(cells, options.minor_codes):
             raise FileError(errors[0].message, cell.line, cell.column)
         return cells[0]
+    is_declared = amount.asset in options.currencies or amount.asset in options.decimals
+    if not (is_declared or amount.asset in CURRENCIES) and is_unit(amount.asset, options.codes):
+        return None  # such as "150 kr"
     if amount.asset.lower().removesuffix(".") in MONEY or re.fullmatch(r"[\d.]+", amount.asset):
         if amount.asset not in options.series_places:
             return None
@@ -202,6 +208,8 @@ def _asset_and_scale(
     own = currencies.get(asset, asset if asset in CURRENCIES else "") if asset else ""
     usual = default or currencies[""]
     named = next((place.currency for place in places if place.currency), ())
+    if not own and (foreign := _foreign_currency(found, key, beside, places, options)):
+        named = (foreign,)
     named = next((it.currency for it in places if it.currency and {*it.currency} < {*named}), named)
     if named and own and own not in named:
         raise FileError(
@@ -217,23 +225,56 @@ def _asset_and_scale(
         named = named or shown.currency
         if key not in options.units or places[2].scale is None:
             scale = _stored_scale(cell, key, scale, shown.scale, options)
-    meant = asset or next((it for it in named if it in currencies), named[0] if named else usual)
+    meant = asset or usual
+    if named and not asset:
+        meant = _one_of(named, beside, key, default, options)
     _note(options, key, scale, "" if named or own else meant)
     if is_bare:
         found.settled[key, asset, default] = meant, scale
     return meant, scale
 
 
+def _one_of(named: tuple[str, ...], beside: str, key: str, default: str, options: Reading) -> str:
+    """The currency of an amount whose sign fits all those ``named``."""
+    if len(named) == 1:
+        return named[0]
+    if default in named and USUAL_CURRENCIES.isdisjoint(options.currencies.keys() & named):
+        return default  # the currency of the row's security
+    sign = quoted(beside) if beside else f"the currency sign of the {_PLURALS[key]}"
+    stated = options.units.get(key, "")
+    return chosen_currency(
+        sign, named, options, lambda code: {"units": {key: f"{stated} {code}".strip()}}
+    )
+
+
+def _foreign_currency(
+    found: Table, key: str, beside: str, places: list[MoneyUnit], options: Reading
+) -> str:
+    """The usual currency of a cell's sign, if the sign may set its row apart from bare amounts in
+    the column's stated currency, as "$ 5" may among pesos. Otherwise empty."""
+    if len(places[0].currency) < 2 or "" not in found.marks(key) or not is_unit(beside):
+        return ""
+    usual = unit_of(beside).currency
+    stated = next((place.currency for place in places[1:] if place.currency), ())
+    code = next((code for code in usual if code in options.currencies), "")
+    if not code or len(stated) != 1 or stated[0] in usual or stated[0] not in places[0].currency:
+        return ""
+    text = f"{quoted(beside)} is read as {code}, because other amounts have no sign, but may also "
+    options.summary.warn(f"{text}mean {stated[0]}; write the currency's code in those cells")
+    return code
+
+
 def _cell_unit(found: Table, cell: Entry, key: str, beside: str, options: Reading) -> MoneyUnit:
     """The unit written ``beside`` a number. An unknown word, such as "Tk.", may be a sign unless
     every cell has it; only then can ``units`` say what it means."""
+    is_stated = bool(beside) and _is_fully_stated(key, options) and len(found.marks(key)) == 1
+    if is_stated and not is_unit(beside):
+        return _NO_UNIT
     try:
-        return unit_of(beside)
+        return unit_of(beside, found.codes)
     except ValueError as error:
         if len(found.marks(key)) > 1:
             raise FileError(str(error), cell.line, cell.column) from None
-        if _is_fully_stated(key, options):
-            return _NO_UNIT
         text = f"{error}; if it is neither a sign nor a scale, and the amounts are in this currency"
         remedy = {key: f"{options.currencies['']} ones"}
         raise OptionNeeded(text, cell.line, cell.column, units=remedy) from None
@@ -284,7 +325,12 @@ def _format_unit(
         return _NO_UNIT
     codes = found.formats[cell.column]
     try:
-        shown = format_unit(cell.format, cell.value, has_credits=has_debits(codes))
+        shown = format_unit(
+            cell.format,
+            cell.value,
+            has_credits=has_debits(codes),
+            currencies=found.codes.intersection(stated or found.codes),
+        )
     except ValueError as error:
         cause, text = f"the number format has an {error}", format_text(cell.format, cell.value)
         if stated and f"[${text}" in cell.format:  # the format declares it to be a currency
@@ -343,9 +389,9 @@ def _note(options: Reading, key: str, scale: int | None, assumed: str) -> None:
         summary.note(f"default: amounts without a currency are in {assumed}")
 
 
-def _parsed(text: str) -> MoneyUnit:
+def _parsed(text: str, codes: Codes) -> MoneyUnit:
     try:
-        return unit_of(text)
+        return unit_of(text, codes)
     except ValueError as error:
         raise FileError(str(error)) from None
 
@@ -353,7 +399,7 @@ def _parsed(text: str) -> MoneyUnit:
 def _row_unit(found: Table, record: Record) -> MoneyUnit:
     cell = record.cells.get("unit")
     try:
-        return unit_of(str(cell.value)) if cell else _NO_UNIT
+        return unit_of(str(cell.value), found.codes) if cell else _NO_UNIT
     except ValueError as error:
         assert cell is not None
         text = f"{error}; if this column isn't the unit of the amounts"
@@ -364,7 +410,7 @@ def _row_unit(found: Table, record: Record) -> MoneyUnit:
 def _column_units(found: Table, key: str, options: Reading, *, is_divided: bool) -> list[MoneyUnit]:
     """The units stated for a column: first by the options, then by its header."""
     header, unit = found.headers.get(key, ""), found.units.get(key, "")
-    own, is_clear = _header_unit(header)
+    own, is_clear = _header_unit(header, found.codes)
     is_credit = "cr" in words(header).split() and not own.currency  # or crores
     if key not in options.units:
         if is_credit:
@@ -373,10 +419,10 @@ def _column_units(found: Table, key: str, options: Reading, *, is_divided: bool)
         if not is_clear:
             text = f'the unit in "{header}" is unclear; name the scale ("ones" for no scale)'
             raise OptionNeeded(text, units={key: suggested_scale(header, "ones")})
-        return [_parsed(unit)]
+        return [_parsed(unit, found.codes)]
     named = [it for it in options.units[key].split() if it not in options.decimals]
     factors = [it for it in named if re.fullmatch("[1-9][0-9]{0,12}", it)]  # one bond's face value
-    stated = _parsed(" ".join(it for it in named if it not in factors))
+    stated = _parsed(" ".join(it for it in named if it not in factors), found.codes)
     if factors:
         stated = MoneyUnit(prod(map(int, factors)) * (stated.scale or 1), stated.currency)
     other_scale = None not in (stated.scale, own.scale) and stated.scale != own.scale
@@ -390,12 +436,12 @@ def _column_units(found: Table, key: str, options: Reading, *, is_divided: bool)
 
 
 @lru_cache(maxsize=32)
-def _header_unit(header: str) -> tuple[MoneyUnit, bool]:
+def _header_unit(header: str, codes: Codes) -> tuple[MoneyUnit, bool]:
     """Parse the unit in a header; also return whether it is unambiguous."""
     inside = words(" ".join(re.findall(r"[(\[](.*?)[)\]]", header))).split()
     named = [word for word in words(header).split() if word not in _NEUTRAL]
     doubts = (it in inside or re.fullmatch("10+", it) for it in named if it not in MONEY)
     try:
-        return unit_of(" ".join(word for word in named if word in MONEY)), not any(doubts)
+        return unit_of(" ".join(word for word in named if word in MONEY), codes), not any(doubts)
     except ValueError:
         return _NO_UNIT, False

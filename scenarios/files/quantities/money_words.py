@@ -10,6 +10,7 @@ from typing import Final
 import msgspec
 
 from scenarios.files.extent import CURRENCY_SIGNS
+from scenarios.files.locales.cldr import Codes, signs_of
 from scenarios.files.sheets import Row, words
 from scenarios.units import CURRENCIES
 
@@ -46,7 +47,12 @@ CURRENCY_WORDS: Final[dict[str, tuple[str, ...]]] = {
     "¥": ("JPY", "CNY"),
     "yen": ("JPY",),
 }
-"""The currencies that a word may mean, the usual one first."""
+"""The currencies that a word may mean in any scenario, the usual one first. Further signs come
+from the Unicode CLDR, for the scenario's own currencies."""
+_SHARED: Final = ("rs", "rupee", "rupees", "$", "dollar", "dollars", "£", "¥")
+"""The entries of ``CURRENCY_WORDS`` that further currencies use."""
+USUAL_CURRENCIES: Final = frozenset(code for word in _SHARED for code in CURRENCY_WORDS[word])
+"""The currencies that a shared sign means if the scenario has others that use it too."""
 
 _COMMON: Final = ("pkr", "usd", "eur", "gbp", "chf", "jpy", "inr", "aed", "sek", "nok", "dkk", "rs")
 _JOINED: Final = {
@@ -70,17 +76,23 @@ class MoneyUnit(msgspec.Struct, frozen=True):
 
 
 @lru_cache(maxsize=256)
-def unit_of(text: str) -> MoneyUnit:
-    """Parse a unit such as "Rs. in million". Raises ``ValueError`` with the cause."""
+def unit_of(text: str, codes: Codes = frozenset()) -> MoneyUnit:
+    """Parse a unit such as "Rs. in million", which may have the signs of the currencies ``codes``.
+    Raises ``ValueError`` with the cause."""
+    parts = [part for it in words(text).split() for part in _JOINED.get(it, (it,))]
+    needs_signs = any(part in _SHARED or part not in MONEY for part in parts)
+    signs = _users_by_sign(codes) if needs_signs else {}
+    # A sign may have several words, as "R$" and "F CFA" do.
+    longest_first = sorted(signs, key=len, reverse=True)
+    pattern = "".join(rf"{re.escape(sign)}(?!\S)|" for sign in longest_first) + r"\S+"
     scale: int | None = None
     currency: tuple[str, ...] = ()
-    for word in (part for it in words(text).split() for part in _JOINED.get(it, (it,))):
+    for word in re.findall(pattern, " ".join(parts)):
         if word in SCALES or re.fullmatch("10{1,12}", word):
             scale = (1 if scale is None else scale) * (
                 SCALES[word] if word in SCALES else int(word)
             )
-        elif word in CURRENCY_WORDS:
-            meant = CURRENCY_WORDS[word]
+        elif meant := (*CURRENCY_WORDS.get(word, ()), *signs.get(word, ())):
             currency = tuple(code for code in currency or meant if code in meant)
             if not currency:
                 raise ValueError(f'"{text}" names two currencies')
@@ -89,10 +101,22 @@ def unit_of(text: str) -> MoneyUnit:
     return MoneyUnit(scale, currency)
 
 
-def is_unit(text: str) -> bool:
+@lru_cache(maxsize=8)
+def _users_by_sign(codes: Codes) -> dict[str, list[str]]:
+    """The currencies among ``codes`` that use each sign, beyond those in ``CURRENCY_WORDS``."""
+    users: dict[str, list[str]] = {}
+    for code in sorted(codes):
+        for sign in {words(it) for it in signs_of(code)} - {""}:
+            is_free = sign in _SHARED or sign not in MONEY
+            if is_free and code not in CURRENCY_WORDS.get(sign, ()):
+                users.setdefault(sign, []).append(code)
+    return users
+
+
+def is_unit(text: str, codes: Codes = frozenset()) -> bool:
     """Whether a text is a unit, and nothing else."""
     try:
-        return unit_of(text) != MoneyUnit() or words(text) == "units"
+        return unit_of(text, codes) != MoneyUnit() or words(text) == "units"
     except ValueError:
         return False
 
@@ -133,7 +157,7 @@ _LEADS: Final = ("in", "en", "x", "currency", "ccy", "unit", "units", "währung"
 
 
 @lru_cache(maxsize=8)
-def titles(rows: tuple[Row, ...]) -> Titles:
+def titles(rows: tuple[Row, ...], codes: Codes = frozenset()) -> Titles:
     """Find the units that titles and notes give for a whole table.
 
     Each word becomes a letter (see ``_letter``), so that phrases are patterns of letters. A unit
@@ -143,6 +167,8 @@ def titles(rows: tuple[Row, ...]) -> Titles:
     for row in rows:
         text = unicodedata.normalize("NFKC", row.text)
         tokens, letters = _classified(text)
+        # The tokens lack the "US" of "US$", which rules out the scenario's other dollars and pesos.
+        users = frozenset() if re.search(r"(?i)\bu\.?s\b|\bpak", text) else codes
         if _MULTIPLE.search(letters):
             found.multiple = row
         if re.search(
@@ -161,7 +187,7 @@ def titles(rows: tuple[Row, ...]) -> Titles:
         for phrase in re.finditer(phrases, letters):
             named = zip(tokens[phrase.start() : phrase.end()], phrase[0], strict=True)
             try:
-                unit = unit_of(" ".join(token.lower() for token, it in named if it in "CSs"))
+                unit = unit_of(" ".join(token.lower() for token, it in named if it in "CSs"), users)
             except ValueError:
                 found.unclear = row
                 continue

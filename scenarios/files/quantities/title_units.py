@@ -63,7 +63,7 @@ def _names_only(title: str, header: str, other_header: str) -> bool:
 
 def title_currency(found: Table, key: str, own: str, usual: str, *, asks: bool) -> tuple[str, ...]:
     """The currency that a table's titles state; ``own`` is that of the row's asset, if any."""
-    told = titles(found.remarks)
+    told = titles(found.remarks, found.codes)
     if not asks:
         return next(iter(told.currencies)) if len(told.currencies) == 1 and not own else ()
     if own:

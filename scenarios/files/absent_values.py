@@ -1,0 +1,63 @@
+"""Checks the options for values that a table lacks: defaults, and placeholders for balances."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from msgspec.structs import replace
+
+from scenarios.errors import quoted
+from scenarios.files.options import OptionNeeded, Reading
+from scenarios.files.records import NIL, Record, Table, is_placeholder
+from scenarios.files.summary import Proposal
+from scenarios.short_lists import listed
+
+
+def warn_of_unused_defaults(table: Table, options: Reading) -> None:
+    """Warn of each default that a column overrides in all rows. Its header may have another
+    meaning, as "Source" does if it names a payment's channel and not its payer."""
+    for key, default in options.defaults.items():
+        if key not in table.headers:
+            continue
+        cells = table.column(key)
+        is_used = any(not cell.line for cell in cells)
+        if is_used or all(cell.text.casefold() == default.casefold() for cell in cells):
+            continue
+        header = table.headers[key]
+        cause = f"no row uses defaults.{key} = {quoted(default)}, because the column "
+        cause += f"{quoted(header)} overrides it"
+        if key in options.columns:
+            options.summary.warn(f"{cause}; remove the default, or the column's meaning")
+        else:
+            condition = "remove the default or, if the column means something else"
+            options.summary.proposals.append(Proposal(cause, condition, {"ignore": [header]}))
+
+
+def apply_nil_names(records: Iterable[Record], options: Reading) -> None:
+    """Read the amounts that the option ``names`` translates to "nil" as that word."""
+    texts = {text for text, name in options.names.items() if name in NIL}
+    if not texts:
+        return
+    for record in records:
+        cell = record.cells.get("amount")
+        if cell is not None and cell.value in texts:
+            record.cells["amount"] = replace(cell, value="nil")
+
+
+def question_missing_balances(table: Table, options: Reading) -> None:
+    """Raises ``OptionNeeded`` for balances such as "N/A". Leaving their rows out, which is the
+    advice for other unreadable cells, would lose the holders too."""
+    if options.unreadable:
+        return
+    cells = [cell for cell in table.column("amount") if _is_missing(cell.text)]
+    if not cells:
+        return
+    texts = list(dict.fromkeys(cell.text for cell in cells))
+    text = f"expected a number, got {listed(map(quoted, texts))} "
+    text += f"(line {listed(cell.line for cell in cells)}); enter the balance or, to keep the "
+    text += "participant without an opening balance"
+    raise OptionNeeded(text, cells[0].line, cells[0].column, names=dict.fromkeys(texts, "nil"))
+
+
+def _is_missing(text: str) -> bool:
+    return text not in NIL and "0" not in text and is_placeholder(text.removeprefix("#"))

@@ -1,0 +1,1 @@
+"""Signs and words of other countries, from the Unicode CLDR."""

@@ -1,0 +1,69 @@
+"""Selects the locales of the Unicode CLDR that may have written a file, and their currency signs.
+
+Babel is imported on first use, because most files need none of its data.
+"""
+
+from __future__ import annotations
+
+import unicodedata
+from contextlib import suppress
+from functools import cache
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from babel import Locale
+
+Codes = frozenset[str]
+"""The ISO codes of a scenario's currencies."""
+
+
+@cache
+def locales_of(territory: str) -> tuple[Locale, ...]:
+    """The locales of a territory's official languages; none for an unknown territory."""
+    from babel import Locale, UnknownLocaleError
+    from babel.languages import get_official_languages
+
+    locales = []
+    for language in get_official_languages(territory, de_facto=True):
+        with suppress(UnknownLocaleError):
+            locales.append(Locale.parse(f"{language}_{territory}"))
+    return tuple(locales)
+
+
+def home_locales(codes: Codes) -> list[Locale]:
+    """The locales of the countries that issue these currencies. ISO 4217 begins a code with that of
+    its country, so a currency of several countries, such as EUR, has none."""
+    return [locale for code in sorted(codes) for locale in locales_of(code[:2])]
+
+
+def all_locales() -> list[Locale]:
+    """The locales of every territory. Loading them takes about a second."""
+    from babel.core import get_global
+
+    territories = sorted(get_global("territory_languages"))
+    return [locale for territory in territories for locale in locales_of(territory)]
+
+
+@cache
+def signs_of(code: str) -> frozenset[str]:
+    """A currency's signs at home and in English, and its English name: "$", "peso", "pesos"."""
+    from babel import UnknownLocaleError
+    from babel.core import get_global
+    from babel.numbers import get_currency_name, get_currency_symbol
+
+    countries = get_global("all_currencies").get(code, ())
+    home = locales_of(code[:2]) or locales_of(min(countries, default=""))
+    signs = {get_currency_symbol(code, locale) for locale in home}
+    signs.add(get_currency_symbol(code, "en"))
+    if countries and locales_of(code[:2]):
+        # Banks often export in English, even where it is no official language.
+        with suppress(UnknownLocaleError):
+            signs.add(get_currency_symbol(code, f"en_{code[:2]}"))
+    for count in (1, 2):
+        signs.add(get_currency_name(code, count, "en").split()[-1])
+    return frozenset(unicodedata.normalize("NFKC", sign).strip("\u200e\u200f") for sign in signs)
+
+
+def is_sign(text: str, codes: Codes) -> bool:
+    """Whether a text is exactly a sign of one of these currencies."""
+    return any(text in signs_of(code) for code in codes)

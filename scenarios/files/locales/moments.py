@@ -1,0 +1,168 @@
+"""Reads the dates and times that other languages write with words: "10 mars 2027", "오후 2:05".
+
+Sample dates and times are formatted in each locale, and a cell is looked up among them by its
+letters. The locales of the scenario's currencies come first, since they load fast and settle words
+such as "lip", which is July in Polish and June in Croatian. Nothing is read if the locales
+disagree.
+"""
+
+from __future__ import annotations
+
+import datetime
+import re
+import unicodedata
+from collections import defaultdict
+from collections.abc import Iterator
+from functools import cache, lru_cache
+from typing import TYPE_CHECKING, Final
+
+import msgspec
+
+from scenarios.files.locales.cldr import Codes, all_locales, home_locales
+
+if TYPE_CHECKING:
+    from babel import Locale
+
+_YEAR: Final = 2033
+_DAY: Final = 25
+"""The year and day of the sample dates, which can't be mistaken for each other or for a month."""
+_SPREADSHEET_DATES: Final = ("d MMM y", "d LLL y", "d MMMM y")
+_SPREADSHEET_TIMES: Final = ("h a", "h B")
+"""Patterns that a spreadsheet offers in any language, beside those of the locale."""
+
+_NUMBER: Final = re.compile(r"\d+")
+_SECONDS: Final = r"(?P<s>\d\d(?:[.,]\d{1,9})?)"
+_CLOCKS: Final = (
+    re.compile(rf"(?<!\d)(?P<h>\d\d?):(?P<m>\d\d)(?::{_SECONDS})?(?!\d)"),
+    # A date may look like 14.05.09 too, so this clock must end the cell's numbers.
+    re.compile(rf"(?<![\d.])(?P<h>\d\d?)\.(?P<m>\d\d)(?:\.{_SECONDS})?(?=\D*$)"),
+    re.compile(rf"(?<!\d)(?P<h>\d\d?)\s?h\s?(?P<m>\d\d)(?:\s?min\s?{_SECONDS})?(?=\D*$)"),
+)
+_ZONE_LIKE: Final = re.compile(r"\W*[A-Z]{2,5}\W*")
+_MAX_WORDS: Final = 30
+"""The maximum length of the words between a date and its time, such as "klo" or "下午"."""
+
+
+class _Layout(msgspec.Struct, frozen=True):
+    """The meaning of a date's numbers, such as "dy", and the month that its words name, or 0."""
+
+    fields: str
+    month: int
+
+
+def _letters(text: str) -> str:
+    """A text's letters and their marks, without case, spaces or punctuation."""
+    plain = unicodedata.normalize("NFKC", text).casefold()
+    return "".join(it for it in plain if unicodedata.category(it)[0] in "LM")
+
+
+@lru_cache(maxsize=1024)
+def _shape(text: str) -> tuple[str, ...]:
+    """The letters before, between and after a text's numbers."""
+    return tuple(map(_letters, _NUMBER.split(text)))
+
+
+def _locales(codes: Codes | None) -> list[Locale]:
+    return all_locales() if codes is None else home_locales(codes)
+
+
+@cache
+def _layouts(codes: Codes | None) -> dict[tuple[str, ...], set[_Layout]]:
+    """The layouts of dates by their shape, in the currencies' countries or, with None, in all."""
+    from babel.dates import format_date
+
+    layouts = defaultdict(set)
+    names = {_YEAR: "y", _YEAR % 100: "y", _DAY: "d"}
+    for locale in _locales(codes):
+        for pattern in ("short", "medium", "long", *_SPREADSHEET_DATES):
+            for month in range(1, 13):
+                text = format_date(datetime.date(_YEAR, month, _DAY), pattern, locale)
+                fields = "".join(names.get(int(it), "m") for it in _NUMBER.findall(text))
+                layouts[_shape(text)].add(_Layout(fields, 0 if "m" in fields else month))
+    return dict(layouts)
+
+
+@cache
+def _hours(codes: Codes | None) -> dict[tuple[str, int], set[int]]:
+    """The hours of the day, by the letters around a time and the hour that it shows."""
+    from babel.dates import format_time
+
+    hours = defaultdict(set)
+    for locale in _locales(codes):
+        joining = _letters(str(locale.datetime_formats["medium"]))
+        for pattern in ("short", "medium", *_SPREADSHEET_TIMES):
+            for hour in range(24):
+                text = format_time(datetime.time(hour), pattern, locale=locale)
+                shown, letters = int(_NUMBER.findall(text)[0]), _letters(text)
+                hours[letters, shown].add(hour)
+                hours[joining + letters, shown].add(hour)
+    return dict(hours)
+
+
+def _readings(text: str, codes: Codes | None) -> set[tuple[int, int, int]]:
+    """The year, month and day that a text with words may mean."""
+    numbers, readings = _NUMBER.findall(text), set()
+    for layout in _layouts(codes).get(_shape(text), ()):
+        parts = dict(zip(layout.fields, numbers, strict=True))
+        if len(parts["y"]) in (2, 4) and len(parts["d"]) <= 2 and len(parts.get("m", "")) <= 2:
+            year = int(parts["y"]) + (2000 if len(parts["y"]) == 2 else 0)
+            readings.add((year, layout.month or int(parts["m"]), int(parts["d"])))
+    return readings
+
+
+@lru_cache(maxsize=1024)
+def worded_dates(text: str, codes: Codes) -> set[tuple[int, int, int]]:
+    """The year, month and day of each reading of a date with words; none for any other text."""
+    numbers = _NUMBER.findall(text)
+    has_year = any(len(number) in (2, 4) for number in numbers)
+    if len(numbers) not in (2, 3) or not has_year or ":" in text or not any(_shape(text)):
+        return set()
+    return _readings(text, codes) or _readings(text, None)
+
+
+def plain_moment(text: str, codes: Codes) -> str | None:
+    """Rewrite a time of another language as "14:05:09", after any date that the cell has. Return
+    None if it is no such time."""
+    clock = next(filter(None, (pattern.search(text) for pattern in _CLOCKS)), None)
+    if clock is None:
+        return None
+    for scope in (codes, None):
+        for day, words in _splits(text, clock):
+            if not _is_date(day, scope):
+                continue
+            hours = _hours_meant(int(clock["h"]), words, scope)
+            # Without a date or a word, 14.05 may be a number, and 14.05.09 a date.
+            if len(hours) == 1 and (day or _letters(words)):
+                return f"{day} {min(hours)}:{clock['m']}:{clock['s'] or '00'}".strip()
+    return None
+
+
+def _splits(text: str, clock: re.Match[str]) -> Iterator[tuple[str, str]]:
+    """Yield the ways to divide a cell into its date and its time with the words that belong to
+    that. The date keeps as many words as it can, as the "日" of "2027年3月10日 下午2:05"."""
+    before, after = text[: clock.start()], text[clock.end() :]
+    if first := _NUMBER.search(after):  # the date follows the time
+        if not _NUMBER.search(before):
+            yield after[first.start() :], text[: clock.end() + first.start()]
+        return
+    for cut in range(len(before), max(0, len(before) - _MAX_WORDS) - 1, -1):
+        yield before[:cut].strip(" ,\u060c"), text[cut:]
+        if before[cut - 1 : cut].isdecimal():
+            return
+
+
+def _is_date(text: str, scope: Codes | None) -> bool:
+    """Whether a text is empty, has the three numbers of a date, or is a date with words."""
+    if any(_shape(text)):
+        return bool(_readings(text, scope))
+    return len(_NUMBER.findall(text)) == 3 or not text
+
+
+def _hours_meant(shown: int, words: str, scope: Codes | None) -> set[int]:
+    """The hours of the day that a time may mean, by its hour and its ``words``."""
+    letters = _letters(words)
+    if letters in ("", "h"):
+        return {shown}
+    if scope is None and _ZONE_LIKE.fullmatch(_NUMBER.sub("", words)):
+        return set()  # "9:30 CH" is in the evening in Vietnam, but may be Swiss time elsewhere
+    return _hours(scope).get((letters, shown), set())

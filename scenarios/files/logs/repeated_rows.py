@@ -1,0 +1,73 @@
+"""Warns of the rows that a log repeats, as it does if two exports overlap.
+
+Two payments may well agree in time, parties and amount, so only rows that share a reference count.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from nodes.ledger.currencies import amount
+from scenarios.files.options import Reading
+from scenarios.files.records import Table
+from scenarios.files.remedies import MAX_SKIPPED, abridged
+from scenarios.files.summary import Proposal
+from scenarios.short_lists import listed
+from scenarios.units import parse_amount
+
+Row = dict[str, Any]
+
+
+def warn_of_repeats(rows: Sequence[Row], table: Table, options: Reading) -> None:
+    """Report the ``rows``, converted from the table's records, that equal an earlier one."""
+    summary = options.summary
+    repeats = [it for it in _repeats(rows, table) if options.lines.get(str(it[1])) != "record"]
+    if not repeats:
+        return
+    totals = Counter[str]()
+    for row, _, _ in repeats:
+        value = parse_amount(row.get("amount") or row["quantity"], options.decimals)
+        totals[value.asset] += value.minor
+    worth = listed(
+        amount(minor, asset, summary.currencies.get(asset, ""), summary.decimals)
+        for asset, minor in totals.items()
+    )
+    pairs = listed((f"line {line} repeats line {first}" for _, line, first in repeats), 3)
+    cause = "rows that equal an earlier row, reference included, are sent again: "
+    cause += f"{len(repeats):,}, worth {worth} ({pairs})"
+    lines = abridged(sorted({line for _, line, _ in repeats}))
+    if len(lines) > MAX_SKIPPED:
+        summary.warn(f"{cause}; delete the copies, or give each row its own reference")
+    else:
+        condition = 'mark each as a "record" in lines or, to leave them out'
+        summary.proposals.append(Proposal(cause, condition, {"skip": lines}))
+
+
+def _repeats(rows: Sequence[Row], table: Table) -> Iterator[tuple[Row, int, int]]:
+    """Yield each repeated row with its line, and the line of the first such row."""
+    references = _references(table)
+    uses = Counter(references)
+    first_lines: dict[object, int] = {}
+    for row, record, reference in zip(rows, table.records, references, strict=True):
+        if not reference or uses[reference] == 1:
+            continue
+        content = tuple((row | {"reference": reference}).items())
+        first = first_lines.setdefault(content, record.line)
+        if first != record.line:
+            yield row, record.line, first
+
+
+def _references(table: Table) -> list[str]:
+    """Each record's reference, or "". Without such a column, an unread one stands in for it if it
+    tells all the different rows apart."""
+    records = table.records
+    if "reference" in table.headers:
+        return [it.cells["reference"].text if "reference" in it.cells else "" for it in records]
+    different = len({record.row for record in records}) if table.unread else 0
+    for index in table.unread:
+        cells = [record.at(index) for record in records]
+        if 1 < len(set(cells)) == different:
+            return cells
+    return [""] * len(records)

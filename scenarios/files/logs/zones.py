@@ -1,0 +1,90 @@
+"""Finds the time zone that a name, an offset or an abbreviation means."""
+
+from __future__ import annotations
+
+import re
+from datetime import datetime, timedelta, timezone, tzinfo
+from functools import lru_cache
+from typing import Final
+from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
+
+from scenarios.files.locales.cldr import locales_of
+
+_HOURS: Final = {
+    "Z": 0, "UTC": 0, "GMT": 0, "WET": 0, "WEST": 1, "CET": 1, "CEST": 2, "EET": 2, "EEST": 3,
+    "PKT": 5, "HKT": 8, "SGT": 8, "JST": 9,
+}  # fmt: skip
+"""The UTC offsets of the abbreviations that have only one meaning."""
+
+HEADER_ZONES: Final = frozenset(name.lower() for name in _HOURS)
+_SEASONAL: Final = ("WET", "CET", "EET")
+"""Zone abbreviations that, in a header, include the zone's summer time."""
+
+_OFFSET: Final = re.compile(r"(?:UTC|GMT)? ?([+-])([01]?\d)(?::?([0-5]\d))?", re.IGNORECASE)
+
+
+def zone_of(name: str) -> tzinfo | None:
+    """The time zone for an IANA name, a UTC offset or an abbreviation; None if it is unknown."""
+    if name.upper() in _HOURS:
+        return timezone(timedelta(hours=_HOURS[name.upper()]))
+    if found := _OFFSET.fullmatch(name):
+        offset = timedelta(hours=int(found[2]), minutes=int(found[3] or 0))
+        return timezone(-offset if found[1] == "-" else offset)
+    try:
+        return ZoneInfo(name) if "/" in name else None
+    except (ZoneInfoNotFoundError, ValueError, OSError):
+        return None
+
+
+def region_of(name: str) -> tzinfo | None:
+    """Like ``zone_of``, but an abbreviation such as CET includes its summer time."""
+    return ZoneInfo(name.upper()) if name.upper() in _SEASONAL else zone_of(name)
+
+
+def abbreviated(name: str, market: tzinfo, year: int) -> tzinfo | None:
+    """The zone that one of the market's own abbreviations means: a fixed offset for that of one
+    season, such as PDT, and ``market`` itself for one such as PT. None for any other name."""
+    name = name.casefold()
+    return _by_season(market, year).get(name) or _in_cldr(market, year).get(name)
+
+
+def _seasons(market: tzinfo, year: int) -> list[datetime]:
+    return [datetime(year, month, 15, tzinfo=market) for month in (1, 7)]
+
+
+def _offset_at(moment: datetime) -> tzinfo:
+    return timezone(moment.utcoffset() or timedelta())
+
+
+@lru_cache(maxsize=16)
+def _by_season(market: tzinfo, year: int) -> dict[str, tzinfo]:
+    """A zone's abbreviations in the time zone database."""
+    return {str(it.tzname()).casefold(): _offset_at(it) for it in _seasons(market, year)}
+
+
+@lru_cache(maxsize=16)
+def _in_cldr(market: tzinfo, year: int) -> dict[str, tzinfo]:
+    """A zone's names in English and in its country's languages, such as COT and MESZ."""
+    from babel import Locale
+    from babel.core import get_global
+    from babel.dates import get_timezone_name
+
+    if not isinstance(market, ZoneInfo):
+        return {}
+    key = get_global("zone_aliases").get(market.key, market.key)
+    country = get_global("zone_territories").get(key, "")
+    names: dict[str, tzinfo] = {}
+    for locale in (*locales_of(country), Locale("en")):
+        for moment in _seasons(market, year):
+            names[get_timezone_name(moment, "short", locale=locale).casefold()] = _offset_at(moment)
+        for width in ("short", "long"):
+            names.setdefault(get_timezone_name(market, width, locale=locale).casefold(), market)
+    return names
+
+
+def zones_called(name: str, year: int) -> list[str]:
+    """The principal zones of the world that have this abbreviation."""
+    from babel.core import get_global
+
+    zones = map(zone_of, sorted(set(get_global("windows_zone_mapping").values())))
+    return [str(zone) for zone in zones if zone and name.casefold() in _by_season(zone, year)]

@@ -1,0 +1,186 @@
+"""A log's zones, deadlines, repeated rows and unused defaults, and the advice about them."""
+
+from __future__ import annotations
+
+import re
+import tomllib
+from pathlib import Path
+
+import pytest
+
+import chainsim
+from scenarios.files.summary import FileSummary
+from scenarios.loader import ScenarioErrors, load_text
+from tests.unit.scenarios.files.answers import followed
+from tests.unit.scenarios.files.local_logs import market
+from tests.unit.scenarios.payment_logs import SCENARIO, loaded, rows_of
+from tests.unit.scenarios.registers import holdings, remedy
+
+
+def log(text, queue=True, **options):
+    return market(Path(), ["USD"], {"file": "log.csv", "text": text, **options}, queue=queue)
+
+
+def pasted(message):
+    """The options that a warning or hint advises."""
+    advice = re.search(r", add (.*) beside the file", message)[1]
+    return tomllib.loads(f"it = {{ {advice} }}")["it"]
+
+
+def timed(*cells, header="Time"):
+    return f"{header},Sender,Receiver,Amount\n" + "".join(f"{it},north,south,1\n" for it in cells)
+
+
+@pytest.mark.parametrize("space", [" ", "\u00a0", "\u202f", ""])
+def test_spanish_time_is_read_with_any_space(space):
+    text = timed(f"2:30{space}p.{space}m.", f"12:05:09{space}a.{space}m.")
+    assert [row.time for row in rows_of(log(text))] == ["14:30:00", "00:05:09"]
+
+
+@pytest.mark.parametrize(
+    ("cell", "zone"),
+    [
+        ("2027-03-15 09:15 PDT", "America/Los_Angeles"),
+        ("2027-03-10 09:15 PT", "America/Los_Angeles"),
+        ("09:15 PST", "America/Los_Angeles"),
+        ("09:15 IST", "Asia/Kolkata"),
+        ("09:15 COT", "America/Bogota"),
+        ("2027-03-29 09:15 MESZ", "Europe/Berlin"),
+    ],
+)
+def test_abbreviation_of_the_stated_zone_is_local_time(cell, zone):
+    scenario = log(timed(cell), timezone=zone)
+    assert (rows_of(scenario)[0].time, scenario.warnings) == ("09:15:00", None)
+
+
+def test_abbreviation_of_the_other_season_is_converted_with_a_warning():
+    text = timed("2027-03-15,09:15,PST", header="Date,Time,Time Zone")
+    scenario = log(text, timezone="America/Los_Angeles")
+    assert rows_of(scenario)[0].time == "10:15:00"
+    assert 'does not keep "PST" on 2027-03-15' in scenario.warnings[0]
+
+
+@pytest.mark.parametrize(
+    ("text", "option"),
+    [
+        (timed("09:15,XYT", "14:40,XYT", header="Time,Time Zone"), "ignore"),
+        (timed("09:15 XYT", "14:40 XYT"), "time_format"),
+        (timed("09:15 PDT", "14:40 PDT"), "timezone"),
+        (timed("09.15.00", "14.40.00"), "time_format"),
+    ],
+)
+@pytest.mark.slow
+def test_setting_proposed_for_times_reads_the_file(tmp_path, text, option):
+    with pytest.raises(ScenarioErrors, match=option) as refusal:
+        loaded(tmp_path, text)
+    options = remedy(refusal.value, "log.csv").removeprefix('{ file = "log.csv", ')[:-2]
+    rows = rows_of(loaded(tmp_path, text, options))
+    assert [row.time for row in rows] == ["09:15:00", "14:40:00"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "text", [timed("09:15 XYT", "14:40 XZT"), timed("09:15,XYT", "14:40,UTC", header="Time,Zone")]
+)
+def test_no_setting_is_proposed_for_zones_that_it_would_not_settle(text):
+    with pytest.raises(ScenarioErrors, match="write offsets") as refusal:
+        log(text)
+    assert not re.search("time_format|ignore", str(refusal.value))
+
+
+DEADLINES = {"meanings": {"Deadline": "deadline"}}
+
+
+@pytest.mark.parametrize(
+    ("cell", "expected"),
+    [
+        ("11:00", ("11:00:00", "None")),
+        ("2:30 p. m.", ("14:30:00", "None")),
+        ("2027-03-11 00:00", ("00:00:00", "2027-03-11")),
+        ("2027-03-11T02:00:00Z", ("21:00:00", "2027-03-10")),
+        ("", (None, "None")),
+        ("-", (None, "None")),
+    ],
+)
+def test_deadline_is_a_local_time_with_an_optional_date(cell, expected):
+    text = timed(f"09:30,{cell}", header="Time,Deadline")
+    [row] = rows_of(log(text, timezone="America/Bogota", **DEADLINES))
+    assert (row.deadline, str(row.deadline_date)) == expected
+
+
+@pytest.mark.parametrize(
+    ("cell", "queue", "message"),
+    [
+        ("09:00", True, "not after the payment is sent"),
+        ("2027-03-09 11:00", True, "not after the payment is sent"),
+        ("11:00", False, "set queue = true"),
+        ("soon", True, "line 2, column 2: expected a time"),
+    ],
+)
+def test_deadline_that_cannot_apply_is_refused(cell, queue, message):
+    with pytest.raises(ScenarioErrors, match=message):
+        log(timed(f"09:30,{cell}", header="Time,Deadline"), queue, **DEADLINES)
+
+
+@pytest.mark.slow
+def test_unfunded_payment_fails_at_its_deadline_although_cash_comes_later(tmp_path):
+    text = "Time,Sender,Receiver,Amount,Deadline\n09:00,north,east,1000500,11:00\n"
+    text += "09:00,south,east,1000500,13:00\n12:00,east,north,9000,\n12:00,east,south,1000,\n"
+    scenario = loaded(tmp_path, text, 'meanings = { Deadline = "deadline" }', "queue = true")
+    outcomes = list(chainsim.run(scenario).log["outcome"])
+    assert outcomes == ["failed", "settled", "settled", "settled"]
+
+
+def test_ignored_deadlines_have_no_effect_and_get_a_hint_that_works():
+    text = timed("09:30,11:00,x", header="Time,Deadline,Expiry")
+    options = {"ignore": ["Deadline", "Expiry"]}
+    read: list[FileSummary | str] = []
+    rows = f"rows = {{ file = 'log.csv', ignore = {options['ignore']}, text = '''{text}''' }}"
+    scenario = load_text(f"{SCENARIO}{rows}\nqueue = true", report=read.append)
+    [hint] = [note for note in read[0].notes if note.startswith("hint")]  # "x" is no time
+    assert (rows_of(scenario)[0].deadline, scenario.warnings) == (None, None)
+    assert rows_of(log(text, **options, **pasted(hint)))[0].deadline == "11:00:00"
+
+
+REPEATED = timed("R1,09:30", "R2,09:30", "R1,09:30", "R1,09:31", "R2,9:30:00", header="Ref,Time")
+
+
+def test_repeated_rows_are_read_with_a_warning_whose_advice_removes_them():
+    scenario = log(REPEATED)
+    [warning] = scenario.warnings
+    assert len(rows_of(scenario)) == 5
+    assert "2, worth 2.00 USD (line 4 repeats line 2, line 6 repeats line 3)" in warning
+    for options, count in ((pasted(warning), 3), ({"lines": {"4": "record", "6": "record"}}, 5)):
+        scenario = log(REPEATED, **options)
+        assert (len(rows_of(scenario)), scenario.warnings) == (count, None)
+
+
+def test_equal_rows_are_repeats_only_with_a_reference():
+    assert not log(timed("09:30", "09:30")).warnings
+    text = timed("A,09:30", "B,09:30", "A,09:30", header="UTR,Time")
+    assert "line 4 repeats line 2" in log(text, ignore=["UTR"]).warnings[0]
+
+
+def test_default_that_a_column_overrides_gets_a_warning_whose_advice_applies_it():
+    text = "Time,Source,Beneficiary,Amount,Branch\n09:00,Gateway,south,1,A\n"
+    options = {"defaults": {"from": "north", "role": "dealer"}, "ignore": ["Branch"]}
+    [warning] = log(text, **options).warnings
+    assert 'defaults.from = "north", because the column "Source" overrides it' in warning
+    scenario = log(text, **options | pasted(warning))
+    assert (rows_of(scenario)[0].from_, scenario.warnings) == ("north", None)
+    assert not log(f"{text}09:10,,south,1,A\n", **options).warnings
+
+
+@pytest.mark.parametrize("cell", ["N/A", "n.a.", "#N/A"])
+@pytest.mark.parametrize(
+    "text",
+    [
+        "Name,Role,Balance\nAsh,bank,{}\nElm,bank,5\n",
+        "Holder,Custodian,Amount\nAsh,bank-a,{}\nElm,bank-a,5\n",
+    ],
+)
+def test_advice_for_a_missing_balance_keeps_its_participant(tmp_path, text, cell):
+    scenario, _, steps = followed(tmp_path, "balances", text.format(cell))
+    funded = {key: it for key, it in holdings(scenario).items() if it}
+    assert (funded, steps) == ({("elm/cash", "PKR"): 500}, 1)
+    assert "ash" in {party.id for party in scenario.genesis.parties}
