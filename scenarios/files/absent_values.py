@@ -30,7 +30,7 @@ def warn_of_unused_defaults(table: Table, options: Reading) -> None:
             options.summary.warn(f"{cause}; remove the default, or the column's meaning")
         else:
             condition = "remove the default or, if the column means something else"
-            options.summary.proposals.append(Proposal(cause, condition, {"ignore": [header]}))
+            options.summary.propose(Proposal(cause, condition, {"ignore": [header]}))
 
 
 def apply_nil_names(records: Iterable[Record], options: Reading) -> None:

@@ -78,7 +78,7 @@ def settle_proposals(options: Reading, read: Callable[[Reading], Any]) -> None:
     """Turn the proposals about a file that was read into warnings and notes. Each setting is tried
     first, on the directory of ``options``, which must be as it was before the file was read."""
     summary = options.summary
-    for proposal in {it.cause: it for it in summary.proposals}.values():
+    for proposal in summary.proposals:
         try:
             read(_for_trial(options.assuming(proposal.setting)))
         except FileError:

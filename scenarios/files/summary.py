@@ -65,6 +65,11 @@ class FileSummary(msgspec.Struct, kw_only=True):
         if text not in self.warnings:
             self.warnings.append(text)
 
+    def propose(self, proposal: Proposal) -> None:
+        """Add a proposal, unless it is there already."""
+        if proposal not in self.proposals:
+            self.proposals.append(proposal)
+
     def note(self, text: str) -> None:
         """Add a note, unless it is there already."""
         if text not in self.notes:

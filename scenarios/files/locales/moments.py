@@ -29,6 +29,11 @@ _DAY: Final = 25
 _SPREADSHEET_DATES: Final = ("d MMM y", "d LLL y", "d MMMM y")
 _SPREADSHEET_TIMES: Final = ("h a", "h B")
 """Patterns that a spreadsheet offers in any language, beside those of the locale."""
+_SAMPLE_TIMES: Final = (
+    *(datetime.time(hour, 30) for hour in range(24)),
+    datetime.time(0),  # midnight and noon may have words of their own
+    datetime.time(12),
+)
 
 _NUMBER: Final = re.compile(r"\d+")
 _SECONDS: Final = r"(?P<s>\d\d(?:[.,]\d{1,9})?)"
@@ -91,11 +96,14 @@ def _hours(codes: Codes | None) -> dict[tuple[str, int], set[int]]:
     for locale in _locales(codes):
         joining = _letters(str(locale.datetime_formats["medium"]))
         for pattern in ("short", "medium", *_SPREADSHEET_TIMES):
-            for hour in range(24):
-                text = format_time(datetime.time(hour), pattern, locale=locale)
+            for sample in _SAMPLE_TIMES:
+                try:
+                    text = format_time(sample, pattern, locale=locale)
+                except ValueError:
+                    continue  # a few locales lack the word for a part of the day
                 shown, letters = int(_NUMBER.findall(text)[0]), _letters(text)
-                hours[letters, shown].add(hour)
-                hours[joining + letters, shown].add(hour)
+                hours[letters, shown].add(sample.hour)
+                hours[joining + letters, shown].add(sample.hour)
     return dict(hours)
 
 

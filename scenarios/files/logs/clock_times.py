@@ -32,8 +32,10 @@ _CLOCK: Final = re.compile(
     re.IGNORECASE,
 )
 _COMPACT: Final = re.compile(r"(\d{8}|\d{6})T(\d\d)(\d\d)(\d\d)(.*)")
-_DAY: Final = re.compile(r"(19|20)\d{6}|\w{1,9}([-/]|\.? )\w{1,9},?[-/ ]\d{2,4}|\d+\.\d+\.\d{4}")
-"""Matches the form of a date without a time."""
+_DAY: Final = re.compile(
+    r"(19|20)\d{6}|\w{1,9}([-/]|\.? )(?!h )\w{1,9},?[-/ ]\d{2,4}|\d+\.\d+\.\d{4}"
+)
+"""Matches the form of a date without a time, but not the French time "14 h 05"."""
 _WORDED_DAY: Final = re.compile(r"[^\d:]*\d{1,4}(?:[^\d:]+\d{1,4}){1,2}[^\d:]*")
 """Matches the numbers of a date among any words, as in "10 de mar. de 2027"."""
 _DAY_NUMBER: Final = re.compile(r"[0-9]{1,3}")

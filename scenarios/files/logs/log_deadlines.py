@@ -36,4 +36,4 @@ def hint_at_deadlines(table: Table, options: Reading) -> None:
         if _HEADER.search(words(header)):
             cause = f"hint: {quoted(header)} is not read, so no payment has a deadline"
             setting = {"meanings": {header: "deadline"}}
-            options.summary.proposals.append(Proposal(cause, condition, setting, is_hint=True))
+            options.summary.propose(Proposal(cause, condition, setting, is_hint=True))

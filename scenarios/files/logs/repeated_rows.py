@@ -42,7 +42,7 @@ def warn_of_repeats(rows: Sequence[Row], table: Table, options: Reading) -> None
         summary.warn(f"{cause}; delete the copies, or give each row its own reference")
     else:
         condition = 'mark each as a "record" in lines or, to leave them out'
-        summary.proposals.append(Proposal(cause, condition, {"skip": lines}))
+        summary.propose(Proposal(cause, condition, {"skip": lines}))
 
 
 def _repeats(rows: Sequence[Row], table: Table) -> Iterator[tuple[Row, int, int]]:

@@ -21,20 +21,24 @@ from nodes.ledger.records import MAX_AMOUNT
 from scenarios.errors import quoted
 from scenarios.files.extent import DIVISION
 from scenarios.files.formats import plain_sign, stray_symbol
-from scenarios.files.locales.cldr import Codes
+from scenarios.files.locales.cldr import Codes, is_sign
 from scenarios.files.number_formats import are_alike, format_text, format_unit, has_debits
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.quantities.money_words import (
     MINOR,
     MONEY,
-    USUAL_CURRENCIES,
+    SCALES,
     MoneyUnit,
     is_unit,
     suggested_scale,
     titles,
     unit_of,
 )
-from scenarios.files.quantities.shared_signs import chosen_currency
+from scenarios.files.quantities.shared_signs import (
+    currency_of_amount,
+    doubt_scale_or_sign,
+    foreign_currency,
+)
 from scenarios.files.quantities.title_units import title_currency, title_scale
 from scenarios.files.records import NIL, Column, Entry, Record, Table
 from scenarios.files.sheets import FileError, Remedy, words
@@ -208,7 +212,7 @@ def _asset_and_scale(
     own = currencies.get(asset, asset if asset in CURRENCIES else "") if asset else ""
     usual = default or currencies[""]
     named = next((place.currency for place in places if place.currency), ())
-    if not own and (foreign := _foreign_currency(found, key, beside, places, options)):
+    if not own and (foreign := foreign_currency(found, key, beside, places, options)):
         named = (foreign,)
     named = next((it.currency for it in places if it.currency and {*it.currency} < {*named}), named)
     if named and own and own not in named:
@@ -227,49 +231,22 @@ def _asset_and_scale(
             scale = _stored_scale(cell, key, scale, shown.scale, options)
     meant = asset or usual
     if named and not asset:
-        meant = _one_of(named, beside, key, default, options)
+        meant = currency_of_amount(named, beside, key, default, options)
     _note(options, key, scale, "" if named or own else meant)
     if is_bare:
         found.settled[key, asset, default] = meant, scale
     return meant, scale
 
 
-def _one_of(named: tuple[str, ...], beside: str, key: str, default: str, options: Reading) -> str:
-    """The currency of an amount whose sign fits all those ``named``."""
-    if len(named) == 1:
-        return named[0]
-    if default in named and USUAL_CURRENCIES.isdisjoint(options.currencies.keys() & named):
-        return default  # the currency of the row's security
-    sign = quoted(beside) if beside else f"the currency sign of the {_PLURALS[key]}"
-    stated = options.units.get(key, "")
-    return chosen_currency(
-        sign, named, options, lambda code: {"units": {key: f"{stated} {code}".strip()}}
-    )
-
-
-def _foreign_currency(
-    found: Table, key: str, beside: str, places: list[MoneyUnit], options: Reading
-) -> str:
-    """The usual currency of a cell's sign, if the sign may set its row apart from bare amounts in
-    the column's stated currency, as "$ 5" may among pesos. Otherwise empty."""
-    if len(places[0].currency) < 2 or "" not in found.marks(key) or not is_unit(beside):
-        return ""
-    usual = unit_of(beside).currency
-    stated = next((place.currency for place in places[1:] if place.currency), ())
-    code = next((code for code in usual if code in options.currencies), "")
-    if not code or len(stated) != 1 or stated[0] in usual or stated[0] not in places[0].currency:
-        return ""
-    text = f"{quoted(beside)} is read as {code}, because other amounts have no sign, but may also "
-    options.summary.warn(f"{text}mean {stated[0]}; write the currency's code in those cells")
-    return code
-
-
 def _cell_unit(found: Table, cell: Entry, key: str, beside: str, options: Reading) -> MoneyUnit:
     """The unit written ``beside`` a number. An unknown word, such as "Tk.", may be a sign unless
     every cell has it; only then can ``units`` say what it means."""
     is_stated = bool(beside) and _is_fully_stated(key, options) and len(found.marks(key)) == 1
-    if is_stated and not is_unit(beside):
+    is_sign_or_scale = beside.lower() in SCALES and is_sign(beside, found.codes)  # K, the kyat
+    if is_stated and (is_sign_or_scale or not is_unit(beside)):
         return _NO_UNIT
+    if is_sign_or_scale:
+        doubt_scale_or_sign(beside, key, options)
     try:
         return unit_of(beside, found.codes)
     except ValueError as error:

@@ -6,8 +6,10 @@ from collections.abc import Callable, Iterable
 from typing import Any
 
 from scenarios.errors import quoted
+from scenarios.files.locales.cldr import signs_of
 from scenarios.files.options import OptionNeeded, Reading
-from scenarios.files.quantities.money_words import USUAL_CURRENCIES, is_unit, unit_of
+from scenarios.files.quantities.money_words import USUAL_CURRENCIES, MoneyUnit, is_unit, unit_of
+from scenarios.files.records import Table
 from scenarios.files.summary import Proposal
 
 
@@ -29,10 +31,48 @@ def chosen_currency(
         raise OptionNeeded(text, **setting(fitting[0]))
     fitting.remove(usual)
     cause = f"{sign} is read as {usual}, but may also mean {' or '.join(fitting)}"
-    if not any(proposal.cause == cause for proposal in options.summary.proposals):
-        condition = f"state the currency; for {fitting[0]}"
-        options.summary.proposals.append(Proposal(cause, condition, setting(fitting[0])))
+    condition = f"state the currency; for {fitting[0]}"
+    options.summary.propose(Proposal(cause, condition, setting(fitting[0])))
     return usual
+
+
+def currency_of_amount(
+    named: tuple[str, ...], beside: str, key: str, default: str, options: Reading
+) -> str:
+    """The currency of an amount whose sign fits all those ``named``."""
+    if len(named) == 1:
+        return named[0]
+    if default in named and USUAL_CURRENCIES.isdisjoint(options.currencies.keys() & named):
+        return default  # the currency of the row's security
+    sign = quoted(beside) if beside else f"the currency sign of the {key}"
+    stated = options.units.get(key, "")
+    return chosen_currency(
+        sign, named, options, lambda code: {"units": {key: f"{stated} {code}".strip()}}
+    )
+
+
+def foreign_currency(
+    found: Table, key: str, beside: str, places: list[MoneyUnit], options: Reading
+) -> str:
+    """The usual currency of a cell's sign, if the sign may set its row apart from bare amounts in
+    the column's stated currency, as "$ 5" may among pesos. Otherwise empty."""
+    if len(places[0].currency) < 2 or "" not in found.marks(key) or not is_unit(beside):
+        return ""
+    usual = unit_of(beside).currency
+    stated = next((place.currency for place in places[1:] if place.currency), ())
+    code = next((code for code in usual if code in options.currencies), "")
+    if not code or len(stated) != 1 or stated[0] in usual or stated[0] not in places[0].currency:
+        return ""
+    text = f"{quoted(beside)} is read as {code}, because other amounts have no sign, but may also "
+    options.summary.warn(f"{text}mean {stated[0]}; write the currency's code in those cells")
+    return code
+
+
+def doubt_scale_or_sign(letter: str, key: str, options: Reading) -> None:
+    """Warn of a letter after an amount that is read as a scale, but is a currency's sign too."""
+    code = min(code for code in options.codes if letter in signs_of(code))
+    cause = f"{quoted(letter)} after an amount is read as a scale, but is also the sign of {code}"
+    options.summary.propose(Proposal(cause, "if it is that", {"units": {key: f"{code} ones"}}))
 
 
 def doubt_column_sign(header: str, unit: str, asset: str, options: Reading) -> None:

@@ -55,7 +55,7 @@ def paid(currencies, *cells, header="Amount", title="", **options):
         ("EUR SEK", "150 kr", {"units": {"amount": "EUR ones"}}, "150.00 EUR"),
         ("PEN", "S/ 150", {}, "150.00 PEN"),
         ("ZMW", "K150", {}, "150.00 ZMW"),
-        ("ZMW", "150K", {}, "150000.00 ZMW"),
+        ("MMK", "150 K", {"units": {"amount": "MMK ones"}}, "150.00 MMK"),
     ],
 )
 def test_sign_means_the_stated_currency_or_the_only_one_that_uses_it(
@@ -79,6 +79,12 @@ def test_sign_that_fits_two_currencies_keeps_its_usual_one_with_a_warning(
     assert amounts == [f"5.00 {usual}"]
     assert f"is read as {usual}, but may also mean {currencies[:3]}" in warning
     assert f"add {advice} beside" in warning
+
+
+def test_letter_that_is_a_scale_and_a_sign_stays_a_scale_with_a_warning():
+    amounts, warning = paid("MMK", "150 K")
+    assert amounts == ["150000.00 MMK"]
+    assert 'add units = { amount = "MMK ones" } beside' in warning
 
 
 def test_dollar_among_bare_pesos_stays_a_dollar_with_a_warning():
@@ -107,9 +113,11 @@ def test_sign_of_several_currencies_or_of_none_is_refused(currencies, cell, titl
     [
         ("下午2:05", "TWD", "14:05:00"),
         ("2027年3月10日 晚上9:05:07", "TWD", "2027年3月10日 21:05:07"),
+        ("凌晨12:07", "TWD", "0:07:00"),
         ("12:07 ص", "EGP", "0:07:00"),
         ("14:05 10/3/27", "VND", "10/3/27 14:05:00"),
         ("14 h 05 min 09 s", "CAD", "14:05:09"),
+        pytest.param("2:05 μ.μ.", "EUR", "14:05:00", marks=pytest.mark.slow),
         pytest.param("14.05", "IDR", None, marks=pytest.mark.slow),
         pytest.param("9:30 CH", "EUR", None, marks=pytest.mark.slow),
     ],

@@ -37,6 +37,10 @@ def test_spanish_time_is_read_with_any_space(space):
     assert [row.time for row in rows_of(log(text))] == ["14:30:00", "00:05:09"]
 
 
+def test_french_time_is_not_taken_for_a_date():
+    assert rows_of(log(timed("14 h 05")))[0].time == "14:05:00"
+
+
 @pytest.mark.parametrize(
     ("cell", "zone"),
     [
