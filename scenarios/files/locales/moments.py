@@ -27,7 +27,7 @@ _YEAR: Final = 2033
 _DAY: Final = 25
 """The year and day of the sample dates, which can't be mistaken for each other or for a month."""
 _SPREADSHEET_DATES: Final = ("d MMM y", "d LLL y", "d MMMM y")
-_SPREADSHEET_TIMES: Final = ("h a", "h B")
+_SPREADSHEET_TIMES: Final = ("h a", "h aaaa", "h B")
 """Patterns that a spreadsheet offers in any language, beside those of the locale."""
 _SAMPLE_TIMES: Final = (
     *(datetime.time(hour, 30) for hour in range(24)),

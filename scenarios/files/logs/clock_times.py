@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
 from contextlib import suppress
 from datetime import UTC, date, datetime, time, timedelta, tzinfo
 from itertools import islice
@@ -15,7 +14,7 @@ from nodes.ledger.calendar import business_days
 from nodes.ledger.closed_days import ClosedDays
 from scenarios.errors import quoted
 from scenarios.files.locales.moments import plain_moment
-from scenarios.files.logs.time_settings import layout_settings, zone_settings
+from scenarios.files.logs.time_settings import NotATime, UnknownZone, advised
 from scenarios.files.logs.zones import HEADER_ZONES, abbreviated, region_of, zone_of
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.records import Entry, Table
@@ -130,12 +129,12 @@ class ClockTimes:
         """A cell's local date and time; ``day`` applies if it has none. Raises ``FileError``."""
         try:
             own_day, clock, zone = self._as_written(cell, day, zone_cell)
-        except _UnknownZone as error:
-            raise self._advised(error) from None
-        except _NotATime as error:
+        except UnknownZone as error:
+            raise advised(error, self._table, self._market, self._is_readable_with) from None
+        except NotATime as error:
             if self._has_parsed or sum(map(str.isdigit, error.text)) < 3:
                 raise  # the row is at fault, and not the column's layout
-            raise self._advised(error) from None
+            raise advised(error, self._table, self._market, self._is_readable_with) from None
         self.had_date = own_day is not None
         return self._local(cell, own_day or day, clock, zone or self._column_zone)
 
@@ -151,7 +150,7 @@ class ClockTimes:
                 written = self._formatted(cell)
         try:
             own_day, clock, zone = written or self._parsed(cell, day)
-        except _UnknownZone as error:
+        except UnknownZone as error:
             raise FileError(error.message, cell.line, cell.column) from None
         zone = zone or self._header_zone("deadline")
         if zone is None and zone_cell is not None:
@@ -199,7 +198,7 @@ class ClockTimes:
     def _parsed(self, cell: Entry, day: date | None) -> _Written:
         text = cell.value if isinstance(cell.value, str) else f"{cell.value:f}"
         if len(text) > MAX_TEXT:
-            raise _NotATime(text, cell)
+            raise NotATime(text, cell)
         if since_midnight := _TIMEDELTA.fullmatch(text):
             text = str(timedelta(microseconds=int(since_midnight[1])))
             if "day" in text:
@@ -220,7 +219,7 @@ class ClockTimes:
         """Parse a time with colons, which may have a date, "am" or "pm", and a zone."""
         found = _CLOCK.fullmatch(text) or _CLOCK.fullmatch(_COMPACT.sub(r"\1T\2:\3:\4\5", text))
         if found is None:
-            raise _NotATime(text, cell)
+            raise NotATime(text, cell)
         self._has_parsed = True
         hour = int(found["h"])
         if found["half"]:
@@ -261,7 +260,7 @@ class ClockTimes:
         day = day or self._options.first_day or USUAL_START
         own = self._market and abbreviated(name, self._market, day.year)
         if own is None:
-            raise _UnknownZone(name, cell, day.year)
+            raise UnknownZone(name, cell, day.year)
         # On the day on which the clocks change, both abbreviations are in force.
         ends = (datetime.combine(day, clock, self._market) for clock in (time.min, time.max))
         offsets = {moment.utcoffset() for moment in ends}
@@ -271,23 +270,6 @@ class ClockTimes:
             text = f"{self._market} does not keep {quoted(name)} on {day}, so such times are "
             self._options.summary.warn(f"{text}converted from {own}")
         return own
-
-    def _advised(self, error: _UnknownZone | _NotATime) -> FileError:
-        """An error with the first setting, if any, that makes all the times readable."""
-        settings: Iterable[tuple[str, dict[str, Any]]]
-        if isinstance(error, _UnknownZone):
-            settings = zone_settings(
-                error.name, error.year, error.column, self._table, self._market
-            )
-            otherwise = 'write offsets such as "+05:00" in its place, and set timezone'
-        else:
-            settings = layout_settings(error.text)
-            otherwise = "write the times like that, or state their strptime layout in time_format"
-        for condition, setting in settings:
-            if self._is_readable_with(setting):
-                text = f"{error.message}; {condition}"
-                return OptionNeeded(text, error.line, error.column, **setting)
-        return FileError(f"{error.message}; {otherwise}", error.line, error.column, Remedy.STATED)
 
     def _is_readable_with(self, setting: dict[str, Any]) -> bool:
         """Whether every row's time can be read with a further option."""
@@ -305,22 +287,3 @@ class ClockTimes:
             except FileError:
                 return False
         return True
-
-
-class _UnknownZone(FileError):
-    """A cell names a zone that is neither unique in the world nor the market's own."""
-
-    def __init__(self, name: str, cell: Entry, year: int) -> None:
-        text = f"the time zone {quoted(name)} is unknown or ambiguous"
-        super().__init__(text, cell.line, cell.column, Remedy.STATED)
-        self.name: Final = name
-        self.year: Final = year
-
-
-class _NotATime(FileError):
-    """A cell has no known layout of a time."""
-
-    def __init__(self, text: str, cell: Entry) -> None:
-        wanted = f"expected a time like 09:30:00 or 2026-01-05T09:30:00Z, got {quoted(text)}"
-        super().__init__(wanted, cell.line, cell.column)
-        self.text: Final = text[:MAX_TEXT]

@@ -1,17 +1,17 @@
-"""Lists the options that may make a log's times readable, each with the condition for using it.
-
-``ClockTimes`` tries them on the file, and proposes only one that works.
-"""
+"""The errors in a log's times, and the settings that are tried before one is proposed."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from datetime import tzinfo
 from itertools import product
 from typing import Any, Final
 
+from scenarios.errors import quoted
 from scenarios.files.logs.zones import zones_called
-from scenarios.files.records import Table
+from scenarios.files.options import OptionNeeded
+from scenarios.files.records import Entry, Table
+from scenarios.files.sheets import MAX_TEXT, FileError, Remedy
 
 Settings = Iterator[tuple[str, dict[str, Any]]]
 
@@ -23,7 +23,46 @@ _CLOCKS: Final = ("%H:%M:%S", "%H:%M", "%H:%M:%S.%f", "%I:%M:%S %p", "%I:%M %p")
 _OTHER_CLOCKS: Final = ("%H.%M.%S", "%H.%M", "%H.%M.%S.%f", "%H-%M-%S", "%H%M", "%H%M%S")
 
 
-def layout_settings(text: str) -> Settings:
+class UnknownZone(FileError):
+    """A cell names a zone that is neither unique in the world nor the market's own."""
+
+    def __init__(self, name: str, cell: Entry, year: int) -> None:
+        text = f"the time zone {quoted(name)} is unknown or ambiguous"
+        super().__init__(text, cell.line, cell.column, Remedy.STATED)
+        self.name: Final = name
+        self.year: Final = year
+
+
+class NotATime(FileError):
+    """A cell has no known layout of a time."""
+
+    def __init__(self, text: str, cell: Entry) -> None:
+        wanted = f"expected a time like 09:30:00 or 2026-01-05T09:30:00Z, got {quoted(text)}"
+        super().__init__(wanted, cell.line, cell.column)
+        self.text: Final = text[:MAX_TEXT]
+
+
+def advised(
+    error: UnknownZone | NotATime,
+    table: Table,
+    market: tzinfo | None,
+    works: Callable[[dict[str, Any]], bool],
+) -> FileError:
+    """An error with the first setting that ``works`` for all the table's times, if there is one."""
+    if isinstance(error, UnknownZone):
+        settings = _zone_settings(error.name, error.year, error.column, table, market)
+        otherwise = 'write offsets such as "+05:00" in its place, and set timezone'
+    else:
+        settings = _layout_settings(error.text)
+        otherwise = "write the times like that, or state their strptime layout in time_format"
+    for condition, setting in settings:
+        if works(setting):
+            text = f"{error.message}; {condition}"
+            return OptionNeeded(text, error.line, error.column, **setting)
+    return FileError(f"{error.message}; {otherwise}", error.line, error.column, Remedy.STATED)
+
+
+def _layout_settings(text: str) -> Settings:
     """The formats that a column may have whose first time, ``text``, is not understood."""
     digits = text.partition(".")[0]
     if digits.isdigit() and len(digits) > 4:
@@ -34,7 +73,7 @@ def layout_settings(text: str) -> Settings:
         yield f"if it is {layout}", {"time_format": layout}
 
 
-def zone_settings(
+def _zone_settings(
     name: str, year: int, column: int, table: Table, market: tzinfo | None
 ) -> Settings:
     """The options for a log with the unknown zone ``name`` in a ``column``, counted from 1."""
