@@ -88,6 +88,7 @@ def _of_run(run: str) -> Iterator[_Source]:
     folder = run_folder.find(run)
     with without_users_code():
         scenario = load_recorded(folder)
+    _warn_of_fork(folder)
     if (stored := folder / run_folder.GENESIS).is_file():  # a successor's isn't its scenario's
         yield _Source(folder, folder / run_folder.CHAIN, lambda: _read_genesis(stored))
         return
@@ -100,6 +101,24 @@ def _of_run(run: str) -> Iterator[_Source]:
     if database is None:
         output.note(f"The export is empty, because {NO_LEDGER}.")
     yield _Source(folder, database, genesis)
+
+
+def _warn_of_fork(folder: Path) -> None:
+    """A run's database has one block for each height, even if the validators hold several."""
+    from chainsim.results.fork.wording import headline, scope
+    from chainsim.results.summary import from_json
+
+    try:
+        summary = from_json((folder / run_folder.SUMMARY).read_bytes())
+    except (OSError, ValueError):  # the ledger can be exported without a summary
+        return
+    if fork := summary.fork:
+        output.note(
+            f"{headline(fork)}. The export shows it {scope(fork)}; validators may hold other "
+            "balances."
+        )
+    elif summary.has_unrecorded_fork:
+        output.note("the ledger forked, so validators may hold other balances than the export")
 
 
 def _read_genesis(path: Path) -> Genesis:

@@ -18,7 +18,7 @@ from chainsim.stress_testing.findings import opening
 from chainsim.stress_testing.findings.analysis import Analysis
 from chainsim.stress_testing.findings.notes import notes
 from chainsim.stress_testing.findings.statements import statements
-from chainsim.stress_testing.findings.verdicts import losses_without_outage
+from chainsim.stress_testing.findings.verdicts import losses_without_outage, verdict_on
 from chainsim.stress_testing.findings.wording import Wording, wordings
 from chainsim.stress_testing.page.grid import Grid
 from chainsim.stress_testing.page.method import limits
@@ -87,15 +87,15 @@ def show_provisional(analysis: Analysis, page: Path) -> None:
 def _show_remedies(console: Console, analysis: Analysis, wording: Wording) -> None:
     reference, *remedies = analysis.findings.remedies
     is_brief = len(remedies) > 1  # only the page has room for the figures of several settings
-    verdicts = opening.verdicts(analysis.findings, wording.money, is_brief=is_brief)
-    for remedy, (verdict, reasons) in zip(remedies, verdicts, strict=True):
+    for remedy in remedies:
         hold_up, failure = wording.worst_cases(remedy)
-        worst = f"The largest hold-up is then {hold_up}, and the largest failure {failure}."
+        worst = f"the largest hold-up is then {hold_up}, and the largest failure {failure}"
         if is_brief:
             worst = ""
-        console.print(
-            Text.assemble((verdict, "bold"), " ", " ".join(filter(None, (reasons, worst))))
+        verdict, reasons = verdict_on(
+            remedy.setting, reference.setting, wording.money, is_brief=is_brief, results=worst
         )
+        console.print(Text.assemble((verdict, "bold"), " ", reasons))
     settings = [remedy.setting for remedy in (reference, *remedies)]
     console.print(" ".join(losses_without_outage(settings, wording.money)))
 

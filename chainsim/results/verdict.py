@@ -222,7 +222,9 @@ def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:
     """A phrase for each concern of a run's outcome other than money, the most serious first."""
     service, work = run.service, run.transactions
     for concern in outcome_of(run).concerns:
-        if concern == "outage":
+        if concern == "diverged":
+            yield from _coming_stop(run)
+        elif concern == "outage":
             worst = service.worst_outage(LONG_OUTAGE_US)
             assert worst is not None
             since = run.clock.at(worst.from_us) + while_closed(service, worst)
@@ -247,6 +249,17 @@ def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:
             yield from without_effect(idle_faults(run), MAX_REASONS)
         elif concern == "stuck":
             yield Phrase(concern, "not every honest validator decided a new index after the steps")
+
+
+def _coming_stop(run: RunResult | RunSummary) -> Iterator[Phrase]:
+    """Warns if a run ended in service only because its window of blocks was not full yet."""
+    signers = run.fork and run.fork.too_few_signers
+    if signers and not any(it.state == "no-quorum" for it in run.service.periods[-1:]):
+        why = (
+            f" once its window of blocks is full: {plural(signers.able, 'validator')} can sign a "
+            f"correct checkpoint, but a stable one needs {signers.needed}"
+        )
+        yield Phrase("diverged", "the chain will stop", why)
 
 
 def while_closed(service: Service, outage: Outage) -> str:

@@ -135,7 +135,7 @@ def _transactions(summary: RunSummary, gap: str) -> Iterator[str]:
     others = {"refused": work.failed, "repeated": work.repeats, "open": work.open}
     others["without a result"] = sum(work.without_result.values())
     counts = (f"{count:,} {name}" for name, count in others.items() if count)
-    yield gap.join((f"{work.submitted:,} submitted", f"{work.final:,} final", *counts))
+    yield gap.join((work.total, f"{work.final:,} final", *counts))
 
 
 def _changes(summary: RunSummary) -> list[str]:

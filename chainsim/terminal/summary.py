@@ -95,7 +95,8 @@ def _sections(summary: RunSummary, options: ConsoleOptions) -> Iterable[Renderab
         both = baseline_table(summary.beside, summary.throughput_ratio, known(summary.protocol))
         yield section("Compared with the same run without faults", both)
         if changes := summary.beside.changes:
-            yield section("What the faults changed", Group(*change_lists(changes, summary.clock)))
+            title = "What the faults changed" + (f" {scope(summary.fork)}" if summary.fork else "")
+            yield section(title, Group(*change_lists(changes, summary.clock)))
     if summary.watchers:
         yield section("Light observers", _watchers(summary.watchers, marks))
     yield from auction_sections(summary.settlement.auctions, marks.good, marks.bad)
@@ -286,7 +287,7 @@ def _traffic(summary: RunSummary, marks: Marks) -> Table:
     )
     table.add_row("by type", _counts(sent.by_type, first=protocol.course))
     work = summary.transactions
-    counts = f"{work.submitted:,} submitted{gap}{work.final:,} final{gap}{work.failed:,} refused"
+    counts = f"{work.total}{gap}{work.final:,} final{gap}{work.failed:,} refused"
     counts += f"{gap}{plural(work.repeats, 'repeat')}" if work.repeats else ""
     counts += f"{gap}{work.open:,} open" if work.open else ""
     table.add_row("transactions", counts)

@@ -6,6 +6,7 @@ import chainsim
 from chainsim.dashboard.app import App
 from chainsim.results.story.facts import story_of
 from chainsim.runs.build import build
+from chainsim.stress_testing.findings.verdicts import verdict_on
 from chainsim.stress_testing.outages.targets import selectors_of
 from scenarios.loader import ScenarioErrors, load_text, resolved_toml
 from tests.simulation.two_sites import SECOND, failed_checks, fault, run, scenario
@@ -128,7 +129,11 @@ def test_stress_hits_the_standbys_of_an_owner_and_the_software_but_not_of_a_city
     )
     findings = test.findings
     assert (findings.scope.institutions, findings.scope.has_software) == (1, True)
-    assert findings.remedies[1].setting.favours_redundancy
+    before, after = (remedy.setting for remedy in findings.remedies)
+    _, reasons = verdict_on(after, before, test.rows[0].money, results="less is held up")
+    assert reasons.endswith(
+        "Less is held up. Standby sites and more validators don't help if the software fails."
+    )
     halts = {}
     for row, command in zip(test.rows, test.table["command"], strict=True):
         target = row.point[0].partition("=")[2]

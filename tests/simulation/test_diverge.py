@@ -11,6 +11,7 @@ from chainsim.api.loading import load
 from chainsim.dashboard.app import App
 from chainsim.results.story.facts import story_of
 from chainsim.results.story.wording import sentences_of
+from chainsim.results.verdict import headline
 from chainsim.runs.build import build
 from chainsim.trace.records import DISPUTING
 from nodes.ledger.records import Balance
@@ -64,9 +65,48 @@ def test_too_many_diverged_validators_stall_the_chain_at_the_end_of_the_window(p
     assert outage.periods[-1].reason.nodes == nodes
     assert set(outage.periods[-1].reason.states) == {DISPUTING}
     assert "too few validators agreed to make one stable" in story(summary)
+    assert "will stop" not in story(summary)
     assert summary.first_violation.stall.cause == "diverged"
+    work = summary.transactions
+    assert work.total.startswith(f"{work.final + work.open} ")
     (balance,) = summary.fork.differences.balances
     assert len(set(balance.amounts)) == summary.fork.ledgers == min(4, len(nodes) + 1)
+
+
+FIVE_PAYMENTS = [{"kind": "transfers", "rate": "2/s", "start": "0.5s", "stop": "3s"}]
+DOWN = {"kind": "crash", "node": "v3", "at": "0s"}
+
+
+@pytest.mark.parametrize(
+    ("protocol", "nodes", "faults", "able"),
+    [
+        ("qbft", ["v0", "v1", "v2"], [], 1),
+        ("pbft", ["v1"], [DOWN], 2),
+        ("pbft", ["v1"], [], None),
+        ("raft", ["v1", "v2", "v3"], [], None),
+    ],
+)
+def test_run_that_ends_before_the_window_is_full_warns_if_too_few_can_sign_a_checkpoint(
+    protocol, nodes, faults, able
+):
+    tables = market(protocol, nodes, *faults, workload=FIVE_PAYMENTS, duration="5s")
+    summary = chainsim.run(tables | {"expect": {"beside": "undisturbed"}}).summary
+    text, signers = story(summary), summary.fork.too_few_signers
+    assert failed(summary) == []
+    assert (signers.able if signers else None) == able
+    assert ("the chain will stop" in text) == (able is not None)
+    assert ("the chain will stop" in " ".join(headline(summary))) == (able is not None)
+    assert "made no settlement fail" in text
+    assert "balances are the same" not in text
+    assert ("also miscalculated, and never noticed" in text) == (len(nodes) == 3)
+
+
+def test_export_of_different_ledgers_names_the_branch_that_it_shows(tmp_path, capsys):
+    tables = market("raft", workload=FIVE_PAYMENTS, duration="5s")
+    summary = chainsim.run(tables, out=tmp_path).summary
+    assert cli("export", summary.run_dir, "--format", "csv") == 0
+    (branch,) = summary.fork.measured
+    assert f"The export shows it on branch {branch};" in " ".join(capsys.readouterr().err.split())
 
 
 def test_raft_never_notices_even_after_a_restart_and_the_run_warns_of_different_ledgers():

@@ -131,6 +131,7 @@ def test_no_extension_is_enough_for_an_outage_past_midnight() -> None:
 def test_needed_extension_is_unknown_if_the_run_ends_in_the_outage(nodes) -> None:
     extension = run([log(day=30)], [crash("30T11:00", "", nodes)], end="30T17:00").money.extension
     assert (extension.kind, extension.needed_us) == ("unknown", None)
+    assert describe(extension).startswith("no extension up to the end of the run would have saved")
 
 
 def test_run_that_ends_during_the_extension_does_not_hide_an_unpaid_payment() -> None:

@@ -6,13 +6,14 @@ from collections.abc import Iterator
 from string import ascii_uppercase
 from typing import Final
 
+from msgspec import UNSET, UnsetType
 from msgspec.structs import replace
 
 from chainsim.checks import CheckSuite
 from chainsim.results.fork.differences import differences_of
 from chainsim.results.fork.divergences import Divergences
 from chainsim.results.fork.tree import BlockTree, Hashes, fitting
-from chainsim.results.fork.values import Branch, Fork
+from chainsim.results.fork.values import Branch, Fork, Signers
 from chainsim.results.misbehaviour.logs import Logs
 from chainsim.results.summary import MisbehaviourLine
 from chainsim.trace.recorder import Recorder
@@ -60,7 +61,25 @@ class ForkFinder:
         correct = (
             it for it in fork.branches if self._divergences.tips.keys().isdisjoint(it.validators)
         )
-        return replace(fork, inquiry="diverged", measured=tuple(it.name for it in correct))
+        measured = tuple(it.name for it in correct)
+        return replace(fork, inquiry="diverged", measured=measured, too_few_signers=self._too_few())
+
+    def _too_few(self) -> Signers | UnsetType:
+        """Counts the signers of a correct checkpoint, if they are no quorum. No two diverged
+        validators sign the same checkpoint, and one that has noticed its error signs none."""
+        cluster, divergences = self._suite.cluster, self._divergences
+        if cluster.context.protocol.opaque:  # Raft's validators don't compare their states
+            return UNSET
+        committee = cluster.connectivity.committee
+        muted = {it.node for it in divergences.lines.values() if it.noticed_us is not None}
+        able = cluster.connectivity.running.intersection(committee.ids) - {
+            *divergences.tips,
+            *muted,
+        }
+        # A validator that is a quorum by itself makes even a wrong checkpoint stable.
+        if committee.quorum == 1 or len(able) >= committee.quorum:
+            return UNSET
+        return Signers(len(able), committee.quorum)
 
     def _fork_in(self, tree: BlockTree, split: int) -> Fork:
         chains = tree.branches(split)

@@ -56,6 +56,13 @@ class Differences(msgspec.Struct, frozen=True, kw_only=True):
     units: Units
 
 
+class Signers(msgspec.Struct, frozen=True):
+    """The running validators that can sign a correct checkpoint, and the quorum that it needs."""
+
+    able: int
+    needed: int
+
+
 class Fork(msgspec.Struct, frozen=True, kw_only=True):
     """Honest validators executed different blocks at ``height``, the second at ``at_us``."""
 
@@ -78,6 +85,8 @@ class Fork(msgspec.Struct, frozen=True, kw_only=True):
     """The validators that provably caused the fork, as ``chainsim forensics`` names them."""
     proofs: tuple[MisbehaviourLine, ...]
     """The proofs against the culprits; they name no file unless the run was saved."""
+    too_few_signers: Signers | msgspec.UnsetType = msgspec.UNSET
+    """Set only if divergences leave too few validators to make a further checkpoint stable."""
 
     @property
     def ledgers(self) -> int:

@@ -75,7 +75,8 @@ def _needed(extension: Extension, failed: int) -> str:
     if extension.kind == "needed":
         return f"an extension of {length} would have been needed"
     if extension.kind == "unknown":
-        return "the run ended too early to tell what extension would have been needed"
+        # A longer run need not tell more: the chain may have stopped for good.
+        return "no extension up to the end of the run would have saved all that missed the close"
     if extension.settled:
         return (
             f"{extension.settled:,} of the {rows} needed an extension of {length}, and no "

@@ -99,7 +99,7 @@ def added_by_faults(story: Story) -> Iterator[str]:
             yield "by the end of the run, the faults had made no settlement miss its deadline"
         else:
             yield "the faults made no settlement fail or miss its deadline"
-        if not story.changed:
+        if not story.changed and not story.fork:  # only one of a fork's ledgers was compared
             yield "all final balances are the same as without them"
     if not money.details.count("unsold"):
         yield wording.missed_bids(money)

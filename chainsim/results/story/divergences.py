@@ -35,7 +35,11 @@ def divergence_clauses(summary: RunSummary, names: Names) -> Iterator[tuple[int,
     if rest := lines[MAX_DIVERGENCES:]:
         noticed = sum(line.noticed_us is not None for line in rest)
         who = names.of(line.node for line in rest)
-        yield rest[0].at_us, f"{who} also miscalculated, of which {noticed or 'none'} noticed"
+        if rest[1:]:
+            end = f"{noticed or 'none'} of them noticed"
+        else:
+            end = "noticed its error" if noticed else "never noticed"
+        yield rest[0].at_us, f"{who} also miscalculated, and {end}"
 
 
 def disputed_checkpoints(outage: Outage | None, names: Names) -> Iterator[str]:

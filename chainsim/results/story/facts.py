@@ -27,6 +27,7 @@ from chainsim.results.story.recovery import Recovery, interruptions, recovery_of
 from chainsim.results.story.setbacks import named_setbacks
 from chainsim.results.story.sites import cut_off_by, entry_failures, moves, spared_standbys
 from chainsim.results.summary import RunSummary
+from chainsim.results.verdict import concerns
 from chainsim.text.prose import first_few
 from scenarios.schema import Scenario
 
@@ -82,6 +83,8 @@ class Story(msgspec.Struct, frozen=True, kw_only=True):
     """The start of the longest outage, if ``faults`` goes on to times after its end."""
     hint: str = ""
     """Advice on a setting whose default may flatter the result."""
+    coming_stop: str = ""
+    """The warning that divergences will stop a chain that still ran at the end."""
 
 
 def story_of(
@@ -156,6 +159,7 @@ def story_of(
         caveats=tuple(caveats(summary, outcome)),
         fork=_fork(summary, names),
         hint=spared_standbys(summary, scenario),
+        coming_stop=next((it.long for it in concerns(summary) if it.topic == "diverged"), ""),
     )
 
 

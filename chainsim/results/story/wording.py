@@ -96,7 +96,9 @@ def _service(story: Story) -> Iterator[str]:
     elif not recovery.is_observed:
         yield "availability is unknown"
     elif not story.outcome.violated:
-        yield "the network kept serving"
+        yield "the network kept serving" + (" until the run ended" if story.coming_stop else "")
+    if story.coming_stop:
+        yield f"without a repair, {story.coming_stop}"
     is_told = recovery.is_only_failover and recovery.outages == recovery.leader_changes
     if recovery.leader_changes and not is_told and not recovery.has_real_days:
         if recovery.leader_calls > recovery.leader_changes:

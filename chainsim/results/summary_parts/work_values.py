@@ -38,6 +38,16 @@ class Transactions(msgspec.Struct, frozen=True, kw_only=True):
     """Open requests that still wait for an earlier step of the plan."""
 
     @property
+    def total(self) -> str:
+        """The number that the outcomes add up to, as text. They include requests never sent."""
+        submitted = f"{self.submitted:,} submitted"
+        return (
+            f"{self.offered:,} offered ({submitted})"
+            if self.offered > self.submitted
+            else submitted
+        )
+
+    @property
     def dropped(self) -> int:
         """The requests that their clients gave up, and that are in no block."""
         return sum(self.without_result.values()) - (self.executed_without_result or 0)

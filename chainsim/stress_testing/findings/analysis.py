@@ -62,15 +62,19 @@ class Analysis:
         self._has_seeds: Final = has_seeds and not ranking.background.has_equal_seeds
         self._names_remedy: Final = len({ranking.outage(row).remedy for row in self.rows}) > 1
         self._scope: Final = self._scope_of(self.rows)
-        halts = sorted(self.rows, key=lambda row: -whole_minutes(row.halt_us))
-        halting = (self._target(row) for row in halts if row.halt_us >= HALT_US)
+        halts_us: dict[str, int] = {}
+        for row in sorted(self.rows, key=lambda row: -whole_minutes(row.halt_us)):
+            if row.halt_us >= HALT_US:
+                target = self._target(row)
+                halts_us[target] = max(row.halt_us, halts_us.get(target, 0))
         has_money = any(row.money.totals for row in self.rows)
         self.findings: Final = Findings(
             ranked_by=ranking.figure,
             is_complete=ranking.is_complete,
             scope=self._scope,
             without_outage=without_outage(ranking, self.rows) if has_money else (),
-            halted_by=tuple(dict.fromkeys(halting)),
+            halted_by=tuple(halts_us),
+            halts_us=tuple(halts_us.values()),
             longest_halt_us=max(row.halt_us for row in self.rows),
             sections=tuple(map(self._section, ranking.assets[:MAX_ASSETS])),
             remedies=tuple(self._remedies()),

@@ -104,12 +104,10 @@ def _settled_without_outage(findings: Findings, money: Money) -> str:
     return f"Without an outage, everything settles on time: {total}."
 
 
-def verdicts(
-    findings: Findings, money: Money, *, is_brief: bool = False
-) -> Iterator[tuple[str, str]]:
+def verdicts(findings: Findings, money: Money) -> Iterator[tuple[str, str]]:
     """Yield the verdict on each remedy, and its reasons."""
     for remedy in findings.remedies[1:]:
-        yield verdict_on(remedy.setting, findings.remedies[0].setting, money, is_brief=is_brief)
+        yield verdict_on(remedy.setting, findings.remedies[0].setting, money)
 
 
 def best_remedy(settings: Sequence[Setting], money: Money) -> str:

@@ -18,7 +18,7 @@ from chainsim.stress_testing.findings.remedies import HALT_US
 from chainsim.stress_testing.findings.values import LargestHoldUp, Outage
 from chainsim.text.prose import first_few, listed
 from chainsim.text.quantities import long_duration, plural
-from nodes.ledger.codes import E_FREE_BAL, E_FUNDS
+from nodes.ledger.codes import E_DEADLINE, E_FREE_BAL, E_FUNDS
 
 MAX_NAMES: Final = 2
 """The number of banks or targets that a finding names. More are counted, and listed later."""
@@ -82,11 +82,15 @@ def _absence_behind(setback: Setback, *, is_brief: bool) -> str:
 
 
 def _outage_behind(setback: Setback) -> str:
-    """Link a lack of cash to the outage, since the ledger's reason alone would blame the payer.
-    A setback records only its root cause, so the receipt that the payer missed is not named."""
-    if not _lacked_cash(setback):
+    """Link a lack of cash or a late instruction to the outage, since the ledger's reason alone
+    would blame the payer. A setback records only its root cause, so the receipt that the payer
+    missed is not named."""
+    cause = setback.cause
+    is_halt = cause is not None and cause.kind == "outage"
+    is_late = setback.code == E_DEADLINE or setback.ground == "not-received"
+    if not _lacked_cash(setback) and not (is_late and is_halt):
         return ""
-    if setback.cause is None or setback.cause.kind != "outage":
+    if not is_halt:
         return "it does not fail without the outage"
     payer = "payer" if setback.payers.count == 1 else "payers"
     return f"it does not fail without the outage, so the cause is the halt and not the {payer}"

@@ -14,6 +14,7 @@ from chainsim.stress_testing.findings.values import LargestHoldUp, Outage
 from chainsim.stress_testing.findings.wording import Wording
 from chainsim.stress_testing.outages.variants import MINUTE_US
 from chainsim.stress_testing.ranking import HELD_UP
+from chainsim.stress_testing.selection import whole_minutes
 from chainsim.text.prose import listed, sentences
 from chainsim.text.quantities import long_duration, plural
 
@@ -155,14 +156,31 @@ def _other_halts(wording: Wording) -> Iterator[Statement]:
     """A halt is never left to the later sheets, however little it holds up."""
     if not _has_other_halts(wording):
         return
-    names = wording.findings.halted_by
-    length = long_duration(wording.findings.longest_halt_us)
-    named = f"an outage of {' or '.join(names)} stops all settlement"
-    if len(names) <= reasons.MAX_NAMES:
-        yield Statement("Longest halt", length, summary=named)
-    else:
-        counted = f"outages of {len(names):,} targets stop all settlement"
-        yield Statement("Longest halt", length, summary=counted, details=(named,))
+    findings = wording.findings
+    halts_us = dict(zip(findings.halted_by, findings.halts_us, strict=True))
+    minutes = whole_minutes(findings.longest_halt_us)
+    longest = [name for name, us in halts_us.items() if whole_minutes(us) == minutes]
+    groups = [(longest, "all settlement")]
+    # A standby site shortens a halt, so the heading's length may not be true of every target.
+    if shorter := [name for name in halts_us if name not in longest]:
+        length = long_duration(max(halts_us[name] for name in shorter))
+        groups.append(
+            (shorter, f"all settlement for {'up to' if shorter[1:] else 'only'} {length}")
+        )
+    clauses, details = [], []
+    for names, what in groups:
+        clause = f"an outage of {' or '.join(names)} stops {what}"
+        if len(names) > reasons.MAX_NAMES:
+            details.append(clause)
+            clause = f"outages of {len(names):,} targets stop {what}"
+        clauses.append(clause)
+    yield Statement(
+        "Longest halt",
+        long_duration(findings.longest_halt_us),
+        summary=clauses[0],
+        remark=clauses[1] if shorter else "",
+        details=tuple(details),
+    )
 
 
 def _failure(wording: Wording) -> Statement:

@@ -185,3 +185,5 @@ class Findings(msgspec.Struct, frozen=True, kw_only=True):
     """The compared settings, beginning with the reference; empty if there is only one."""
     queued_without_outage: tuple[Queued, ...] = ()
     """The value that waits for cash on a day without an outage, as the mean over the samples."""
+    halts_us: tuple[int, ...] = ()
+    """The longest halt of each target in ``halted_by``."""

@@ -26,17 +26,20 @@ _EFFECTIVE: Final = ("helps", "worse", "trade-off")
 
 
 def verdict_on(
-    setting: Setting, first: Setting, money: Money, *, is_brief: bool = False
+    setting: Setting, first: Setting, money: Money, *, is_brief: bool = False, results: str = ""
 ) -> tuple[str, str]:
     """A sentence with the verdict on a setting, and those with its reasons. ``money`` is that of
-    any run, and formats the amounts. Brief reasons keep the warnings, but not the averages."""
+    any run, and formats the amounts. Brief reasons keep the warnings, but not the averages.
+    ``results`` is a further clause on the tested outages."""
     judgement = setting.judgement
     assert judgement is not None
     verdict, *reasons = remedy.clauses(judgement, money.spoken, setting.change)
     if setting.is_interrupted:
-        return sentences([verdict]), "The test was interrupted, and a verdict needs all its runs."
+        return sentences([verdict]), sentences(
+            ["the test was interrupted, and a verdict needs all its runs", results]
+        )
     if not setting.outages:
-        return sentences([verdict]), "The settings have no start in common."
+        return sentences([verdict]), sentences(["the settings have no start in common", results])
 
     has_effect = judgement.verdict in _EFFECTIVE
     normal_day, in_outages = setting.on_normal_day, setting.in_outages
@@ -64,14 +67,14 @@ def verdict_on(
     if has_effect and judgement.improved and not is_brief:
         reasons += _caveat(min(judgement.improved, key=_importance))
     reasons += _halts(first, setting)
-    if setting.favours_redundancy:
-        reasons.append("standby sites and more validators don't help if the software fails")
     # An average can hide that one outage has become worse, and it doesn't say which.
     if rise := setting.largest_rise:
         outage = " from ".join(filter(None, (rise.target, rise.start)))
         amount = money.spoken(rise.value, rise.asset)
         reasons.append(f"an outage of {outage} now leaves {amount} more unsettled")
-    reasons += _other_business(first, setting, money)
+    reasons += [*_other_business(first, setting, money), results]
+    if setting.favours_redundancy:  # last, or else a figure would read as one for the software
+        reasons.append("standby sites and more validators don't help if the software fails")
     return sentences([verdict, _lost_safety(first, setting)]), sentences(reasons)
 
 

@@ -228,6 +228,14 @@ def test_a_payer_that_lacks_cash_because_of_a_halt_is_not_blamed(stress):
     ) in sheet
 
 
+def test_a_payer_whose_instruction_a_halt_made_late_is_not_blamed(stress):
+    _, day = log(("11:00:00", "alder", "birch", 300, "11:45:00"))
+    _, sheet = stress(day, targets=["city:north"])
+    assert (
+        "after the deadline; it does not fail without the outage, so the cause is the halt" in sheet
+    )
+
+
 def test_a_small_gain_in_delay_shows_in_the_table_and_is_not_exact_if_something_fails(stress):
     _, day = log(
         ("10:30:00", "alder", "birch", 200, "10:45:00"),

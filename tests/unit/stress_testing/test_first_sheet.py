@@ -131,6 +131,16 @@ def test_a_halt_that_a_standby_site_ends_also_names_the_bank_that_waits_for_long
 
 
 @pytest.mark.slow
+def test_the_longest_halt_is_not_ascribed_to_a_city_whose_standby_site_ends_its_halt_sooner(stress):
+    sites = "validators[3].city=cali", f"validators[3].standby={STANDBY}"
+    sheet = text_of(stress(*sites, targets=["city:cali", "software"])[0])
+    assert (
+        "2 h An outage of the validators' software stops all settlement. "
+        "An outage of Cali stops all settlement for only 5 min."
+    ) in sheet
+
+
+@pytest.mark.slow
 def test_a_standby_site_as_a_remedy_is_described_in_words(stress):
     vary = {"genesis.parties[0].standby": ["none", {"city": "pasto", "after": "5m"}]}
     sheet = text_of(stress(targets=["city:bogota"], vary=vary)[0])
