@@ -1,10 +1,4 @@
-"""Reads amounts of money and face values, with their units.
-
-The scale and the currency are each taken from the first place that states one: the cell, a unit
-column, the scenario's ``units``, the header, a title or note, a workbook's number format. If none
-does, an amount is in major units of the default currency. Places that contradict each other are
-refused.
-"""
+"""Converts cells to amounts of money and face values, in the units that ``amount_units`` finds."""
 
 from __future__ import annotations
 
@@ -12,36 +6,24 @@ import re
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from decimal import ROUND_DOWN, ROUND_HALF_EVEN, ROUND_HALF_UP, Decimal
-from functools import lru_cache
-from math import prod
 from typing import Final
 
 from nodes.ledger.currencies import OUNCES
 from nodes.ledger.records import MAX_AMOUNT
 from scenarios.errors import quoted
 from scenarios.files.extent import DIVISION
-from scenarios.files.formats import plain_sign, stray_symbol
-from scenarios.files.locales.cldr import Codes, is_sign
-from scenarios.files.number_formats import are_alike, format_text, format_unit, has_debits
+from scenarios.files.formats import plain_sign
+from scenarios.files.number_formats import format_text
 from scenarios.files.options import OptionNeeded, Reading
+from scenarios.files.quantities.amount_units import PLURALS, asset_and_scale
 from scenarios.files.quantities.money_words import (
     MINOR,
     MONEY,
-    SCALES,
-    MoneyUnit,
     is_unit,
-    suggested_scale,
     titles,
-    unit_of,
 )
-from scenarios.files.quantities.shared_signs import (
-    currency_of_amount,
-    doubt_scale_or_sign,
-    foreign_currency,
-)
-from scenarios.files.quantities.title_units import title_currency, title_scale
 from scenarios.files.records import NIL, Column, Entry, Record, Table
-from scenarios.files.sheets import FileError, Remedy, words
+from scenarios.files.sheets import FileError, words
 from scenarios.syntax.minor_units import from_minor
 from scenarios.units import (
     CURRENCIES,
@@ -61,13 +43,6 @@ FACE_VALUE: Final = (
 )  # fmt: skip
 UNIT_COLUMN: Final = Column("unit", ("unit", "scale", "multiplier"), required=False, fits=is_unit)
 
-_NO_UNIT: Final = MoneyUnit()
-_SCALE_NAMES: Final = {
-    MINOR: "minor units", 1: "major units", 10**3: "thousands", 10**5: "lakhs", 10**6: "millions",
-    10**7: "crores", 10**9: "billions", 10**12: "trillions",
-}  # fmt: skip
-_PLURALS: Final = {"amount": "amounts", "quantity": "quantities"}
-_NEUTRAL: Final = ("face", "value", "nominal", "par", "amount")
 ROUNDINGS: Final = {"half-even": ROUND_HALF_EVEN, "half-up": ROUND_HALF_UP, "down": ROUND_DOWN}
 
 
@@ -152,7 +127,7 @@ def _converted(
         asset, beside = asset or beside, ""
     in_column = asset
     asset = asset or next((it for it in options.units.get(key, "").split() if it in tokens), "")
-    asset, scale = _asset_and_scale(found, record, options, key, beside, asset, default)
+    asset, scale = asset_and_scale(found, record, options, key, beside, asset, default)
     currency = "PKR" if options.first_rules else currencies.get(asset)
     decimals = places_of(currency or asset, tokens, 0 if currency else FACE_PLACES)
     if not options.first_rules:
@@ -166,7 +141,7 @@ def _converted(
         options.earlier.add_cell(str(cell.value), number, words(beside), in_column, decimals)
     if options.implied_decimals:
         number = number.scaleb(-options.implied_decimals)
-        options.summary.note(f"{_PLURALS[key]} are divided by 10^{options.implied_decimals}")
+        options.summary.note(f"{PLURALS[key]} are divided by 10^{options.implied_decimals}")
     if number.scaleb(decimals) > MAX_AMOUNT and not options.implied_decimals:
         _refuse_undivided(cell)
     is_too_fine = number > 0 and not _is_whole(number, decimals)
@@ -197,141 +172,6 @@ def _doubt_point(found: Table, cell: Entry, options: Reading) -> None:
             options.doubt_unit(cause, 'for decimals write "."; if so', cell.line, decimal=",")
 
 
-def _asset_and_scale(
-    found: Table, record: Record, options: Reading, key: str, beside: str, asset: str, default: str
-) -> tuple[str, int | None]:
-    """Determine an amount's asset and scale (or None); ``beside`` is the unit in its cell."""
-    cell, currencies = record.cells[key], options.currencies
-    is_bare = not (beside or cell.format or "unit" in record.cells)
-    if is_bare and (settled := found.settled.get((key, asset, default))):
-        return settled
-    places = [_cell_unit(found, cell, key, beside, options), _row_unit(found, record)]
-    places += _column_units(found, key, options, is_divided=bool(DIVISION.search(cell.format)))
-    if "cr" in words(beside).split():
-        places[0] = _credit_or_crore(cell, key, places, options)
-    own = currencies.get(asset, asset if asset in CURRENCIES else "") if asset else ""
-    usual = default or currencies[""]
-    named = next((place.currency for place in places if place.currency), ())
-    if not own and (foreign := foreign_currency(found, key, beside, places, options)):
-        named = (foreign,)
-    named = next((it.currency for it in places if it.currency and {*it.currency} < {*named}), named)
-    if named and own and own not in named:
-        raise FileError(
-            f"the amount is in {named[0]}, but its row's currency is {own}", cell.line, cell.column
-        )
-    is_declined = "units" in options.units.get(key, "").split()
-    if not named and not is_declined:
-        named = title_currency(found, key, own, usual, asks=key not in options.units)
-    scale = next((place.scale for place in places if place.scale is not None), None)
-    scale = title_scale(found, key, options) if scale is None else scale
-    if cell.format and not is_declined:
-        shown = _format_unit(found, cell, key, (own,) if own else named, options)
-        named = named or shown.currency
-        if key not in options.units or places[2].scale is None:
-            scale = _stored_scale(cell, key, scale, shown.scale, options)
-    meant = asset or usual
-    if named and not asset:
-        meant = currency_of_amount(named, beside, key, default, options)
-    _note(options, key, scale, "" if named or own else meant)
-    if is_bare:
-        found.settled[key, asset, default] = meant, scale
-    return meant, scale
-
-
-def _cell_unit(found: Table, cell: Entry, key: str, beside: str, options: Reading) -> MoneyUnit:
-    """The unit written ``beside`` a number. An unknown word, such as "Tk.", may be a sign unless
-    every cell has it; only then can ``units`` say what it means."""
-    is_stated = bool(beside) and _is_fully_stated(key, options) and len(found.marks(key)) == 1
-    is_sign_or_scale = beside.lower() in SCALES and is_sign(beside, found.codes)  # K, the kyat
-    if is_stated and (is_sign_or_scale or not is_unit(beside)):
-        return _NO_UNIT
-    if is_sign_or_scale:
-        doubt_scale_or_sign(beside, key, options)
-    try:
-        return unit_of(beside, found.codes)
-    except ValueError as error:
-        if len(found.marks(key)) > 1:
-            raise FileError(str(error), cell.line, cell.column) from None
-        text = f"{error}; if it is neither a sign nor a scale, and the amounts are in this currency"
-        remedy = {key: f"{options.currencies['']} ones"}
-        raise OptionNeeded(text, cell.line, cell.column, units=remedy) from None
-
-
-def _is_fully_stated(key: str, options: Reading) -> bool:
-    """Whether ``units`` gives both the currency and the scale of a column."""
-    text = options.units.get(key, "")
-    return is_unit(text) and bool(unit_of(text).currency) and unit_of(text).scale is not None
-
-
-def _stored_scale(
-    cell: Entry, key: str, stated: int | None, suffix: int | None, options: Reading
-) -> int | None:
-    """The scale of a workbook's stored number. The scales that the file has ``stated``, and that
-    the number format shows as a ``suffix``, may describe a number that the format has divided."""
-    division = DIVISION.search(cell.format)
-    if division is None:
-        if stated is None and suffix and "cr" in words(cell.format).split():
-            cause = 'the number format shows "Cr", which is taken for crores'
-            options.doubt(cause, 'for credits write "ones"; if so', units={key: "crore"})
-        return suffix if stated is None else stated
-    if stated in (None, 1) or {stated, suffix or stated} == {1000 ** len(division[1])}:
-        options.summary.note("amounts are the stored numbers, which their format shows divided")
-        return 1
-    cause = "a number format divides the amounts, so the stated scale may not be that of the cells"
-    question = f'if the stored {cell.value} has no scale (else name it, like "thousand")'
-    options.doubt(cause, question, cell.line, units={key: "ones"})
-    return stated
-
-
-def _credit_or_crore(cell: Entry, key: str, places: list[MoneyUnit], options: Reading) -> MoneyUnit:
-    """The unit of a cell marked "CR", which may mean crores or, on a bank statement, a credit."""
-    if any(it.scale is not None for it in places[1:]):
-        return MoneyUnit(None, places[0].currency)
-    cause, question = '"cr" may mean crores or a credit', 'for crores write "crore"; for a credit'
-    if re.search(r"CR|[.,]\d\d(?!\d)", str(cell.value)):  # as in a statement
-        raise OptionNeeded(f"{cause}; {question}", cell.line, cell.column, units={key: "ones"})
-    options.doubt(f"{cause}, and is taken for crores", "if so", cell.line, units={key: "crore"})
-    return places[0]
-
-
-def _format_unit(
-    found: Table, cell: Entry, key: str, stated: tuple[str, ...], options: Reading
-) -> MoneyUnit:
-    """The unit in a cell's number format, unless it contradicts the ``stated`` currencies."""
-    if not isinstance(cell.value, Decimal):
-        return _NO_UNIT
-    codes = found.formats[cell.column]
-    try:
-        shown = format_unit(
-            cell.format,
-            cell.value,
-            has_credits=has_debits(codes),
-            currencies=found.codes.intersection(stated or found.codes),
-        )
-    except ValueError as error:
-        cause, text = f"the number format has an {error}", format_text(cell.format, cell.value)
-        if stated and f"[${text}" in cell.format:  # the format declares it to be a currency
-            return _NO_UNIT
-        if _is_fully_stated(key, options) and are_alike(codes) and not stray_symbol(text):
-            return _NO_UNIT
-        question = "if it is neither a sign nor a scale, and the amounts are in this currency"
-        remedy = {key: f"{stated[0] if stated else options.currencies['']} units"}
-        if is_by_row := "currency" in found.headers:
-            question, remedy = "if it is neither a sign nor a scale", {key: "units"}
-        marks_rows = not are_alike(codes) and (options.negative or not is_by_row)
-        if not stated or marks_rows or stray_symbol(text):
-            raise OptionNeeded(
-                f"{cause}; {question}", cell.line, cell.column, units=remedy
-            ) from None
-        options.doubt_unit(cause, question, cell.line, units=remedy)
-        return _NO_UNIT
-    if not (stated and shown.currency) or {*stated} & {*shown.currency}:
-        return shown
-    cause = f"amounts in {stated[0]} are formatted as {shown.currency[0]}"
-    options.doubt(cause, "if the format is wrong", cell.line, units={key: "units"})
-    return _NO_UNIT
-
-
 def readable_numbers(found: Table, cells: Iterable[Entry]) -> Iterator[Decimal]:
     """The numbers in ``cells``. Other cells are reported when their rows are converted."""
     for cell in cells:
@@ -352,73 +192,3 @@ def _is_whole(number: Decimal, decimals: int) -> bool:
     _, digits, exponent = number.as_tuple()
     excess = -int(exponent) - decimals
     return excess <= 0 or not any(digits[-excess:])
-
-
-def _note(options: Reading, key: str, scale: int | None, assumed: str) -> None:
-    summary, column = options.summary, _PLURALS[key]
-    if scale is None:
-        summary.note(f"default: {column} without a scale are in major units")
-    elif key == "quantity" and options.units.get(key, "").isdecimal():
-        summary.note(f"quantities count bonds of {scale:,}")
-    else:
-        summary.note(f"{column} are in {_SCALE_NAMES.get(scale) or f'units of {scale:,}'}")
-    if assumed:
-        summary.note(f"default: amounts without a currency are in {assumed}")
-
-
-def _parsed(text: str, codes: Codes) -> MoneyUnit:
-    try:
-        return unit_of(text, codes)
-    except ValueError as error:
-        raise FileError(str(error)) from None
-
-
-def _row_unit(found: Table, record: Record) -> MoneyUnit:
-    cell = record.cells.get("unit")
-    try:
-        return unit_of(str(cell.value), found.codes) if cell else _NO_UNIT
-    except ValueError as error:
-        assert cell is not None
-        text = f"{error}; if this column isn't the unit of the amounts"
-        ignore = [found.headers.get("unit", "unit")]
-        raise OptionNeeded(text, cell.line, cell.column, ignore=ignore) from None
-
-
-def _column_units(found: Table, key: str, options: Reading, *, is_divided: bool) -> list[MoneyUnit]:
-    """The units stated for a column: first by the options, then by its header."""
-    header, unit = found.headers.get(key, ""), found.units.get(key, "")
-    own, is_clear = _header_unit(header, found.codes)
-    is_credit = "cr" in words(header).split() and not own.currency  # or crores
-    if key not in options.units:
-        if is_credit:
-            cause = f'"{header}" may mean crores or credits, and is taken for crores'
-            options.doubt(cause, 'for credits write "ones"; if so', units={key: "crore"})
-        if not is_clear:
-            text = f'the unit in "{header}" is unclear; name the scale ("ones" for no scale)'
-            raise OptionNeeded(text, units={key: suggested_scale(header, "ones")})
-        return [_parsed(unit, found.codes)]
-    named = [it for it in options.units[key].split() if it not in options.decimals]
-    factors = [it for it in named if re.fullmatch("[1-9][0-9]{0,12}", it)]  # one bond's face value
-    stated = _parsed(" ".join(it for it in named if it not in factors), found.codes)
-    if factors:
-        stated = MoneyUnit(prod(map(int, factors)) * (stated.scale or 1), stated.currency)
-    other_scale = None not in (stated.scale, own.scale) and stated.scale != own.scale
-    other_currency = stated.currency and own.currency and not {*stated.currency} & {*own.currency}
-    if is_clear and ((other_scale and not (is_credit or is_divided)) or other_currency):
-        raise FileError(
-            f'the header "{header}" contradicts units.{key} = "{options.units[key]}"',
-            remedy=Remedy.OPTION,
-        )
-    return [stated, own]
-
-
-@lru_cache(maxsize=32)
-def _header_unit(header: str, codes: Codes) -> tuple[MoneyUnit, bool]:
-    """Parse the unit in a header; also return whether it is unambiguous."""
-    inside = words(" ".join(re.findall(r"[(\[](.*?)[)\]]", header))).split()
-    named = [word for word in words(header).split() if word not in _NEUTRAL]
-    doubts = (it in inside or re.fullmatch("10+", it) for it in named if it not in MONEY)
-    try:
-        return unit_of(" ".join(word for word in named if word in MONEY), codes), not any(doubts)
-    except ValueError:
-        return _NO_UNIT, False
