@@ -164,6 +164,8 @@ def load_text(
     read: list[FileSummary | str] = []
     unread, located = expand(document, folder or Path(), read.append, earlier)
     errors += unread
+    if not_text := setting.undecodable(document, settings):
+        raise ScenarioErrors(source, [*errors, *not_text])
     unify_cities(document)
     # Data files can add scripts that define series.
     notation = Notation(document, {} if stored else RawGenesis(document).series_places())

@@ -24,7 +24,6 @@ from scenarios.files.sums import (
 )
 from scenarios.files.totals import ANSWERS, STATISTIC
 from scenarios.short_lists import listed
-from scenarios.syntax.toml_writer import inline
 
 _PARTIES: Final = ("owner", "account", "dealer", "from")
 _GROUPING: Final = ("asset", "isin", "currency", "custodian")
@@ -66,7 +65,8 @@ def doubt_double_counting(
         cause = (
             "a row below a total, or set off from the one above, may repeat a part of other rows"
         )
-        question = f"to keep such rows, set lines = {inline(answers)}; to leave them out"
+        keeping = options.summary.advice.ending(cause, {"lines": answers})
+        question = f"to keep such rows{keeping}; to leave them out"
         options.warn(cause, question, lines[0], skip=doubted)
 
 

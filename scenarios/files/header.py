@@ -292,7 +292,7 @@ def _lacking_columns(header: Header, columns: tuple[Column, ...], options: Readi
     fields = [it for it in columns if it.key not in options.columns]
     fields = possible_fields(fields, samples, read.values(), options)
     wanted = [it for it in columns if it.key in lacking]
-    question = meanings_needed(text, samples, fields, wanted, line)
+    question = meanings_needed(text, samples, fields, wanted, line, options.codes)
     unmet = [
         it.key
         for it in fields

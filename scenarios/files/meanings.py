@@ -9,8 +9,11 @@ from itertools import islice, pairwise, product
 from typing import Final
 
 from scenarios.errors import quoted
+from scenarios.files.formats import written
 from scenarios.files.headerless import counts_rows, kind_of
+from scenarios.files.locales.cldr import Codes
 from scenarios.files.options import IGNORE, OPEN, REST, URGENT_IF, OptionNeeded, Reading
+from scenarios.files.quantities.money_words import is_unit
 from scenarios.files.records import Column
 from scenarios.short_lists import listed
 
@@ -75,8 +78,10 @@ def meanings_needed(
     fields: Iterable[Column],
     lacking: Sequence[Column] = (),
     line: int = 0,
+    codes: Codes = frozenset(),
 ) -> OptionNeeded:
-    """The question which of the ``fields`` each column holds; some must hold those ``lacking``."""
+    """The question which of the ``fields`` each column holds; some must hold those ``lacking``.
+    Amounts may have the signs of the currencies ``codes``."""
     units = {it.key: OPEN for it in lacking if it.key in ("amount", "latency")}
     question = OptionNeeded(text, line)
     question.options = {"meanings": dict.fromkeys(samples, OPEN)} if samples else {}
@@ -89,20 +94,30 @@ def meanings_needed(
         question.details.append(f'"{REST}" = "{IGNORE}" ignores all those that you leave out')
     question.examples = [
         {"meanings": dict.fromkeys(samples, IGNORE) | it}
-        for it in islice(_assignments(samples, lacking), _MAX_EXAMPLES)
+        for it in islice(_assignments(samples, lacking, codes), _MAX_EXAMPLES)
     ]
     return question
 
 
-def _assignments(samples: Samples, fields: Sequence[Column]) -> Iterator[dict[str, str]]:
+def _assignments(
+    samples: Samples, fields: Sequence[Column], codes: Codes
+) -> Iterator[dict[str, str]]:
     """Yield ways in which trials can read columns as ``fields``, judged by the cells' form alone.
 
-    Each column of numbers or times gets its turn. The texts with most values stand for names.
+    Each column of numbers or times gets its turn. Texts stand for names: first those that share
+    values with another column, as payers and payees do, and then those with most values.
     """
     values = {header: {*it} - {""} for header, it in samples.items() if not counts_rows(it)}
 
+    kinds = {header: [_kind(cell, codes) for cell in own] for header, own in values.items()}
+
     def of_kind(kind: str) -> list[str]:
-        return [h for h, own in values.items() if 2 * [*map(kind_of, own)].count(kind) > len(own)]
+        headers = [header for header, own in kinds.items() if 2 * own.count(kind) > len(own)]
+        if kind != "time":
+            return headers
+        # Each row needs its time, so a column with gaps, such as one of deadlines, can't hold it.
+        fullest = max((len(samples[header]) for header in headers), default=0)
+        return [header for header in headers if len(samples[header]) == fullest]
 
     with_digits = [h for h, own in values.items() if any(map(str.isdigit, "".join(own)))]
     figures = {
@@ -112,12 +127,21 @@ def _assignments(samples: Samples, fields: Sequence[Column]) -> Iterator[dict[st
     }
     keys = [*figures, *(it.key for it in fields if it.key not in figures)]
     texts = {*of_kind("text")}
-    names = sorted(values, key=lambda it: (it not in texts, -len(values[it])))
+    uses = Counter(cell for header in texts for cell in values[header])
+    shared = {header for header in texts if any(uses[cell] > 1 for cell in values[header])}
+    names = sorted(values, key=lambda it: (it not in texts, it not in shared, -len(values[it])))
     turns = product(*(enumerate(it[:_MAX_EXAMPLES]) for it in figures.values()))
     for turn in sorted(turns, key=lambda it: sum(rank for rank, _ in it)):
         chosen = [header for _, header in turn]
         if len({*chosen}) == len(chosen):
             yield dict(zip(dict.fromkeys((*chosen, *names)), keys, strict=False))
+
+
+def _kind(cell: str, codes: Codes) -> str:
+    """Like ``kind_of``, but a number with a currency, such as "1 500,00 kr", is a number too."""
+    kind = kind_of(cell)
+    number = written(cell) if kind == "text" else None
+    return "number" if number and is_unit(number.unit, codes) else kind
 
 
 def commonest(header: str, cells: Iterable[str]) -> str:

@@ -13,12 +13,12 @@ from msgspec.structs import asdict, replace
 
 from nodes.ledger.closed_days import USUAL_WEEKEND, Weekend
 from nodes.ledger.currencies import CURRENCIES
-from scenarios.errors import option_advice
+from scenarios.files.advice import merged, with_stated_units
 from scenarios.files.directory import Directory
 from scenarios.files.formats import DateOrder, DecimalMark
 from scenarios.files.locales.cldr import Codes
 from scenarios.files.sheets import FileError, Remedy, header_key
-from scenarios.files.summary import FileSummary, assignments
+from scenarios.files.summary import FileSummary
 from scenarios.market.genesis import USUAL_START
 from scenarios.syntax.earlier_amounts import EarlierReading
 
@@ -100,6 +100,11 @@ class FileTable(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
     ends: Literal["inclusive", "exclusive"] | None = None
     """For a table of holidays: whether an end date is the last closed day, or the day after it."""
 
+    def stated(self) -> dict[str, Any]:
+        """The options that have a value, by name."""
+        values = {name: getattr(self, name) for name in FileTable.__struct_fields__}
+        return {name: value for name, value in values.items() if value}
+
 
 OF_TABLES: Final = (
     "sheet", "encoding", "header", "skip", "ignore", "where", "blanks", "columns", "defaults",
@@ -149,7 +154,7 @@ class Reading(FileTable, frozen=True, kw_only=True):
 
     def warn(self, cause: str, question: str, line: int, **remedy: Any) -> None:
         """Report an ambiguity as a warning under every schema; the options ``remedy`` settle it."""
-        self.summary.warn(f"line {line}: {cause}; {question}{option_advice(assignments(remedy))}")
+        self.summary.advise(f"line {line}: {cause}; {question}", remedy)
 
     def doubt(self, cause: str, question: str, line: int = 0, **remedy: Any) -> None:
         """Report an ambiguity in the file: raise a question if it ``is_strict``, or else warn."""
@@ -202,10 +207,7 @@ class Reading(FileTable, frozen=True, kw_only=True):
         given["columns"] = {
             key: it for key, it in given["columns"].items() if it not in moved and key not in fields
         }
-        for key, unit in answers.get("units", {}).items():  # a scale may follow a currency
-            both = f"{self.units.get(key, '')} {unit}".split()
-            answers["units"][key] = " ".join(dict.fromkeys(both))
-        return Reading(**merged(given, answers)).resolved()
+        return Reading(**merged(given, with_stated_units(answers, self.units))).resolved()
 
     @property
     def codes(self) -> Codes:
@@ -285,17 +287,4 @@ def answered(options: Mapping[str, Any], *, is_open: bool = False) -> dict[str, 
             kept = value if (value == OPEN) == is_open else []
         if kept not in ([], {}):
             found[name] = kept
-    return found
-
-
-def merged(options: Mapping[str, Any], more: Mapping[str, Any]) -> dict[str, Any]:
-    """The options with ``more`` added to their tables and arrays."""
-    found = dict(options)
-    for name, value in more.items():
-        if isinstance(value, dict):
-            found[name] = found.get(name, {}) | value
-        elif isinstance(value, list) and name != "header":
-            found[name] = tuple(dict.fromkeys((*found.get(name, ()), *value)))
-        else:
-            found[name] = tuple(value) if name == "header" else value
     return found

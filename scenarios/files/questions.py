@@ -12,14 +12,14 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from itertools import groupby, islice, zip_longest
 from typing import Any, Final
 
-from msgspec.structs import asdict, replace
+from msgspec.structs import replace
 
-from scenarios.errors import option_advice
-from scenarios.files.options import IGNORE, OPEN, FileTable, OptionNeeded, Reading, answered, merged
+from scenarios.files.advice import assignments, merged
+from scenarios.files.options import IGNORE, OPEN, OptionNeeded, Reading, answered
 from scenarios.files.references import FRAME
 from scenarios.files.remedies import explained
 from scenarios.files.sheets import FileError, Sheet
-from scenarios.files.summary import FileSummary, assignments
+from scenarios.files.summary import FileSummary
 from scenarios.syntax.earlier_amounts import EarlierReading
 from scenarios.syntax.toml_writer import inline
 
@@ -59,14 +59,14 @@ def refusal(
     for path in (it for it in _paths(unanswered) if it not in paths):
         entry: dict[str, Any] = {path[0]: {path[1]: OPEN} if path[1:] else unanswered[path[0]]}
         asked.append(OptionNeeded(f'{".".join(path)} is still "{OPEN}"', **entry))
-    given = {k: it for k, it in asdict(options).items() if it and k in FileTable.__struct_fields__}
+    given = options.stated()
     task = f'needs an answer in place of each "{OPEN}"; delete those that do not apply, and write:'
     lines = [f"{options.file} {task}"]
     ordered = sorted(asked, key=lambda it: bool(it.guesses))
     for guesses, group in groupby(ordered, key=lambda it: it.guesses):
         if guesses:
             lines.append(f"# only if the meanings are like {inline(guesses)}, which is a guess:")
-        lines += [f"# {line}" for it in group for line in _comment(it, options.file)]
+        lines += [f"# {line}" for it in group for line in _comment(it, options)]
     for question in asked:
         given = merged(merged(given, _masked(question.options)), question.certain)
     if error is not None:
@@ -79,17 +79,19 @@ def settle_proposals(options: Reading, read: Callable[[Reading], Any]) -> None:
     first, on the directory of ``options``, which must be as it was before the file was read."""
     summary = options.summary
     for proposal in summary.proposals:
+        text = proposal.cause
+        if proposal.alternative:
+            condition, setting = proposal.alternative
+            text += f"; {condition}{summary.advice.ending(proposal.cause, setting)}"
         try:
             read(_for_trial(options.assuming(proposal.setting)))
         except FileError:
             if not proposal.is_hint:
-                summary.warn(proposal.cause)
+                summary.warn(text)
             continue
-        # An option can be written only once, so the advice includes its present entries.
-        given = {name: getattr(options, name) for name in proposal.setting}
-        advice = option_advice(assignments(merged(given, proposal.setting)))
+        advice = summary.advice.ending(proposal.cause, proposal.setting)
         report = summary.note if proposal.is_hint else summary.warn
-        report(f"{proposal.cause}; {proposal.condition}{advice}")
+        report(f"{text}; {proposal.condition}{advice}")
     summary.proposals.clear()
 
 
@@ -185,12 +187,15 @@ def _masked(options: Mapping[str, Any]) -> dict[str, Any]:
     return {name: mask(name, value) for name, value in options.items()}
 
 
-def _comment(question: OptionNeeded, file: str) -> list[str]:
+def _comment(question: OptionNeeded, options: Reading) -> list[str]:
     """A question with its example answer, its sample values and its choices."""
     example = answered(question.options)
+    # A list without the scenario's entries would drop them if it were pasted.
+    lists = {name: getattr(options, name) for name, it in example.items() if isinstance(it, list)}
+    example = merged(lists, example)
     choices = (".".join(path) for path in _paths(question.options))
     return [
-        f"{file}{question}" + (f": {assignments(example)}" if example else ""),
+        f"{options.file}{question}" + (f": {assignments(example)}" if example else ""),
         *(f"  {it}" for it in question.details),
         *(f"  {it} is {_CHOICES[it]}" for it in choices if it in _CHOICES),
     ]

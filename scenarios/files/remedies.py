@@ -8,11 +8,10 @@ from typing import Final, TypeVar
 
 from msgspec.structs import replace
 
-from scenarios.errors import option_advice
+from scenarios.files.advice import Advice
 from scenarios.files.options import FileTable, OptionNeeded, Reading, SkippedLines
 from scenarios.files.records import Record, Table
 from scenarios.files.sheets import FileError, Remedy
-from scenarios.files.summary import assignments
 from scenarios.short_lists import listed
 
 T = TypeVar("T")
@@ -25,7 +24,7 @@ def explained(error: FileError, options: FileTable) -> str:
     """The message for an error in a file, with its place and remedy."""
     text = f"{options.file}{error}"
     if isinstance(error, OptionNeeded):
-        return text + option_advice(assignments(error.options))
+        return text + Advice(options.stated()).ending(text, error.options)
     if error.remedy is Remedy.STATED:
         return text
     text += " Otherwise, " if text.endswith("?") else "; "

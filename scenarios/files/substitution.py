@@ -21,6 +21,7 @@ from nodes.ledger.closed_days import ClosedDays
 from scenarios.calendar.weekdays import weekend_of
 from scenarios.data_files import shipped_calendars, shipped_holidays
 from scenarios.errors import ScenarioError, option_advice, printable
+from scenarios.files.advice import Advice
 from scenarios.files.calendars.countries import named_holidays
 from scenarios.files.calendars.icalendar import ICALENDAR, MAX_LINES, from_icalendar
 from scenarios.files.calendars.weekends import Weekends
@@ -36,7 +37,7 @@ from scenarios.files.questions import refusal, sampled, settle_proposals
 from scenarios.files.references import Located, is_country_or_market, is_file, is_reference
 from scenarios.files.remedies import explained, skipping
 from scenarios.files.sheets import WORKBOOK, FileError, Remedy, decoded, file_bytes, sheets
-from scenarios.files.summary import FileSummary, Report
+from scenarios.files.summary import FileSummary, Report, Shift
 from scenarios.files.worksheets import read_chosen
 from scenarios.market.genesis import USUAL_START
 from scenarios.market.party_names import matches_note
@@ -57,9 +58,12 @@ _MAX_ROW_ERRORS: Final = 5
 """The maximum number of a file's rows whose errors are shown individually."""
 
 _ITEM: Final = re.compile(r"\[(\d+)\](?:\.(?:body\.)?(.+))?")
+_OF_TIME: Final = ("time", "date", "deadline")
+"""The fields of a log's row that a wrong time zone can make invalid."""
 
-Origins = dict[str, tuple[FileTable, tuple[Place, ...]]]
-"""Maps an imported array's field path to its source file and the position of each item."""
+Origins = dict[str, tuple[FileTable, tuple[Place, ...], list[Shift]]]
+"""Maps an imported array's field path to its source file, the position of each item, and the
+doubtful conversions of its times."""
 
 
 def _located(origins: Origins, errors: list[ScenarioError]) -> list[ScenarioError]:
@@ -104,7 +108,7 @@ def _with_latency_file(origins: Origins, error: ScenarioError) -> ScenarioError:
 
 def _source(origins: Origins, error: ScenarioError) -> tuple[str, FileError] | None:
     """Trace an error in an imported value to its file: (scenario field, error with its line)."""
-    for path, (_, places) in origins.items():
+    for path, (_, places, shifts) in origins.items():
         found = _ITEM.match(error.path, len(path)) if error.path.startswith(path) else None
         if found is not None and int(found[1]) < len(places):
             place = places[int(found[1])]
@@ -112,9 +116,21 @@ def _source(origins: Origins, error: ScenarioError) -> tuple[str, FileError] | N
             parts = re.findall(r"\w+", field) or [""]
             column = place.columns.get("_".join(parts)) or place.columns.get(parts[0], 0)
             named = f"{field}: " if error.message.startswith("missing") and not column else ""
+            shift = next((it for it in shifts if place.line in it.lines), None)
+            if shift and field in _OF_TIME:
+                return path, _after_shift(error.message, place.line, shift)
             remedy = Remedy.STATED if error.has_remedy else Remedy.GENERAL
             return path, FileError(named + error.message, place.line, column, remedy)
     return None
+
+
+def _after_shift(message: str, line: int, shift: Shift) -> FileError:
+    """An error in a row whose time may have been converted wrongly. The row itself may be right,
+    so the remedy is that for the time zone."""
+    text = f"{message}; this row's time may be misread: {shift.text}"
+    if shift.setting:
+        return OptionNeeded(text, line, **shift.setting)
+    return FileError(text, line, remedy=Remedy.STATED)
 
 
 def fill(
@@ -153,6 +169,7 @@ def fill(
         named = {"file": named} if isinstance(named, str) else named
         if (options := _options(answered(named), path, errors)) is not None:
             summary = FileSummary(file=options.file, field=path, decimals=context.decimals)
+            summary.advice = Advice(options.stated())
             # The calendar, which may add this field, is read before any log.
             weekend = weekend_of(genesis.get("weekend") if isinstance(genesis, dict) else None)
             reading = replace(
@@ -164,7 +181,7 @@ def fill(
                 if directory.matched:
                     summary.note(matches_note(directory.matched))
                 report(summary)
-                origins[path] = (options, found.places)
+                origins[path] = (options, found.places, summary.shifts)
                 return found
         if use in ("parties", "balances"):
             directory.is_complete = False

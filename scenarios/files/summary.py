@@ -11,8 +11,8 @@ import msgspec
 
 from nodes.ledger.currencies import amount
 from scenarios.errors import printable
+from scenarios.files.advice import Advice
 from scenarios.short_lists import listed
-from scenarios.syntax.toml_writer import inline
 
 
 class Proposal(msgspec.Struct, frozen=True):
@@ -24,6 +24,18 @@ class Proposal(msgspec.Struct, frozen=True):
     setting: dict[str, Any]
     is_hint: bool = False
     """Whether it is a note, which is dropped if the setting fails, and not a warning."""
+    alternative: tuple[str, dict[str, Any]] | None = None
+    """The condition and setting that confirm the present reading; they need no trial."""
+
+
+class Shift(msgspec.Struct, frozen=True):
+    """Times that were converted, although their zone is the market's own in another season."""
+
+    lines: set[int]
+    text: str
+    """The cause, and the words that lead up to the setting."""
+    setting: dict[str, Any]
+    """The options that read the times as written; empty if ``text`` has another remedy."""
 
 
 class FileSummary(msgspec.Struct, kw_only=True):
@@ -59,6 +71,13 @@ class FileSummary(msgspec.Struct, kw_only=True):
     """The part of ``totals`` that comes from hidden rows."""
     proposals: list[Proposal] = []
     """Warnings and hints whose settings have yet to be tried; empty once the file is loaded."""
+    shifts: list[Shift] = []
+    """The doubtful conversions of a log's times, which may explain later errors in its rows."""
+    advice: Advice = msgspec.field(default_factory=Advice)
+
+    def advise(self, text: str, setting: dict[str, Any]) -> None:
+        """Add a warning whose ``text`` leads up to a ``setting`` of the file's options."""
+        self.warn(text + self.advice.ending(text, setting))
 
     def warn(self, text: str) -> None:
         """Add a warning, unless it is there already."""
@@ -122,8 +141,3 @@ class FileSummary(msgspec.Struct, kw_only=True):
 
 Report = Callable[[FileSummary | str], None]
 """Receives the summary of each data file of a scenario, and each warning as a string."""
-
-
-def assignments(options: dict[str, Any]) -> str:
-    """Options as they are written inside a TOML table on one line."""
-    return inline(options)[2:-2]

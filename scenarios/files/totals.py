@@ -36,6 +36,7 @@ _TOTAL: Final = re.compile(f"({SUM}){_OF}")
 STATISTIC: Final = re.compile(f"((weighted )?average|mean|cut off){_OF}")
 _IN_TOTALS_TOO: Final = ("amount", "asset", "isin", "currency", "unit")
 """The fields that total rows fill too, and that therefore can't distinguish them from records."""
+_FIGURES_OF_LOGS: Final = ("quantity", "paid", "received")
 ANSWERS: Final = 'if it is no total, answer "record"; to leave it out'
 
 
@@ -147,6 +148,27 @@ def question_sum(table: Table, rows: list[Record], options: Reading) -> bool:
             options.doubt(cause, ANSWERS, record.line, lines={str(record.line): "total"})
             return True
     return False
+
+
+def question_timeless(log: Table, options: Reading) -> None:
+    """Raises ``OptionNeeded`` for the rows of a log that have only a label beside their amounts, as
+    a total has in any language. Without a time, they can't be read as payments."""
+    if options.unreadable:
+        return
+    labels = {}
+    for record in log.records:
+        time = record.cells.get("time")
+        if (time and any(map(str.isdecimal, time.text))) or str(record.line) in options.lines:
+            continue
+        own = {key: cell.column for key, cell in record.cells.items() if cell.line}
+        figures = {own[key] for key in (*_IN_TOTALS_TOO, *_FIGURES_OF_LOGS) if key in own}
+        texts = [str(it) for n, it in enumerate(record.row, 1) if it != "" and n not in figures]
+        if figures and len(texts) == 1 and not is_declared(texts[0], options):
+            labels[record.line] = texts[0]
+    if labels:
+        text = f"{listed(map(quoted, dict.fromkeys(labels.values())))} has an amount but no time"
+        text += "; complete the row or, if it is a total"
+        raise OptionNeeded(text, min(labels), lines={str(line): "total" for line in labels})
 
 
 def _label(record: Record, key: str, options: Reading) -> str | None:

@@ -7,13 +7,13 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from scenarios.errors import option_advice, quoted
+from scenarios.errors import quoted
 from scenarios.files.headerless import kind_of, with_header
 from scenarios.files.kinds import Content
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.remedies import abridged
 from scenarios.files.sheets import FileError, Remedy, Sheet
-from scenarios.files.summary import FileSummary, assignments
+from scenarios.files.summary import FileSummary
 from scenarios.short_lists import listed
 from scenarios.syntax.toml_writer import inline
 
@@ -36,8 +36,7 @@ def read_chosen(reader: Reader, found: list[Sheet], options: Reading) -> Content
         content = reader(candidates, options)
         name = options.summary.sheet
         text = f"the hidden sheet {quoted(name)} is read, because no visible sheet has the expected"
-        advice = option_advice(assignments({"sheet": name}))
-        options.summary.warn(f"{text} table; if that is the right sheet{advice}")
+        options.summary.advise(f"{text} table; if that is the right sheet", {"sheet": name})
     else:
         content = _read_visible(reader, visible, hidden, options)
     if len(found) > 1 and options.summary.sheet:
@@ -130,9 +129,9 @@ def _warn_of_hidden_rows(options: Reading) -> None:
     if summary.hidden_totals:
         text += f", with a total of {summary.amounts(summary.hidden_totals)}"
     text += "; to keep them without this warning, unhide them"
-    skip = [*options.skip, *abridged(lines)]
+    skip = abridged(lines)
     if len(skip) > MAX_SUGGESTED:
         text += "; to leave them out, delete them or select rows with the option where"
     elif len(lines) < summary.rows:  # a table without any row would be refused
-        text += f"; to leave them out{option_advice(assignments({'skip': skip}))}"
+        text += f"; to leave them out{summary.advice.ending(text, {'skip': skip})}"
     summary.warn(text)

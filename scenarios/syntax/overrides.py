@@ -14,9 +14,11 @@ from collections.abc import Iterable
 from decimal import Decimal
 from typing import Any, Final
 
-from scenarios.errors import ScenarioError, kind_of
+from scenarios.errors import ScenarioError, kind_of, quoted
 
 _STEP: Final = re.compile(r'(?:^|\.)([A-Za-z0-9_-]+|"[^"]+")|\[([0-9]{1,9})\]')
+_SURROGATE: Final = re.compile(r"[\ud800-\udfff]")
+"""Matches the characters that stand for an argument's undecodable bytes (PEP 383)."""
 
 Step = str | int
 
@@ -57,6 +59,27 @@ def apply(document: dict[str, Any], overrides: Iterable[str]) -> list[ScenarioEr
         if problem:
             errors.append(ScenarioError(path.strip(), f"{problem} (--set {override})"))
     return errors
+
+
+def undecodable(document: dict[str, Any], overrides: Iterable[str]) -> list[ScenarioError]:
+    """The errors for overrides that have put bytes which are no text into ``document``. The name of
+    a data file may have such bytes, so the files must have been replaced by their contents."""
+    suspects = [override for override in overrides if _SURROGATE.search(override)]
+    if not suspects or not _has_surrogate(document):
+        return []
+    remedy = "write it in UTF-8, or put the value into the scenario"
+    return [
+        ScenarioError("--set", f"{quoted(override)} has bytes that are not UTF-8; {remedy}")
+        for override in suspects
+    ]
+
+
+def _has_surrogate(value: Any) -> bool:
+    if isinstance(value, dict):
+        return any(map(_has_surrogate, (*value, *value.values())))
+    if isinstance(value, list):
+        return any(map(_has_surrogate, value))
+    return isinstance(value, str) and bool(_SURROGATE.search(value))
 
 
 def _set(document: dict[str, Any], steps: tuple[Step, ...], value: Any) -> str:

@@ -9,7 +9,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from scenarios.files.options import answered, merged
+from scenarios.files.advice import merged
+from scenarios.files.options import answered
 from scenarios.loader import ScenarioErrors, load_text
 from scenarios.syntax.toml_writer import inline
 from tests.cases import sized

@@ -95,9 +95,10 @@ def _account_for_rest(listing: Table, header: Header, name_column: int, options:
     a note, but may be an institution whose balance is blank."""
     rows = (row for row in listing.remarks if row.line > header.sheet.rows[header.index].line)
     lone = [row for row in rows if len(row.cells) > name_column + 1 and row.cells[name_column]]
-    records = inline({str(row.line): "record" for row in lone})
+    records = inline(options.lines | {str(row.line): "record" for row in lone})
+    verb = "set" if options.lines else "add"
     advice = f"rows with only a name are skipped: {listed(quoted(row.text) for row in lone)}; "
-    advice += f"if they are institutions with blank balances, add lines = {records} instead"
+    advice += f"if they are institutions with blank balances, {verb} lines = {records} instead"
     try:
         account_for(listing, (), options)
     except OptionNeeded as question:

@@ -64,6 +64,23 @@ def signs_of(code: str) -> frozenset[str]:
     return frozenset(unicodedata.normalize("NFKC", sign).strip("\u200e\u200f") for sign in signs)
 
 
+@cache
+def compact_scales(codes: Codes) -> dict[str, set[int]]:
+    """The factors that the currencies' countries abbreviate, by the letters of the abbreviation or
+    word: in Sweden, "mn" is a million."""
+    scales: dict[str, set[int]] = {}
+    for locale in home_locales(codes):
+        for by_plural in locale.compact_decimal_formats.values():
+            for patterns in by_plural.values():
+                for size, pattern in patterns.items():
+                    text = pattern.pattern.partition(";")[0]
+                    letters = "".join(filter(str.isalpha, text)).casefold()
+                    if letters and "0" in text:  # "00 mn" writes 10,000,000 with two digits
+                        factor = int(size) // 10 ** (text.count("0") - 1)
+                        scales.setdefault(letters, set()).add(factor)
+    return scales
+
+
 def is_sign(text: str, codes: Codes) -> bool:
     """Whether a text is exactly a sign of one of these currencies."""
     return any(text in signs_of(code) for code in codes)

@@ -95,6 +95,8 @@ def _hours(codes: Codes | None) -> dict[tuple[str, int], set[int]]:
     hours = defaultdict(set)
     for locale in _locales(codes):
         joining = _letters(str(locale.datetime_formats["medium"]))
+        # The word for "at", such as "kl.", stands between a weekday and its time.
+        at = "".join(re.findall("'(.*?)'", str(locale.datetime_skeletons.get("EHm", ""))))
         for pattern in ("short", "medium", *_SPREADSHEET_TIMES):
             for sample in _SAMPLE_TIMES:
                 try:
@@ -104,6 +106,7 @@ def _hours(codes: Codes | None) -> dict[tuple[str, int], set[int]]:
                 shown, letters = int(_NUMBER.findall(text)[0]), _letters(text)
                 hours[letters, shown].add(sample.hour)
                 hours[joining + letters, shown].add(sample.hour)
+                hours[_letters(at) + letters, shown].add(sample.hour)
     return dict(hours)
 
 

@@ -14,13 +14,28 @@ from nodes.ledger.calendar import business_days
 from nodes.ledger.closed_days import ClosedDays
 from scenarios.errors import quoted
 from scenarios.files.locales.moments import plain_moment
-from scenarios.files.logs.time_settings import NotATime, UnknownZone, advised
-from scenarios.files.logs.zones import HEADER_ZONES, abbreviated, region_of, zone_of
+from scenarios.files.logs.time_settings import (
+    NotATime,
+    OutOfSeason,
+    UnknownZone,
+    advised,
+    shift_of,
+    with_colon,
+)
+from scenarios.files.logs.zones import (
+    HEADER_ZONES,
+    abbreviated,
+    is_out_of_season,
+    offsets_on,
+    region_of,
+    zone_of,
+)
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.records import Entry, Table
 from scenarios.files.sheets import MAX_TEXT, FileError, Remedy
 from scenarios.files.summary import FileSummary
 from scenarios.market.genesis import USUAL_START
+from scenarios.short_lists import listed
 
 Moment = tuple[date | None, time]
 _Written = tuple[date | None, time, tzinfo | None]
@@ -83,14 +98,33 @@ class ClockTimes:
         """Whether the last parsed cell contained a date as well as a time."""
         self._first: tuple[tzinfo | None, int] | None = None
         """The zone and line of the first cell."""
+        self._converted: Final[dict[str, None]] = {}
+        """The other zones from which times were converted to the market's."""
+        self._shifted: Final[dict[str, OutOfSeason]] = {}
+        """The uses of the market's abbreviations in the wrong season, by abbreviation."""
 
     @property
     def remark(self) -> str:
         """A note on the time zone in which the times were read; empty if none was named."""
+        if self._converted:
+            return f"times in {listed(self._converted)} are converted to {self._market}"
         if self._market is not None:
             return f"times are local times in {self._market}"
         zone = self._first and self._first[0]
         return f"times are taken as written, in {zone}; timezone sets the market's" if zone else ""
+
+    def warn_of_shifts(self) -> None:
+        """Report the times that were converted from an abbreviation of the market's own zone, as
+        CET is in summer. Many systems write one abbreviation all year, and mean local time."""
+        summary = self._options.summary
+        for name, use in self._shifted.items():
+            assert self._market is not None
+            shift = shift_of(name, use, self._table, self._market, self._is_readable_with)
+            summary.shifts.append(shift)
+            if shift.setting:
+                summary.advise(shift.text, shift.setting)
+            else:
+                summary.warn(shift.text)
 
     def day(self, cell: Entry) -> date:
         """A cell's date. Raises ``FileError``."""
@@ -133,7 +167,7 @@ class ClockTimes:
             raise advised(error, self._table, self._market, self._is_readable_with) from None
         except NotATime as error:
             if self._has_parsed or sum(map(str.isdigit, error.text)) < 3:
-                raise  # the row is at fault, and not the column's layout
+                raise self._at_fault(error) from None  # the row, and not the column's layout
             raise advised(error, self._table, self._market, self._is_readable_with) from None
         self.had_date = own_day is not None
         return self._local(cell, own_day or day, clock, zone or self._column_zone)
@@ -152,6 +186,8 @@ class ClockTimes:
             own_day, clock, zone = written or self._parsed(cell, day)
         except UnknownZone as error:
             raise FileError(error.message, cell.line, cell.column) from None
+        except NotATime as error:
+            raise self._at_fault(error) from None
         zone = zone or self._header_zone("deadline")
         if zone is None and zone_cell is not None:
             zone = self._zone(str(zone_cell.value), zone_cell, own_day or day)
@@ -160,6 +196,10 @@ class ClockTimes:
             return own_day, clock
         local_day, clock = self._local(cell, own_day or day, clock, zone)
         return own_day and local_day, clock
+
+    def _at_fault(self, error: NotATime) -> FileError:
+        """The error for a single cell. With a remedy of its own, it could not be skipped."""
+        return error if self._options.unreadable else with_colon(error)
 
     def _header_zone(self, key: str) -> tzinfo | None:
         unit = self._table.units.get(key, "").split()
@@ -193,6 +233,8 @@ class ClockTimes:
             local = datetime.combine(day, clock, zone).astimezone(self._market)
         except OverflowError:
             raise FileError(f"the date {day} is out of range", cell.line, cell.column) from None
+        if local.time() != clock:
+            self._converted[str(zone)] = None
         return local.date(), local.time()
 
     def _parsed(self, cell: Entry, day: date | None) -> _Written:
@@ -255,35 +297,43 @@ class ClockTimes:
 
     def _zone(self, name: str, cell: Entry, day: date | None) -> tzinfo:
         """The zone that a cell names for a time on ``day``."""
-        if zone := zone_of(name):
-            return zone
+        market, zone = self._market, zone_of(name)
         day = day or self._options.first_day or USUAL_START
-        own = self._market and abbreviated(name, self._market, day.year)
-        if own is None:
+        if zone is None and market is not None:
+            zone = abbreviated(name, market, day.year)
+            if zone and offsets_on(day, market) == {zone.utcoffset(None)}:
+                return market
+        if zone is None:
             raise UnknownZone(name, cell, day.year)
-        # On the day on which the clocks change, both abbreviations are in force.
-        ends = (datetime.combine(day, clock, self._market) for clock in (time.min, time.max))
-        offsets = {moment.utcoffset() for moment in ends}
-        if own == self._market or offsets == {own.utcoffset(None)}:
-            return self._market or own
-        if len(offsets) == 1:
-            text = f"{self._market} does not keep {quoted(name)} on {day}, so such times are "
-            self._options.summary.warn(f"{text}converted from {own}")
-        return own
+        if market is not None and is_out_of_season(name, market, day):
+            use = self._shifted.setdefault(name, OutOfSeason(cell, day, zone, set()))
+            use.lines.add(cell.line)
+        return zone
 
     def _is_readable_with(self, setting: dict[str, Any]) -> bool:
-        """Whether every row's time can be read with a further option."""
+        """Whether every row's time can be read with a further option, and in the right season."""
         options = replace(self._options.assuming(setting), summary=FileSummary(file=""))
         trial = ClockTimes(self._table, options)
+        header = self._table.headers.get("zone", "")
+        has_zones = not options.ignores(header) or "zone" in options.columns
         for record in self._table.records:
             cell = record.cells.get("time")
             if cell is None or not any(map(str.isdecimal, cell.text)):
                 continue  # no setting repairs such a row, and its own error follows
-            zone_cell = None if "ignore" in setting else record.cells.get("zone")
+            day = None
+            if dated := record.cells.get("date") or record.cells.get("settlement_date"):
+                with suppress(FileError):  # no setting for the times repairs a date
+                    day = trial.day(dated)
+            zone_cell = record.cells.get("zone") if has_zones else None
+            if deadline := record.cells.get("deadline"):
+                with suppress(FileError):  # only its season matters here
+                    trial.deadline(deadline, day, zone_cell)
             try:
-                trial._as_written(cell, None, zone_cell)
+                trial._as_written(cell, day, zone_cell)
             except OptionNeeded:
                 continue  # such as the order of a date, which is asked about next
             except FileError:
+                return False
+            if trial._shifted:
                 return False
         return True

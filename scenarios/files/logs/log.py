@@ -28,6 +28,7 @@ from scenarios.files.quantities.weights import Weights, for_cash, for_securities
 from scenarios.files.records import Entry, Record, Table
 from scenarios.files.remedies import converted
 from scenarios.files.sheets import FileError, Remedy, Sheet, words
+from scenarios.files.totals import question_timeless
 from scenarios.files.unused import account_for, refuse_contradictions
 from scenarios.short_lists import listed
 from scenarios.units import parse_amount
@@ -37,6 +38,7 @@ def log(sheets: list[Sheet], options: Reading) -> tuple[list[dict[str, Any]], Ta
     """Read the ``rows`` of a ``log`` workload. Raises ``FileError``."""
     found = read_table(sheets, options)
     reader = _Reader(found, options)
+    question_timeless(found, options)
     rows, found = converted(found, reader.row, options)
     if options.rounding:
         rows, found = _without_zeros(rows, found, options)
@@ -291,6 +293,7 @@ class _Reader:
             pick((str(it.get("date", "")), it["time"]) for it in rows) for pick in (min, max)
         )
         summary.note(f"from {' '.join(first).strip()} to {' '.join(last).strip()}")
+        self._times.warn_of_shifts()
         if self._times.remark:
             summary.note(self._times.remark)
         is_priced = any("clean_price" in row or "dirty_price" in row for row in rows)

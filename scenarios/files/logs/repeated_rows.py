@@ -40,9 +40,12 @@ def warn_of_repeats(rows: Sequence[Row], table: Table, options: Reading) -> None
     lines = abridged(sorted({line for _, line, _ in repeats}))
     if len(lines) > MAX_SKIPPED:
         summary.warn(f"{cause}; delete the copies, or give each row its own reference")
-    else:
-        condition = 'mark each as a "record" in lines or, to leave them out'
+    elif len(repeats) > MAX_SKIPPED:  # too many for the option lines, which takes no range
+        condition = "give each row its own reference or, to leave them out"
         summary.propose(Proposal(cause, condition, {"skip": lines}))
+    else:
+        keeping = "to keep them", {"lines": {str(line): "record" for _, line, _ in repeats}}
+        summary.propose(Proposal(cause, "to leave them out", {"skip": lines}, alternative=keeping))
 
 
 def _repeats(rows: Sequence[Row], table: Table) -> Iterator[tuple[Row, int, int]]:

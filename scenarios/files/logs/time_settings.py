@@ -2,16 +2,20 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator
-from datetime import tzinfo
+from datetime import date, tzinfo
 from itertools import product
 from typing import Any, Final
 
+from msgspec import Struct
+
 from scenarios.errors import quoted
-from scenarios.files.logs.zones import zones_called
-from scenarios.files.options import OptionNeeded
+from scenarios.files.logs.zones import is_home_zone, zones_called
+from scenarios.files.options import IGNORE, OptionNeeded
 from scenarios.files.records import Entry, Table
 from scenarios.files.sheets import MAX_TEXT, FileError, Remedy
+from scenarios.files.summary import Shift
 
 Settings = Iterator[tuple[str, dict[str, Any]]]
 
@@ -21,6 +25,7 @@ _DATES: Final = ("", "%Y-%m-%d ", "%Y-%m-%dT", "%Y%m%d ", "%Y%m%d-", "%d.%m.%Y "
 """The layouts of dates in which day and month can't be swapped."""
 _CLOCKS: Final = ("%H:%M:%S", "%H:%M", "%H:%M:%S.%f", "%I:%M:%S %p", "%I:%M %p")
 _OTHER_CLOCKS: Final = ("%H.%M.%S", "%H.%M", "%H.%M.%S.%f", "%H-%M-%S", "%H%M", "%H%M%S")
+_DOTTED_CLOCK: Final = re.compile(r"(?<![\d.])([01]?\d|2[0-3])(\.[0-5]\d){1,2}$")
 
 
 class UnknownZone(FileError):
@@ -40,6 +45,16 @@ class NotATime(FileError):
         wanted = f"expected a time like 09:30:00 or 2026-01-05T09:30:00Z, got {quoted(text)}"
         super().__init__(wanted, cell.line, cell.column)
         self.text: Final = text[:MAX_TEXT]
+
+
+def with_colon(error: NotATime) -> FileError:
+    """The error for a cell such as "11.30", which may also be a number or a date. Its row is
+    likely sound, so the remedy corrects the cell. Any other error is returned as it is."""
+    clock = _DOTTED_CLOCK.search(error.text)
+    if clock is None:
+        return error
+    text = f"{error.message}; if it is a time, write {clock[0].replace('.', ':')} in the cell"
+    return FileError(text, error.line, error.column, Remedy.STATED)
 
 
 def advised(
@@ -62,6 +77,33 @@ def advised(
     return FileError(f"{error.message}; {otherwise}", error.line, error.column, Remedy.STATED)
 
 
+class OutOfSeason(Struct, frozen=True):
+    """The first use of an abbreviation that is not in force, and the lines of all such uses."""
+
+    cell: Entry
+    day: date
+    zone: tzinfo
+    lines: set[int]
+
+
+def shift_of(
+    name: str,
+    use: OutOfSeason,
+    table: Table,
+    market: tzinfo,
+    works: Callable[[dict[str, Any]], bool],
+) -> Shift:
+    """Describe the times whose zone ``name`` the market doesn't keep in that season, with the first
+    setting that ``works`` to read them as written."""
+    cause = f"{market} does not keep {quoted(name)} on {use.day}, so such times are converted "
+    cause += f"from {use.zone}, and times without a zone are not"
+    for condition, setting in _zone_settings(name, use.day.year, use.cell.column, table, market):
+        if works(setting):
+            return Shift(use.lines, f"{cause}; {condition}", setting)
+    remedy = f"if they are local times, write {market} in place of {quoted(name)}"
+    return Shift(use.lines, f"{cause}; {remedy}", {})
+
+
 def _layout_settings(text: str) -> Settings:
     """The formats that a column may have whose first time, ``text``, is not understood."""
     digits = text.partition(".")[0]
@@ -78,12 +120,20 @@ def _zone_settings(
 ) -> Settings:
     """The options for a log with the unknown zone ``name`` in a ``column``, counted from 1."""
     if market is None:
-        for zone in zones_called(name, year):
+        called = zones_called(name, year)
+        for zone in [it for it in called if is_home_zone(it, table.codes)] or called:
             yield "name the market's zone; for example", {"timezone": zone}
-    as_written = "if it is the market's zone, so that all times are local"
+    elif not is_home_zone(str(market), table.codes):
+        for zone in zones_called(name, year):
+            if is_home_zone(zone, table.codes):
+                yield f"if the market's zone is {zone}", {"timezone": zone}
+    as_written = "if all times are local as they are written"
     zones = table.column("zone")
     if not any(cell.column == column for cell in zones):
         for day, clock, gap in product(_DATES, _CLOCKS, (" ", "")):
             yield as_written, {"time_format": f"{day}{clock}{gap}{name}"}
     elif column and all(cell.text == name for cell in zones):
-        yield as_written, {"ignore": [table.headers["zone"]]}
+        header = table.headers["zone"]
+        # The column may be read for its header, or because the option meanings names it.
+        yield as_written, {"ignore": [header]}
+        yield as_written, {"meanings": {header: IGNORE}}

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import re
-from datetime import datetime, timedelta, timezone, tzinfo
+from datetime import date, datetime, time, timedelta, timezone, tzinfo
 from functools import lru_cache
 from typing import Final
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
-from scenarios.files.locales.cldr import locales_of
+from scenarios.files.locales.cldr import Codes, locales_of
 
 _HOURS: Final = {
     "Z": 0, "UTC": 0, "GMT": 0, "WET": 0, "WEST": 1, "CET": 1, "CEST": 2, "EET": 2, "EEST": 3,
@@ -66,20 +66,48 @@ def _by_season(market: tzinfo, year: int) -> dict[str, tzinfo]:
 def _in_cldr(market: tzinfo, year: int) -> dict[str, tzinfo]:
     """A zone's names in English and in its country's languages, such as COT and MESZ."""
     from babel import Locale
-    from babel.core import get_global
     from babel.dates import get_timezone_name
 
     if not isinstance(market, ZoneInfo):
         return {}
-    key = get_global("zone_aliases").get(market.key, market.key)
-    country = get_global("zone_territories").get(key, "")
     names: dict[str, tzinfo] = {}
-    for locale in (*locales_of(country), Locale("en")):
+    for locale in (*locales_of(_country(market.key)), Locale("en")):
         for moment in _seasons(market, year):
             names[get_timezone_name(moment, "short", locale=locale).casefold()] = _offset_at(moment)
         for width in ("short", "long"):
             names.setdefault(get_timezone_name(market, width, locale=locale).casefold(), market)
     return names
+
+
+def _country(key: str) -> str:
+    """The ISO code of the country of a zone such as "Asia/Kolkata"; empty if it has none."""
+    from babel.core import get_global
+
+    key = get_global("zone_aliases").get(key, key)
+    return str(get_global("zone_territories").get(key, ""))
+
+
+def is_home_zone(key: str, codes: Codes) -> bool:
+    """Whether a zone lies in a country that issues one of these currencies."""
+    return _country(key) in {code[:2] for code in codes}
+
+
+@lru_cache(maxsize=1024)  # the rows of a log share a few days
+def is_out_of_season(name: str, market: tzinfo, day: date) -> bool:
+    """Whether ``name`` is an abbreviation of the market's zone that is not in force on ``day``."""
+    if zone_of(name):  # an offset or UTC is never out of season, and needs no further data
+        own = _by_season(market, day.year).get(name.casefold()) if name.isalpha() else None
+    else:
+        own = abbreviated(name, market, day.year)
+    if own is None or own == market:
+        return False
+    # On the day on which the clocks change, both abbreviations are in force.
+    return own.utcoffset(None) not in offsets_on(day, market)
+
+
+def offsets_on(day: date, market: tzinfo) -> set[timedelta | None]:
+    """The market's offsets from UTC on a day; two if its clocks change."""
+    return {datetime.combine(day, clock, market).utcoffset() for clock in (time.min, time.max)}
 
 
 def zones_called(name: str, year: int) -> list[str]:

@@ -18,14 +18,14 @@ from scenarios.files.extent import DIVISION
 from scenarios.files.formats import stray_symbol
 from scenarios.files.locales.cldr import Codes, is_sign
 from scenarios.files.number_formats import are_alike, format_text, format_unit, has_debits
-from scenarios.files.options import OptionNeeded, Reading
+from scenarios.files.options import OPEN, OptionNeeded, Reading
 from scenarios.files.quantities.money_words import (
     MINOR,
     MONEY,
     SCALES,
     MoneyUnit,
+    header_scale,
     is_unit,
-    suggested_scale,
     unit_of,
 )
 from scenarios.files.quantities.shared_signs import (
@@ -224,8 +224,13 @@ def _column_units(found: Table, key: str, options: Reading, *, is_divided: bool)
             cause = f'"{header}" may mean crores or credits, and is taken for crores'
             options.doubt(cause, 'for credits write "ones"; if so', units={key: "crore"})
         if not is_clear:
-            text = f'the unit in "{header}" is unclear; name the scale ("ones" for no scale)'
-            raise OptionNeeded(text, units={key: suggested_scale(header, "ones")})
+            text = f'the unit in "{header}" is unclear; name the scale: "thousand", "million", '
+            text += '"billion", or "ones" if there is none'
+            scale = header_scale(header, found.codes)
+            question = OptionNeeded(text, units={key: scale})
+            if scale == OPEN:  # trials need some scale to find the further questions
+                question.examples = [{"units": {key: "ones"}}]
+            raise question
         return [_parsed(unit, found.codes)]
     named = [it for it in options.units[key].split() if it not in options.decimals]
     factors = [it for it in named if re.fullmatch("[1-9][0-9]{0,12}", it)]  # one bond's face value

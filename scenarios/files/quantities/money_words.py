@@ -10,7 +10,7 @@ from typing import Final
 import msgspec
 
 from scenarios.files.extent import CURRENCY_SIGNS
-from scenarios.files.locales.cldr import Codes, signs_of
+from scenarios.files.locales.cldr import Codes, compact_scales, signs_of
 from scenarios.files.sheets import Row, words
 from scenarios.units import CURRENCIES
 
@@ -215,6 +215,25 @@ def suggested_scale(text: str, default: str) -> str:
     scale = re.sub(r"^1 |[.,'](?=000)|(?<=0)s", "", " ".join(named))
     has_unknown_factor = phrase[0][0] == "S" and _MULTIPLE.search(letters)
     return scale if is_unit(scale) and not has_unknown_factor else "?"
+
+
+def header_scale(header: str, codes: Codes) -> str:
+    """The scale that a header with an unclear unit seems to name, as "Saldo (mnkr)" names millions
+    of kronor. It is "?" if the header names none, or if its word has several meanings."""
+    bracketed = " ".join(re.findall(r"[(\[](.*?)[)\]]", header))
+    unit = words(bracketed).replace(" ", "")
+    signs = {words(sign) for code in codes for sign in (code, *signs_of(code))}
+    bare = {unit, *map(unit.removesuffix, signs), *map(unit.removeprefix, signs)}
+    local = compact_scales(codes)
+    scales = {scale for word in bare for scale in local.get(word, ())}
+    if not scales:
+        return suggested_scale(header, "?")
+    # "tn" is a thousand in Swedish, but a trillion in English.
+    scales |= {SCALES[word] for word in bare if word in SCALES}
+    if len(scales) > 1:
+        return "?"
+    (scale,) = scales
+    return _SCALE_WORDS[scale].split()[0] if scale in _SCALE_WORDS else str(scale)
 
 
 def _classified(text: str) -> tuple[list[str], str]:

@@ -7,7 +7,8 @@ import tomllib
 from pathlib import Path
 from typing import Any
 
-from scenarios.files.options import answered, merged
+from scenarios.files.advice import merged
+from scenarios.files.options import answered
 from scenarios.files.summary import FileSummary
 from scenarios.keys import Keys
 from scenarios.loader import ScenarioErrors, load_text
@@ -80,7 +81,9 @@ def remedy(refusal: ScenarioErrors, mapping: str = "t.csv", **meanings: str) -> 
     """A refusal's mapping with the example answers in its comments, and the columns' meanings. If
     it has none, the refused ``mapping`` with the option that the message advises."""
     message = refusal.errors[0].message
-    advised = re.findall(r"(?m)^[^#].*, add (.*) beside the file$", message)
+    advised = re.findall(
+        r"(?m)^[^#].*, (?:add|set) (.*) (?:beside the file|in place of the present \w+)$", message
+    )
     examples = re.findall(r"(?m)^# \S.*?: (\w+ = [\[{\"\d][^;\n]*)$", message)
     if not advised and proposal(refusal) is None:
         return None

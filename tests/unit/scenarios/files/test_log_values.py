@@ -23,7 +23,7 @@ def log(text, queue=True, **options):
 
 def pasted(message):
     """The options that a warning or hint advises."""
-    advice = re.search(r", add (.*) beside the file", message)[1]
+    advice = re.findall(r", (?:add|set) (.*?) (?:beside the file|in place of)", message)[-1]
     return tomllib.loads(f"it = {{ {advice} }}")["it"]
 
 
