@@ -70,6 +70,7 @@ from scenarios.validation.expect import placement_warnings
 from scenarios.validation.genesis import cheap_keys
 from scenarios.validation.issue_rates import rate_warnings
 from scenarios.validation.old_rules import upgrade_warnings
+from scenarios.validation.permissions import permission_warnings
 from scenarios.validation.placement import city_warnings
 from scenarios.validation.rules import problems
 from scenarios.validation.scripted_rates import scripted_rate_warnings
@@ -202,7 +203,7 @@ def load_text(
         read += (*lock_warnings(scenario), *rate_warnings(scenario), *upgrade_warnings(scenario))
         read += (*market_warnings(scenario), *placement_warnings(scenario))
         read += (*city_warnings(scenario), *backlog_warnings(scenario))
-        read += collateral_warnings(scenario)
+        read += (*collateral_warnings(scenario), *permission_warnings(scenario))
         read += scripted_rate_warnings(scenario)
         read += rollover_warnings(scenario, programmes.auctions)
         read += first_week_warnings(scenario, programmes.auctions)

@@ -20,6 +20,16 @@ Count = Annotated[int, msgspec.Meta(ge=0, le=10**9)]
 
 Role = Literal["ministry", "central-bank", "licensor", "registrar", "exchange", "bank", "other"]
 ROLES: Final[tuple[str, ...]] = get_args(Role)
+REGULATORS: Final = (
+    'a regulator is either the "licensor", which licenses exchanges, or the "registrar", which '
+    "registers companies"
+)
+
+
+def means_regulator(role: object) -> bool:
+    """Whether an unknown role is a general word for one of the two regulators."""
+    stems = ("regulat", "supervis", "authority", "commission")
+    return isinstance(role, str) and any(stem in role.lower() for stem in stems)
 
 
 class Table(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):

@@ -36,6 +36,13 @@ PARTY_ROLES: Final[dict[str, str]] = {
 """Maps each role name accepted for a party, including validator roles, to its ledger role.
 A client gets the role with the fewest rights: no account, and no power over other parties."""
 
+
+def plain_role(role: str) -> str:
+    """The plain name of a ledger role, such as ``central-bank`` for ``sbp``. Files accept both."""
+    aliases = (name for name, meaning in PARTY_ROLES.items() if meaning == role and name != role)
+    return next(aliases, role)
+
+
 PartyId = Annotated[
     str,
     msgspec.Meta(

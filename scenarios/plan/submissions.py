@@ -18,6 +18,7 @@ from scenarios.faults.client import ClientFault
 from scenarios.faults.membership import RevokeLicence
 from scenarios.keys import Keys
 from scenarios.market.genesis import make_genesis
+from scenarios.market.genesis_spec import plain_role
 from scenarios.plan.membership import membership_changes
 from scenarios.plan.openings import hours_of, real_weeks_of
 from scenarios.plan.order import phase_of
@@ -89,6 +90,7 @@ def context_of(scenario: Scenario, genesis: Genesis, keys: Keys, index: int = 0)
         hours=hours_of(valid),
         real_weeks=real_weeks_of(valid),
         meanings=scenario.meanings,
+        stated_parties=scenario.genesis.parties,
     )
 
 
@@ -123,7 +125,8 @@ def revocation_problems(scenario: Scenario, genesis: Genesis) -> Iterator[Scenar
             yield ScenarioError(f"{path}.node", f"{message}{did_you_mean(fault.about, firms)}")
         if fault.by is None:
             if not licensors:
-                yield ScenarioError(path, f"genesis has no party with the role {LICENSOR}")
+                role = plain_role(LICENSOR)
+                yield ScenarioError(path, f"genesis has no party with the role {role}")
         elif whole(fault.by) and fault.by not in licensors:
             message = f'"{fault.by}" is not allowed to set licences'
             yield ScenarioError(f"{path}.by", f"{message}{did_you_mean(fault.by, licensors)}")

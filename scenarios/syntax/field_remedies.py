@@ -14,6 +14,7 @@ from msgspec import inspect
 
 from nodes.ledger.terms import Frequency
 from scenarios.errors import join, nearest, quoted
+from scenarios.table import REGULATORS, means_regulator
 
 Homes = Mapping[str, list[str]]
 """Field name -> the paths of the tables that have such a field; "" is the top level."""
@@ -73,6 +74,8 @@ def for_choice(choices: Collection[Any], value: Any) -> str:
             "; give the number of coupons in a year. Periods of a number of days, such as 182, "
             "are not supported"
         )
+    if "licensor" in choices and means_regulator(value):
+        return f"; {REGULATORS}"
     return nearest(value, map(str, choices)) if isinstance(value, str) else ""
 
 

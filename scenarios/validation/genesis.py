@@ -12,7 +12,7 @@ from nodes.ledger.currencies import CURRENCIES, PKR
 from nodes.ledger.genesis import Genesis
 from scenarios.calendar.weekdays import WEEKDAYS
 from scenarios.data_files import shipped_calendars
-from scenarios.errors import ScenarioError, join, unknown
+from scenarios.errors import ScenarioError, join, quoted, unknown
 from scenarios.keys import Keys
 from scenarios.market.cash_scale import with_scaled_cash
 from scenarios.market.genesis import POLICY_AMOUNTS, home_currency, stated_genesis
@@ -34,6 +34,7 @@ from scenarios.market.genesis_spec import (
 )
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import entries, whole
+from scenarios.table import REGULATORS, means_regulator
 from scenarios.units import UnitError, as_written, parse_amount, ten_thousandths
 
 MAX_CROWD_ID: Final = 56
@@ -78,7 +79,10 @@ def _own_problems(spec: GenesisSpec) -> Iterator[ScenarioError]:
     yield from unknown("genesis.include", "genesis", spec.include, (NOTHING, *shipped_geneses()))
     yield from unknown("genesis.calendar", "calendar", spec.calendar, shipped_calendars())
     for path, party in entries("genesis.parties", spec.parties, PartySpec):
-        yield from unknown(f"{path}.role", "role", party.role, PARTY_ROLES)
+        if means_regulator(party.role):
+            yield ScenarioError(f"{path}.role", f"unknown role {quoted(party.role)}; {REGULATORS}")
+        else:
+            yield from unknown(f"{path}.role", "role", party.role, PARTY_ROLES)
     for field, key in KEYS.items():
         seen: dict[Any, int] = {}
         for index, item in enumerate(getattr(spec, field)):

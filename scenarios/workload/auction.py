@@ -42,7 +42,14 @@ from scenarios.units import (
     ten_thousandths,
 )
 from scenarios.workload.auction_book import Book, within_limits
-from scenarios.workload.base import Context, Ordering, Submission, Workload, size_problems
+from scenarios.workload.base import (
+    Context,
+    Ordering,
+    Submission,
+    Workload,
+    missing_role,
+    size_problems,
+)
 from scenarios.workload.days import Days
 
 MAX_ID: Final = 64
@@ -377,14 +384,15 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
         for path, bid in entries("bids", self.bids, BidSpec):
             yield from unknown(f"{path}.dealer", "party", bid.dealer, known)
         if not self._dealers(context):
-            yield ScenarioError("dealers", "genesis has no party with the role dealer")
+            yield ScenarioError("dealers", missing_role("dealer"))
         bidders = self._own_bidders(self._dealers(context))
         for index, dealer in enumerate(self._dealers(context)):
             path = f"dealers[{index}]" if self.dealers else "bids"
             if dealer not in known:
                 yield from unknown(path, "party", dealer, known)
             elif known[dealer] != "dealer":
-                yield ScenarioError(path, f'"{dealer}" has the role {known[dealer]}, not dealer')
+                role = context.role_word(dealer, known[dealer])
+                yield ScenarioError(path, no_bidder(dealer, role))
             elif self.dealers or dealer in bidders:
                 yield from context.account_problems(
                     path, dealer, cash=self.cash, securities=self.securities
@@ -436,3 +444,11 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
                 day = f"day T+{self.settlement_days} opens"
                 message = f"expected a time later than {show_duration(begins_us)}, when {day}"
                 yield ScenarioError("settles", message)
+
+
+def no_bidder(party: str, role: str) -> str:
+    """The message for a party that bids, although its role does not allow that."""
+    return (
+        f'"{party}" has the role {role}, and only the role "bank" (or "dealer") may bid; let a '
+        f'bank bid, and then sell to "{party}" in a workload of kind = "log"'
+    )

@@ -21,7 +21,7 @@ from scenarios.calendar.opening_hours import OpeningHours
 from scenarios.calendar.real_weeks import RealWeeks
 from scenarios.errors import ScenarioError, did_you_mean, unknown
 from scenarios.keys import Keys
-from scenarios.market.genesis_spec import PARTY_ROLES
+from scenarios.market.genesis_spec import PartySpec, plain_role
 from scenarios.meanings import Meanings
 from scenarios.rng import Stream
 from scenarios.units import show_duration
@@ -57,6 +57,8 @@ class Context(msgspec.Struct, frozen=True):
     """The scenario's timetable if closed days take time."""
     meanings: Meanings = Meanings(1)
     """What the scenario's schema means."""
+    stated_parties: tuple[PartySpec, ...] = ()
+    """The parties as the scenario lists them, so that messages can use its words."""
 
     def stream(self, purpose: str) -> Stream:
         """The random stream of this workload for one purpose."""
@@ -147,6 +149,11 @@ class Context(msgspec.Struct, frozen=True):
         """The first party with a ledger role; empty if there is none."""
         return next((party.id for party in self.genesis.parties if party.role == role), "")
 
+    def role_word(self, party: str, role: str) -> str:
+        """The scenario's own word for a party's ledger role."""
+        stated = (it.role for it in self.stated_parties if it.id == party)
+        return next(stated, None) or plain_role(role)
+
     def role_problems(self, *roles: str) -> Iterator[ScenarioError]:
         """Report each of ``roles`` that no genesis party has."""
         for role in roles:
@@ -155,10 +162,8 @@ class Context(msgspec.Struct, frozen=True):
 
 
 def missing_role(role: str) -> str:
-    """The message for a workload that needs a party with a ledger role. It uses the role's plain
-    name, such as ``central-bank`` for ``sbp``, because a scenario accepts both."""
-    aliases = (name for name, meaning in PARTY_ROLES.items() if meaning == role and name != role)
-    name = next(aliases, role)
+    """The message for a workload that needs a party with a ledger role."""
+    name = plain_role(role)
     return f'this workload needs a party with role = "{name}"; add one to genesis.parties'
 
 

@@ -37,7 +37,8 @@ class Onboarding(Workload, frozen=True, kw_only=True, tag="onboarding"):
     """The number of customers that each exchange registers, named ``EXCHANGE-client-1`` and so
     on."""
 
-    def _exchanges(self, context: Context) -> tuple[str, ...]:
+    def applicants(self, context: Context) -> tuple[str, ...]:
+        """The exchanges that this workload licenses."""
         found = tuple(
             p.id for p in context.genesis.parties if p.role == "vasp" and p.licence in STARTS
         )
@@ -58,7 +59,7 @@ class Onboarding(Workload, frozen=True, kw_only=True, tag="onboarding"):
         """Yield the (sender, body) pairs of each stage after regulations have commenced."""
         pvara, secp = context.sender("pvara"), context.sender("secp")
         licences = {party.id: party.licence for party in context.genesis.parties}
-        names = self._exchanges(context)
+        names = self.applicants(context)
         new = [name for name in names if licences[name] == "NONE"]
         yield [(pvara, tx.LicenceSet(party=name, state="NOC_GRANTED")) for name in new]
         yield [(pvara, tx.GoamlAttest(party=name)) for name in names]
@@ -83,7 +84,7 @@ class Onboarding(Workload, frozen=True, kw_only=True, tag="onboarding"):
             elif party.role != "vasp" or party.licence not in STARTS:
                 what = f'"{name}" is not an exchange that is still applying for a licence'
                 yield ScenarioError(f"exchanges[{index}]", what)
-        if not self._exchanges(context):
+        if not self.applicants(context):
             yield ScenarioError("", "genesis has no exchange that is still applying for a licence")
         if self.start + 8 * self.step > context.duration_us:
             yield ScenarioError(
