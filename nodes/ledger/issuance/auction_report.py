@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from datetime import date
-from decimal import ROUND_HALF_UP, Decimal
+from decimal import ROUND_HALF_UP, Decimal, localcontext
 from fractions import Fraction
 from functools import partial
 from typing import Final, cast
@@ -110,6 +110,19 @@ class AuctionReport(msgspec.Struct, frozen=True, kw_only=True):
     """Whether bids are rates of any kind: yields, or the coupon that the auction sets."""
     uniform_price: bool = False
     """Whether all winners pay the cut-off price."""
+
+    @property
+    def average_yield_pct(self) -> Decimal | None:
+        """The yield of the competitive allotments, weighted by their face value; None if there
+        are none. Where all pay one price, it is the yield of that price."""
+        winners = [row for row in self.rows if row.allotted]
+        if not winners:
+            return None
+        if self.uniform_price:
+            return winners[-1].bid_yield_pct
+        with localcontext(CONTEXT):
+            weighted = sum((row.bid_yield_pct * row.allotted for row in winners), Decimal(0))
+            return _rate(weighted / sum(row.allotted for row in winners))
 
 
 class _Bid(msgspec.Struct):

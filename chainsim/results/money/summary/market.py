@@ -179,7 +179,7 @@ def _unpriced(bid: NonCompetitive, report: AuctionReport) -> AuctionRow:
 
 
 def _totals(report: AuctionReport) -> dict[str, str]:
-    """An auction's totals in millions, followed by its price."""
+    """An auction's totals in millions, followed by its price and its yield in per cent."""
     places = report.places
     totals = {
         "target": millions(report.target, places),
@@ -198,6 +198,8 @@ def _totals(report: AuctionReport) -> dict[str, str]:
     if report.accepted and (report.cutoff_e4 or report.by_yield):
         quote = "yield" if report.by_yield else "rate" if report.by_rate else "price"
         totals[f"cut-off {quote}"] = f"{Decimal(report.cutoff_e4).scaleb(-4):f}"
+    if (average := report.average_yield_pct) is not None:
+        totals["average yield"] = f"{average:f}"
     return totals
 
 
