@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import re
 from pathlib import Path
 
 import pytest
@@ -61,14 +60,14 @@ def test_schema_command_prints_the_scenario_json_schema() -> None:
 def test_show_prints_validators_coalitions_and_timeline(tmp_path: Path) -> None:
     path = tmp_path / "a.toml"
     invoke("new", str(path))
-    code, text = invoke("show", str(path), "--set", 'faults[0].at="30s"')
+    fault = '{ kind = "crash", node = "primary", at = "30s", for = "10s" }'
+    code, text = invoke("show", str(path), "--set", f"faults=[{fault}]", "--set", "workload=[]")
     assert code == 0
-    assert "4 validators, quorum 3, 1 may be Byzantine" in text
-    assert "halt: silence of 2" in text
+    assert "7 validators, quorum 5, 2 may be Byzantine" in text
+    assert "halt: silence of 3" in text
     (crash,) = [line for line in text.splitlines() if line.strip().startswith("crash")]
     bar = crash.split()[1]
-    ends = int(re.search(r"for = \"(\d+)s\"", path.read_text())[1]) + 30  # type: ignore[index]
-    assert bar.index("█") / len(bar) == pytest.approx(30 / (ends * 9 / 8), abs=0.05)
+    assert bar.index("█") / len(bar) == pytest.approx(30 / (40 * 9 / 8), abs=0.05)
 
 
 def test_show_toml_output_loads_as_an_equal_scenario(tmp_path: Path) -> None:
