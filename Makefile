@@ -156,7 +156,7 @@ bench:
 	@$(INSTALL) run
 	@$(PY) -m chainsim bench $(ARGS)
 
-# Needs Chromium (Debian's package of that name). The last step also times the README's commands.
+# Needs Chromium (Debian's package of that name). The last step also times the README's stress test.
 pictures:
 	@$(INSTALL) dev
 	$(PY) -m tests.browser.pictures

@@ -207,7 +207,7 @@ def table(heading: Iterable[str], rows: Iterable[Iterable[str]]) -> str:
 
 
 GENERATED: dict[str, Callable[[], str]] = {
-    "headlines": lambda: f"{table(headlines.HEADING, headlines.rows())}\n{headlines.origin()}\n",
+    "headlines": headlines.section,
     "metrics": lambda: table(
         ("figure", "unit", "definition"),
         [(f"`{n}`", it.unit, it.meaning) for n, it in METRICS.items()],

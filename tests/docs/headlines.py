@@ -9,9 +9,25 @@ from tests.docs import saved_figures, wall_times
 from tests.docs.pages import ROOT
 from tools.acceptance import unseen, worst_starts
 
-HEADING = ("measurement", "result", "details")
 VALIDATION = "docs/reference/validation.md"
-PERFORMANCE = "[performance](docs/internals/performance.md#wall-times)"
+SENTENCES = """\
+- `chainsim explore` found {found} bugs that a language model had planted in three protocols,
+  [none of them used in its development](docs/internals/testing.md#the-default-search).
+  Each bug got three tries of {limit_s} CPU seconds, and {tries} tries succeeded.
+- In {markets} small generated markets,
+  [a stress test](chainsim/stress_testing/README.md#the-search) came within {percent} %
+  of the worst harm that trying every minute finds. That held for the delayed
+  value at {hold_ups} cities, banks and servers, and for the value that never settles at {failures}.
+- The simulated time to confirm a request was {latency} of the time
+  [measured on etcd and BFT-SMaRt](docs/reference/validation.md#etcd-and-bft-smart-on-a-testbed),
+  two real consensus systems, under light load. No input was fitted to them.
+- The simulated time for those two systems to replace a killed leader was {failover} of the
+  measured time. For etcd to recover after most of its servers had been down, it was {quorum}.
+- `chainsim stress national-day`, a stress test of a day with 15,000 payments,
+  [takes {minutes} minutes](docs/internals/performance.md#wall-time) on two cores.
+
+These are the results of version {versions}.
+"""
 
 
 def _largest_error(*beginnings: str) -> str:
@@ -22,56 +38,23 @@ def _largest_error(*beginnings: str) -> str:
     return f"within {ceil(max(errors))} %"
 
 
-def _rounded(seconds: float) -> str:
-    """A time to one significant digit, or two from ten seconds up."""
-    if seconds >= 90:
-        return f"{seconds / 60:.0f} min"
-    return f"{float(f'{seconds:.{1 + (seconds >= 10)}g}'):g} s"
-
-
-def origin() -> str:
-    """The sentence that names the measured versions."""
-    versions = sorted(set(map(saved_figures.version, ("unseen", "worst-starts", "wall_times"))))
-    return f"These are the results of version {' and '.join(versions)}."
-
-
-def rows() -> list[tuple[str, str, str]]:
-    took_s = wall_times.saved_seconds()
-    testbed = f"[validation]({VALIDATION}#etcd-and-bft-smart-on-a-testbed)"
+def section() -> str:
+    """Each figure as a sentence that stands alone, with a link to its method."""
     bugs, starts = saved_figures.figures("unseen"), saved_figures.figures("worst-starts")
-    search = "[stress tests](chainsim/stress_testing/README.md#the-search)"
-    near = f"{worst_starts.NEAR_PERCENT} %"
-    failovers = (f"etcd, {n} members: leader" for n in (3, 5))
-    return [
-        (
-            f"sweeps that find a bug unseen in development, in {unseen.LIMIT_S} CPU seconds",
-            f"{bugs[unseen.FOUND]}; {bugs[unseen.NEVER_FOUND]} bugs were never found",
-            "[testing](docs/internals/testing.md#the-default-search)",
-        ),
-        (
-            f"targets for which a stress test finds {near} of the worst hold-up",
-            starts[f"targets {worst_starts.NEAR_HOLD_UP}"],
-            search,
-        ),
-        (
-            f"targets for which it finds {near} of the largest failure",
-            starts[worst_starts.NEAR_FAILURE],
-            search,
-        ),
-        (
-            "latency, against etcd and BFT-SMaRt on a testbed",
-            _largest_error("etcd |", "BFT-SMaRt |"),
-            testbed,
-        ),
-        (
-            "their time to replace a killed leader",
-            _largest_error(*failovers, "BFT-SMaRt: leader"),
-            testbed,
-        ),
-        (
-            "etcd's time to recover from a lost quorum",
-            _largest_error(*(f"etcd, {n} members: after" for n in (3, 5))),
-            testbed,
-        ),
-        *((label, _rounded(seconds), PERFORMANCE) for label, seconds in took_s.items()),
-    ]
+    missed, planted = map(int, bugs[unseen.NEVER_FOUND].split(" of "))
+    failovers = "etcd, 3 members: leader", "etcd, 5 members: leader", "BFT-SMaRt: leader"
+    versions = sorted(set(map(saved_figures.version, ("unseen", "worst-starts", "wall_times"))))
+    return SENTENCES.format(
+        found=f"{planted - missed} of {planted}",
+        limit_s=unseen.LIMIT_S,
+        tries=bugs[unseen.FOUND],
+        markets=worst_starts.MARKETS,
+        percent=100 - worst_starts.NEAR_PERCENT,
+        hold_ups=starts[f"targets {worst_starts.NEAR_HOLD_UP}"],
+        failures=starts[worst_starts.NEAR_FAILURE],
+        latency=_largest_error("etcd |", "BFT-SMaRt |"),
+        failover=_largest_error(*failovers),
+        quorum=_largest_error("etcd, 3 members: after", "etcd, 5 members: after"),
+        minutes=round(wall_times.saved_seconds() / 60),
+        versions=" and ".join(versions),
+    )

@@ -18,8 +18,8 @@ from tests.unit.cli.conftest import SMALL
 from tests.unit.cli.stress_market import MARKET
 
 FINDS_A_BUG = "--stop-on-failure"
-RUN_ELSEWHERE = ("make run", "power-cut.toml", FINDS_A_BUG, "--live", "--real")
-"""The manual's transcripts have the first three, and ``tests/live/`` the other two."""
+RUN_ELSEWHERE = ("make run", "new bill", "bill.toml", FINDS_A_BUG, "--live", "--real")
+"""Transcripts and the test of HotStuff run the first four, and ``tests/live/`` the other two."""
 
 
 def run(command: str, session: Session) -> tuple[int, str]:
@@ -64,9 +64,15 @@ def test_every_readme_command_exits_0_unless_it_finds_a_bug(tmp_path: Path) -> N
     (tmp_path / "small.toml").write_text(SMALL)
     (tmp_path / "market.toml").write_text(MARKET)
     short = [shortened(it) for it in commands() if not any(map(it.endswith, RUN_ELSEWHERE))]
-    [scenario] = (it for it in blocks((ROOT / "README.md").read_text()) if it.language == "toml")
-    (tmp_path / "power-cut.toml").write_text(scenario.text)
     session = Session(tmp_path)
     for command in sized(short, commands()):
         code, output = run(command, session)
         assert code == (3 if command.endswith(FINDS_A_BUG) else 0), f"{command}\n{output}"
+
+
+def test_the_readmes_test_of_a_cheating_leader_passes() -> None:
+    [example] = (it for it in blocks((ROOT / "README.md").read_text()) if it.language == "python")
+    names: dict[str, object] = {}
+    exec(example.text, names)
+    [test] = (value for name, value in names.items() if name.startswith("test_"))
+    test()

@@ -1,4 +1,4 @@
-"""Measures the README's commands as a user waits for them: ``python -m tests.docs.wall_times``.
+"""Measures the README's stress test as a user waits for it: ``python -m tests.docs.wall_times``.
 
 Run it on an idle machine with two cores.
 """
@@ -18,17 +18,12 @@ from tests.docs.pages import ROOT
 from tools.commit import commit
 
 SAVED = ROOT / "tests/measured/wall_times.json"
-COMMANDS = {
-    "`run sovereign-day`": "run sovereign-day",
-    "`explore`, 100 seeds": "explore explore-base --seeds 100 --jobs 2",
-    "`stress national-day`, 15,000 payments": "stress national-day --jobs 2",
-}
+COMMAND = "stress national-day --jobs 2"
 
 
-def saved_seconds() -> dict[str, float]:
-    """The wall time of each command, by its label."""
-    saved = json.loads(SAVED.read_bytes())["commands"]
-    return {label: saved[command]["wall_s"] for label, command in COMMANDS.items()}
+def saved_seconds() -> float:
+    """The command's wall time."""
+    return json.loads(SAVED.read_bytes())["commands"][COMMAND]["wall_s"]
 
 
 def _cpu_s() -> float:
@@ -47,5 +42,5 @@ def _measured(command: str) -> dict[str, float]:
 
 if __name__ == "__main__":
     results = {"version": __version__, "commit": commit(), "python": platform.python_version()}
-    results["commands"] = {command: _measured(command) for command in COMMANDS.values()}
+    results["commands"] = {COMMAND: _measured(COMMAND)}
     SAVED.write_text(json.dumps(results, indent=1) + "\n", encoding="utf-8")
