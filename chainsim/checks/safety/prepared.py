@@ -14,6 +14,10 @@ _QUORUMS: Final = Text(
     "two quorums shared no honest validator, so one was too small, or counted votes that don't "
     "count (PBFT rules 1, 2 and 4)"
 )
+_TOO_MANY: Final = Text(
+    "more validators are faulty than the network tolerates, so two quorums need not share an "
+    "honest one"
+)
 _FORGOTTEN: Final = Text("validators may have forgotten their votes in a restart (QBFT rule 19)")
 
 
@@ -38,7 +42,12 @@ class OnePrepared(Check):
         key = (record.view, record.sequence)
         first, who = self._prepared.setdefault(key, (record.digest, record.node))
         if first != record.digest:
-            why = _TWICE if who == record.node else _QUORUMS
+            committee = self.context.committee
+            why = _QUORUMS
+            if who == record.node:
+                why = _TWICE
+            elif len(set(committee.ids) - self.context.honest) > committee.f:
+                why = _TOO_MANY
             if not self.context.conduct.remembers_votes:
                 why = _FORGOTTEN
             what = Text("prepared {} in view {}, ", short(record.digest), record.view)

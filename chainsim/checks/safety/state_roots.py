@@ -47,6 +47,8 @@ class StateRoots(Check):
         """(kind of root, height) -> the first digest seen, and its record."""
         self._transferred: dict[NodeId, Sequence] = {}
         """The height of each validator's last state transfer."""
+        self._forked_at: Sequence | None = None
+        """The first height at which honest validators were seen to execute different batches."""
         self._forgotten: Counter[str] = Counter()
 
     def on_record(self, record: Record) -> None:
@@ -87,6 +89,8 @@ class StateRoots(Check):
             return
         key = (what, record.sequence)
         first, earlier = self._known.setdefault(key, (digest, record))
+        if self._forked_at is None and _batches_differ(record, earlier):
+            self._forked_at = record.sequence  # other batches can still give the same roots
         if first != digest:
             how = difference(record, earlier, self.shown)
             roots = "differs from that" if how else f"{short(digest)} differs from {short(first)}"
@@ -94,8 +98,10 @@ class StateRoots(Check):
             self.fail_at(record, Text("{} {} at {}: {}", what, roots, earlier.node, why))
 
     def _diagnosis(self, record: AtHeight, earlier: AtHeight, how: Words) -> Words:
-        if len({it.batch_digest for it in (record, earlier) if type(it) is Executed}) > 1:
+        if _batches_differ(record, earlier):
             return Text("they executed different batches there")
+        if not how and self._forked_at is not None and self._forked_at <= record.sequence:
+            return Text("validators executed different batches at height {}", self._forked_at)
         why: Words = how or Text("the same batches were executed to different states")
         for node in (record.node, earlier.node):
             if node in self._transferred:
@@ -117,3 +123,10 @@ class StateRoots(Check):
         known = self._forgotten + Counter(what for what, _ in self._known)
         counts = f"{known['state root']:,} heights and {known['checkpoint']:,} checkpoints"
         return f"equal at {counts}{apart_from(self._wrong)}"
+
+
+def _batches_differ(first: AtHeight, other: AtHeight) -> bool:
+    """Whether two records are executions of different batches."""
+    if type(first) is Executed and type(other) is Executed:
+        return first.batch_digest != other.batch_digest
+    return False

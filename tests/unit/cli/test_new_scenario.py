@@ -81,6 +81,14 @@ def test_its_colluders_fork_the_chain(template, others):
     assert len(result.fork.branches) == 2
 
 
+def test_the_checks_blame_that_fork_on_the_colluders_and_not_on_the_code(template):
+    checkpoints = 'consensus.checkpoint_interval = 4\nconsensus.protocol = "pbft"'
+    checks = run(template.replace('consensus.protocol = "pbft"', checkpoints), FORK).checks
+    details = dict(zip(checks["name"], checks["detail"], strict=True))
+    assert "more validators are faulty than the network" in details["one-prepared-digest"]
+    assert "validators executed different batches at height 8" in details["equal-state-roots"]
+
+
 def test_an_auction_gives_the_average_yield_of_its_allotments(template):
     [auction] = run(template).summary.settlement.auctions
     # (60 x 10.1437 + 40 x 10.5603) / 100, while the last row averages over 60 and 60.
