@@ -23,9 +23,10 @@ from chainsim.results.money.summary.market_values import (
 from chainsim.terminal.layout import grid, section
 from chainsim.text.quantities import grouped
 
+RUNNING_AVERAGE: Final = "wtd_avg_yield_pct"
 SHOWN: Final[dict[str, str]] = {
     "bid_yield_pct": "yield %",
-    "wtd_avg_yield_pct": "w.avg %",
+    RUNNING_AVERAGE: "w.avg %",
     "realised_pkr_m": "realised",
     "accrued_pkr_m": "accrued",
 }
@@ -72,6 +73,9 @@ class AuctionView(msgspec.Struct, frozen=True):
             yield Text(remark, style="yellow")
         if auction.rows:
             yield self._table(options.max_width)
+        if any(RUNNING_AVERAGE in row.figures for row in auction.rows):
+            heading = SHOWN[RUNNING_AVERAGE]
+            yield Text(f"{heading} is the running average over the amounts bid.", style="dim")
         if auction.source and auction.compared:
             yield self._comparison()
 

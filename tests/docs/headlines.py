@@ -11,20 +11,23 @@ from tools.acceptance import unseen, worst_starts
 
 VALIDATION = "docs/reference/validation.md"
 SENTENCES = """\
-- `chainsim explore` found {found} bugs that a language model had planted in three protocols,
-  [none of them used in its development](docs/internals/testing.md#the-default-search).
-  Each bug got three tries of {limit_s} CPU seconds, and {tries} tries succeeded.
+- `chainsim explore` found {found} [bugs](docs/internals/testing.md#the-default-search) that a
+  language model had planted in three protocols, none of which was used to develop the search.
+  Each bug got three tries of {limit_s} CPU seconds, and {tries} tries succeeded. A fourth protocol
+  scored worse, was then used for development, and is not counted.
 - In {markets} small generated markets,
-  [a stress test](chainsim/stress_testing/README.md#the-search) came within {percent} %
-  of the worst harm that trying every minute finds. That held for the delayed
-  value at {hold_ups} cities, banks and servers, and for the value that never settles at {failures}.
-- The simulated time to confirm a request was {latency} of the time
-  [measured on etcd and BFT-SMaRt](docs/reference/validation.md#etcd-and-bft-smart-on-a-testbed),
-  two real consensus systems, under light load. No input was fitted to them.
-- The simulated time for those two systems to replace a killed leader was {failover} of the
-  measured time. For etcd to recover after most of its servers had been down, it was {quorum}.
-- `chainsim stress national-day`, a stress test of a day with 15,000 payments,
-  [takes {minutes} minutes](docs/internals/performance.md#wall-time) on two cores.
+  [a stress test](chainsim/stress_testing/README.md#the-search) came within {percent} % of the
+  largest delayed value for {hold_ups} cities, banks and servers. Of those whose outage can make
+  payments fail, it came as close to the largest failure for {failures}. The yardstick was an outage
+  at every minute of the day.
+- The simulated median time to confirm a request was {latency} of the time
+  [measured on etcd and BFT-SMaRt]({testbed}),
+  two real consensus systems, on one machine with added delays and under light load.
+- On [that testbed]({testbed}), the simulated
+  median time to replace a killed leader was {failover} of the measured one. For etcd to recover
+  after most of its servers had been down, it was {quorum}, in only five trials.
+- `chainsim stress national-day`, a stress test of a day with 15,000 payments, takes {minutes}
+  minutes on two idle cores.
 
 These are the results of version {versions}.
 """
@@ -52,6 +55,7 @@ def section() -> str:
         percent=100 - worst_starts.NEAR_PERCENT,
         hold_ups=starts[f"targets {worst_starts.NEAR_HOLD_UP}"],
         failures=starts[worst_starts.NEAR_FAILURE],
+        testbed=f"{VALIDATION}#etcd-and-bft-smart-on-a-testbed",
         latency=_largest_error("etcd |", "BFT-SMaRt |"),
         failover=_largest_error(*failovers),
         quorum=_largest_error("etcd, 3 members: after", "etcd, 5 members: after"),

@@ -95,7 +95,7 @@ def test_documented_quorums_and_tolerances_match_the_code() -> None:
         return ", ".join(map(str, counts)) if any(counts) else "none"
 
     for label, count in (
-        ("quorum of 3, 4, 7 and 16 validators", quorum_size),
+        ("quorum", quorum_size),
         ("crashes tolerated", max_faulty),
         ("Byzantine validators tolerated", max_byzantine),
     ):
