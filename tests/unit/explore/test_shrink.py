@@ -34,6 +34,8 @@ from tests.unit.scenarios.bare_market import receipts_of
 
 EMPTY = '\nname = "faults"\nduration = "1s"\nvalidators = 4\n'
 MODEL = FaultModel(kinds=NETWORK_KINDS, sizes=(4, 5), min_faults=3, max_faults=5)
+UNREACHED_LIMIT_S = 86_400
+"""A time limit that lets shrinking finish on any machine."""
 
 
 @pytest.mark.slow
@@ -65,10 +67,11 @@ def test_a_failure_shrinks_to_a_file_that_reproduces_it() -> None:
         seed = next(s for s in range(200) if run_seed(quick_base(), "random", MODEL, s).found)
         drawn = STRATEGIES["random"].draw(quick_base(), MODEL, seed)
         with patch.object(shrinker, "OTHER_SEEDS", sized(0, shrinker.OTHER_SEEDS)):
-            small = shrink(drawn, limit_s=20)
+            small = shrink(drawn, limit_s=UNREACHED_LIMIT_S)
         reloaded = load_text(resolved_toml(small.scenario))
         assert reloaded == small.scenario
         again = run_scenario(reloaded)
+    assert small.complete
     assert again == small.outcome
     assert small.check in {found.check for found in again.found}
     assert small.size_after < small.size_before
@@ -164,7 +167,7 @@ def test_shrinking_keeps_enough_validators_for_the_byzantine_ones() -> None:
         failing = len(hostile_in(scenario)) == 2
         return _outcome(scenario, "agreement" if failing else "")
 
-    small = shrink(drawn, run=needs_both, limit_s=20)
+    small = shrink(drawn, run=needs_both, limit_s=UNREACHED_LIMIT_S)
     assert len(hostile_in(small.scenario)) == 2 == max_faulty(len(small.scenario.validators))
 
 

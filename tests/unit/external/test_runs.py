@@ -106,7 +106,7 @@ def test_run_in_a_reused_child_has_the_same_digest() -> None:
 @pytest.mark.parametrize(
     ("bug", "kind", "text"),
     [
-        ("hang", "hang", "no answer within 1 s. Look for an endless loop"),
+        ("hang", "hang", "no answer within 0.1 s. Look for an endless loop"),
         ("exit", "exit", "exited with code 3"),
         ("text", "malformed", "answer: hello"),
         ("long", "oversized", "more than 8,388,608 bytes"),
@@ -120,12 +120,17 @@ def test_run_in_a_reused_child_has_the_same_digest() -> None:
 def test_failing_child_is_reported_with_event_and_stderr(
     bug: str, kind: str, text: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    loaded = scenario(bug)
-    if bug == "hang":
-        commands.revoke()
-        commands.allow(command(bug))
-        monkeypatch.setenv(child.TIMEOUT_VARIABLE, "1")
-    failure = run_scenario(loaded).worst
+    read_stderr = child.Child._read_stderr
+
+    def shorten_limit_once_hanging(process: child.Child) -> None:
+        # A short limit from the start would also end a child that a busy machine starts late.
+        read_stderr(process)
+        if bug == "hang" and b"about to misbehave" in process._stderr:
+            process._timeout_s = 0.1
+
+    monkeypatch.setenv(child.TIMEOUT_VARIABLE, "300")
+    monkeypatch.setattr(child.Child, "_read_stderr", shorten_limit_once_hanging)
+    failure = run_scenario(scenario(bug)).worst
     assert (failure.check, failure.category) == ("child-failure", kind)
     for part in (text, 'event: {"type":"submit"', "stderr: about to misbehave"):
         assert part in failure.detail
