@@ -12,7 +12,7 @@ from tools.acceptance import unseen
 from tools.acceptance.command import Scale, Verdict
 from tools.journal import Journal, Step
 
-TARGET: Final = 23
+TARGET: Final = 25
 """The bugs that two of their three sweeps must find."""
 
 
