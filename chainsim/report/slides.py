@@ -5,6 +5,7 @@ Each chart has a one-sentence caption. Matplotlib draws them, so no browser is n
 
 from __future__ import annotations
 
+import textwrap
 from collections.abc import Callable, Iterator, Sequence
 from itertools import accumulate, cycle
 from pathlib import Path
@@ -34,6 +35,8 @@ MIN_WAIT_S: Final = 0.01
 SECOND_US: Final = 1_000_000
 CLOCK_STEPS_S: Final = (1, 5, 15, 60, 300, 900, 3600, 3 * 3600, 6 * 3600, 12 * 3600)
 MAX_TICKS: Final = 7
+LABEL_WIDTH: Final = 50
+"""Characters in a line of a run's label; a wider legend would leave no room for the chart."""
 
 
 class Run(NamedTuple):
@@ -99,7 +102,7 @@ def _chart(name: str, runs: Sequence[Run]) -> Chart:
 def _lines(runs: Sequence[Run], alone: str) -> Iterator[tuple[Run, dict[str, Any]]]:
     """Pairs each run with its colour, dashes and label; ``alone`` labels a single run."""
     for run, colour, dash in zip(runs, cycle(SERIES), cycle(DASHES)):
-        label = literal(run.label) if len(runs) > 1 else alone
+        label = literal(textwrap.fill(run.label, LABEL_WIDTH)) if len(runs) > 1 else alone
         yield run, {"color": colour, "linestyle": dash, "linewidth": 2.2, "label": label}
 
 

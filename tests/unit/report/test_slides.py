@@ -31,7 +31,6 @@ def test_slide_captions_match_the_summary(run: Run) -> None:
     assert {"v0 was down", "v1 cheated", "answered", "requested"} <= labels
 
 
-@pytest.mark.slow
 def test_slide_captions_account_for_unanswered_transactions(run: Run) -> None:
     bounds = replace(run.summary, at_least=("longest_wait", "finality_p50"))
     waits, shares = slides.charts([run._replace(summary=bounds)])[1:]
@@ -43,7 +42,6 @@ def test_slide_captions_account_for_unanswered_transactions(run: Run) -> None:
     assert shares.sentence == "No transaction was answered."
 
 
-@pytest.mark.slow
 def test_slides_are_saved_as_one_pdf_or_as_reproducible_images(run: Run, tmp_path: Path) -> None:
     assert slides.write([run], tmp_path / "a.pdf") == [tmp_path / "a.pdf"]
     assert (tmp_path / "a.pdf").read_bytes().count(b"/Type /Page ") == 3
@@ -58,7 +56,6 @@ def test_slides_are_saved_as_one_pdf_or_as_reproducible_images(run: Run, tmp_pat
         assert [path.read_bytes() for path in found] == before
 
 
-@pytest.mark.slow
 def test_labels_with_dollars_or_a_leading_underscore_are_drawn_as_typed(
     run: Run, tmp_path: Path
 ) -> None:
@@ -66,3 +63,10 @@ def test_labels_with_dollars_or_a_leading_underscore_are_drawn_as_typed(
     first, *_ = slides.write([run._replace(label=it) for it in labels], tmp_path / "a.svg")
     drawn = first.read_text("utf-8").replace("\\$", "$").replace("\u200b", "")
     assert all(f"<!-- {label} -->" in drawn for label in labels)
+
+
+def test_long_labels_leave_the_chart_most_of_its_width(run: Run) -> None:
+    runs = [run._replace(label=f"{'/long-folder' * 12}/{name}") for name in "ab"]
+    figure = slides.charts(runs)[0].figure
+    figure.draw_without_rendering()
+    assert figure.axes[0].get_position().width > 0.7
