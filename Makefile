@@ -19,15 +19,16 @@ unexport PYTHONOPTIMIZE
 # Without cached bytecode, each process that a test or a sweep starts compiles the packages again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: help run stress live report test test-slow coverage docs lint check floors wheel bench explore etcd pysyncobj mutants counterexamples scenarios fuzz acceptance golden-update pictures lock clean
+.PHONY: help run stress live report test test-slow test-times coverage docs lint check floors wheel bench explore etcd pysyncobj mutants counterexamples scenarios fuzz acceptance golden-update pictures lock clean
 
 help:
 	@echo 'make run            the flagship scenario: a real auction settled by PBFT, with faults'
 	@echo 'make stress         the stress test of a week of business; prints the path of its page'
 	@echo 'make live           the flagship scenario on the live dashboard'
 	@echo 'make report         the last run (or ARGS=RUN) as one HTML file with pictures'
-	@echo 'make test           the test suite, without tests marked slow'
-	@echo 'make test-slow      only the tests marked slow'
+	@echo 'make test           the test suite, without the slow tests'
+	@echo 'make test-slow      only the slow tests'
+	@echo 'make test-times     measure which tests are slow (all, or ARGS=tests/unit/pbft)'
 	@echo 'make coverage       branch coverage of all tests (or of ARGS=tests/unit/pbft), also as HTML'
 	@echo 'make docs           the manual as a site with search and an API reference, in build/docs/'
 	@echo 'make lint           check formatting, lint rules, types and import layers'
@@ -73,6 +74,10 @@ test:
 test-slow:
 	@$(INSTALL) test
 	@$(PY) -m pytest $(WORKERS) -m slow $(ARGS)
+
+test-times:
+	@$(INSTALL) test
+	@$(PY) -m tests.timing $(WORKERS) $(ARGS)
 
 # Settings are in setup.cfg. Measuring slows the tests down, so their time limit is off.
 coverage:

@@ -16,7 +16,14 @@ from tests.cases import sized
 
 # The kit's fixtures, and pytest's own for tests of a plugin. An installed chainsim registers the
 # kit by itself, under the same name.
-pytest_plugins = ["chainsim.pytest_plugin", "pytester", "tests.shared_runs", "tests.strictness"]
+pytest_plugins = [
+    "chainsim.pytest_plugin",
+    "pytester",
+    "tests.shared_runs",
+    "tests.strictness",
+    "tests.timing.brief_reports",
+    "tests.timing.plugin",
+]
 
 GOLDEN = Path(__file__).parent / "golden"
 LONG = (
@@ -91,28 +98,23 @@ def pytest_runtest_protocol() -> Generator[None, object, object]:
 
 
 @pytest.fixture(scope="session", autouse=True)
-def _temporary_root(tmp_path_factory: pytest.TempPathFactory) -> Generator[None]:
-    """Removes temporary files that outlive a command, such as an internal error's traceback."""
+def _session_settings(tmp_path_factory: pytest.TempPathFactory) -> Generator[None]:
+    """Applies the settings of all tests, in one fixture because each fixture slows every test."""
     tmp_path_factory.getbasetemp()  # resolved first, so that failed tests keep their ``tmp_path``
     with (
         tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as root,
         pytest.MonkeyPatch.context() as patch,
     ):
+        # Some temporary files outlive a command, such as an internal error's traceback.
         patch.setenv("TMPDIR", root)
         patch.setattr(tempfile, "tempdir", root)
-        yield
-
-
-@pytest.fixture(scope="session", autouse=True)
-def _long_grace() -> Generator[None]:
-    """Lets results be saved after a time limit, however slow the machine is."""
-    with pytest.MonkeyPatch.context() as patch:
+        # Results are saved after a time limit, however slow the machine is.
         patch.setattr("chainsim.stopping.GRACE_S", 600.0)
+        _share_signature_verdicts(patch)
         yield
 
 
-@pytest.fixture(scope="session", autouse=True)
-def _shared_signature_verdicts() -> Generator[None]:
+def _share_signature_verdicts(patch: pytest.MonkeyPatch) -> None:
     """Verifies each Ed25519 signature once. The nodes of a deployment in memory have a verifier
     each, and many tests replay the same stored chain."""
     check, verifier = _Ed25519Verifier._check, Ed25519Scheme().verifier()
@@ -121,9 +123,7 @@ def _shared_signature_verdicts() -> Generator[None]:
     def verdict(public_key: bytes, payload: bytes, signature: bytes) -> bool:
         return check(verifier, public_key, payload, signature)
 
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(_Ed25519Verifier, "_check", lambda _self, *signed: verdict(*signed))
-        yield
+    patch.setattr(_Ed25519Verifier, "_check", lambda _self, *signed: verdict(*signed))
 
 
 @pytest.fixture

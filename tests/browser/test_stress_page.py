@@ -11,7 +11,7 @@ from tests.unit.cli.stress_market import MARKET
 pytest.importorskip("playwright.sync_api", reason="Playwright is in the extra `browser-test`")
 
 
-@pytest.mark.slow
+@pytest.mark.needs_installed("Chromium")
 @pytest.mark.skipif(CHROMIUM is None, reason="no Chromium here")
 def test_the_first_sheet_with_a_remedy_and_two_currencies_fits_a_phone_and_a4(tmp_path):
     remedy = {"validators[1].city": ["north", "west"]}

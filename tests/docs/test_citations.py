@@ -6,8 +6,6 @@ import re
 from collections.abc import Iterator
 from pathlib import Path
 
-import pytest
-
 from tests.docs.pages import ROOT
 
 FOLDERS = (
@@ -40,7 +38,6 @@ def absent(path: Path, text: str) -> list[str]:
     return sorted(name for name in cited if not any((at / name).exists() for at in places))
 
 
-@pytest.mark.slow
 def test_every_cited_page_exists() -> None:
     found = {
         str(path.relative_to(ROOT)): missing
@@ -58,7 +55,6 @@ def test_citation_check_reports_a_missing_page() -> None:
     assert absent(here, "see `CONTRIBUTING.md`, and https://example.org/README.md") == []
 
 
-@pytest.mark.slow
 def test_every_module_and_test_in_a_readme_exists() -> None:
     """A README may leave out the folders before a name. Names with capitals are placeholders."""
     paths = [path.relative_to(ROOT) for path in files()]

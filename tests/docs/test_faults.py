@@ -18,7 +18,6 @@ def test_each_fault_example_loads(kind: str) -> None:
     assert isinstance(scenario.faults[0], FAULTS[kind])
 
 
-@pytest.mark.slow
 def test_examples_name_each_fault_kind_once() -> None:
     text = faults.examples()
     named = re.findall(r'kind = "(.+)"', text)

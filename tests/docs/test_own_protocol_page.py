@@ -44,7 +44,6 @@ def test_the_guide_shows_the_shipped_example() -> None:
     assert PAXOS.splitlines()[1:] == shipped.splitlines()[2:]
 
 
-@pytest.mark.slow
 def test_the_regression_test_passes_only_with_the_fix(guide: Any) -> None:
     guide.test_a_chosen_token_survives_its_proposer()
     guide.Fixed = guide.Paxos
@@ -52,7 +51,6 @@ def test_the_regression_test_passes_only_with_the_fix(guide: Any) -> None:
         guide.test_a_chosen_token_survives_its_proposer()
 
 
-@pytest.mark.slow
 def test_the_invariant_holds_only_with_the_fix(guide: Any) -> None:
     def run_script() -> None:
         c = cluster(n=3, protocol=guide.Checked)
@@ -68,7 +66,6 @@ def test_the_invariant_holds_only_with_the_fix(guide: Any) -> None:
         run_script()
 
 
-@pytest.mark.slow
 def test_the_certificate_example_decides_despite_forged_votes(guide: Any) -> None:
     c = cluster(protocol=guide.OneSlot)
     c.byzantine("r3", "alter-messages")

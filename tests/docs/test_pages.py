@@ -39,30 +39,10 @@ every_page = pytest.mark.parametrize("page", PAGES, ids=IDS)
 
 UPDATE = "make golden-update regenerates the page; then review the diff"
 
-SLOW = {
-    "README.md",
-    "docs/guides/collateral.md",
-    "docs/guides/data-files.md",
-    "docs/guides/logs.md",
-    "docs/guides/own-protocol.md",
-    "docs/guides/planning.md",
-    "docs/guides/results.md",
-    "docs/guides/scenarios.md",
-    "docs/guides/stress-test.md",
-    "docs/guides/tutorial.md",
-    "docs/guides/which-consensus.md",
-    "docs/reference/protocols.md",
-}
-"""Pages whose transcripts or tables need long simulations."""
 LONG_COMMANDS = sized(("--vary consensus.",), ())
 LONG_TABLES = sized(("protocols",), ())
 """Measurements that only ``make golden-update`` and acceptance repeat. A change of the simulation
 also changes the digests on other pages, so it calls for that update."""
-every_page_marked = pytest.mark.parametrize(
-    "page",
-    [pytest.param(ROOT / name, marks=[pytest.mark.slow] if name in SLOW else []) for name in IDS],
-    ids=IDS,
-)
 
 
 @pytest.fixture
@@ -76,7 +56,7 @@ def code(page: Path) -> list[str]:
     return re.findall(r"`([^`\n]+)`", prose)
 
 
-@every_page_marked
+@every_page
 def test_console_commands_print_the_documented_output(
     page: Path, tmp_path: Path, updating: bool
 ) -> None:
@@ -88,7 +68,7 @@ def test_console_commands_print_the_documented_output(
     assert comparable(today) == comparable(text), UPDATE
 
 
-@every_page_marked
+@every_page
 def test_generated_tables_are_up_to_date(page: Path, updating: bool) -> None:
     text = page.read_text("utf-8")
 
@@ -177,7 +157,6 @@ def test_make_targets_and_commands_named_in_pages_exist(page: Path) -> None:
             assert words[1] in COMMANDS, name
 
 
-@pytest.mark.slow
 def test_complete_scenarios_in_pages_load(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Their data files are those that the pages write with ``printf``."""
     lines = (line for page in PAGES for line in shell_lines(page))
@@ -244,7 +223,6 @@ def test_settings_page_lists_every_consensus_setting() -> None:
     assert sorted(shown) == sorted({*Consensus.__struct_fields__} - {"protocol"})
 
 
-@pytest.mark.slow
 def test_transcript_check_detects_stale_output(tmp_path: Path) -> None:
     stale = "```console\n$ echo 7 | chainsim --version\nchainsim 0\n```\n"
     today = replayed(stale, tmp_path)

@@ -14,7 +14,6 @@ PAGE = (ROOT / "docs/guides/python.md").read_text("utf-8")
 REFERENCE = (ROOT / "docs/reference/python.md").read_text("utf-8")
 
 
-@pytest.mark.slow
 def test_guide_goes_from_a_csv_file_to_a_chart_with_the_documented_columns(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -67,7 +67,7 @@ def leaders_and_median(scenario: Scenario) -> tuple[list[str], int]:
     return leaders, build(scenario, recorder, memoise=True).run().metrics["finality_p50"]
 
 
-@pytest.mark.slow
+@pytest.mark.needs_installed("Go")
 @needs_etcd
 def test_median_finality_is_within_15_per_cent_of_etcd_with_the_same_leader(
     tmp_path: Path, request: pytest.FixtureRequest

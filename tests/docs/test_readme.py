@@ -57,7 +57,6 @@ def shortened(command: str) -> str:
     return re.sub(r"--seeds \d+", "--seeds 2 --jobs 1", command)
 
 
-@pytest.mark.slow
 @pytest.mark.timeout(sized(600, 3600))
 def test_every_readme_command_exits_0_unless_it_finds_a_bug(tmp_path: Path) -> None:
     """Below full size, other tests run the commands in ``RUN_ELSEWHERE``."""

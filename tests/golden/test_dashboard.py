@@ -56,21 +56,18 @@ def test_frames_during_crash_and_partition_match_golden_files(
     golden(f"dashboard-{name}-{size[0]}.txt", frame(app, *size))
 
 
-@pytest.mark.slow
 def test_frame_of_a_finished_run_matches_golden_file(golden: Golden) -> None:
     app = App(live(), 1_000)
     finish(app.run)
     golden("dashboard-over-120.txt", frame(app, 120, 40))
 
 
-@pytest.mark.slow
 def test_three_column_frame_matches_golden_file(golden: Golden) -> None:
     app = App(live(load("sovereign-day")), 1_000)
     until(app.run, 52_000_000)
     golden("dashboard-wide-200.txt", frame(app, 200, 60))
 
 
-@pytest.mark.slow
 def test_market_frames_during_and_after_an_outage_match_golden_files(golden: Golden) -> None:
     app = karachi_down()
     golden("dashboard-market-held-80.txt", frame(app, 80, 24))
@@ -81,7 +78,6 @@ def test_market_frames_during_and_after_an_outage_match_golden_files(golden: Gol
     golden("dashboard-market-settled-80.txt", frame(app, 80, 24))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("key", ["?", "b", "f", "enter"])
 def test_overlays_match_golden_files(golden: Golden, key: str) -> None:
     app = App(live(), 1_000)
@@ -92,7 +88,6 @@ def test_overlays_match_golden_files(golden: Golden, key: str) -> None:
     golden(f"dashboard-{names[key]}-100.txt", frame(app, 100, 36))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("key", "name"), [("?", "help"), ("b", "byzantine")])
 def test_last_overlay_page_matches_golden_file(golden: Golden, key: str, name: str) -> None:
     app = App(live(), 1_000)
@@ -102,7 +97,6 @@ def test_last_overlay_page_matches_golden_file(golden: Golden, key: str, name: s
     golden(f"dashboard-{name}-80.txt", frame(app, 80, 24))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("size", [(40, 10), (60, 16), (79, 23), (109, 33), (170, 45), (300, 90)])
 def test_status_lines_are_shown_at_every_supported_size(size: tuple[int, int]) -> None:
     app = App(live(small(SPLIT)), 1_000)
@@ -124,7 +118,6 @@ def test_too_small_terminal_shows_a_size_notice() -> None:
     assert "too small: 39x9" in screen(App(live(), 1_000), 39, 9)
 
 
-@pytest.mark.slow
 def test_selected_validator_leaves_its_joined_row() -> None:
     text = resolved_toml(small()).partition("[[validators]]")[0]
     scenario = load_text(f"validators = 40\n{text}")

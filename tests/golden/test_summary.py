@@ -145,7 +145,6 @@ def test_summary_does_not_wrap_the_suggested_command() -> None:
     assert any(line.endswith("--verify") for line in frame(GOOD, 40).splitlines())
 
 
-@pytest.mark.slow
 def test_summary_renders_identically_after_a_json_round_trip() -> None:
     again = from_json(to_json(GOOD).encode())
     assert frame(again, 80) == frame(GOOD, 80)

@@ -18,7 +18,6 @@ from tests.live.leftovers import left
 from tests.live.ports import free_ports
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(not (shutil.which("bash") and shutil.which("curl")), reason="needs bash, curl")
 def test_the_deployment_walkthrough_finalises_three_payments_and_passes_collect(
     tmp_path: Path,

@@ -14,7 +14,6 @@ from tests.live.pilot.network import Network
 BODY = {"source": "payer/cash", "target": "payee/cash", "amount": "1.00 PKR"}
 
 
-@pytest.mark.slow
 def test_payment_file_submitted_from_python_and_again_from_the_cli_pays_only_once(
     tmp_path: Path,
 ) -> None:

@@ -1,7 +1,5 @@
 """Real processes follow the order of the plan."""
 
-import pytest
-
 from chainsim.processes.local.run import started
 from chainsim.trace.recorder import Recorder
 from scenarios.loader import load_text
@@ -30,7 +28,6 @@ accounts = [
 """
 
 
-@pytest.mark.slow
 def test_real_client_gets_a_step_only_after_the_result_that_it_depends_on():
     with started(load_text(SCENARIO), Recorder()) as run:
         result = run.finish()

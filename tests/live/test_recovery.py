@@ -7,14 +7,11 @@ import signal
 from contextlib import closing
 from pathlib import Path
 
-import pytest
-
 from tests.live.pilot.commands import eventually
 from tests.live.pilot.network import FOUNDERS, Network
 from tests.live.pilot.payer import Payer
 
 
-@pytest.mark.slow
 def test_recovery_after_losing_two_disks_keeps_each_payment_exactly_once(tmp_path: Path) -> None:
     with closing(Network(tmp_path)) as network:
         payer = Payer(network)

@@ -2,8 +2,6 @@
 
 from collections import Counter
 
-import pytest
-
 from scenarios.faults.byzantine import NAMES
 from tests.cases import sized
 from tests.properties.attack_relations import examine
@@ -18,7 +16,6 @@ def test_generated_attacks_have_every_behaviour_under_both_protocols():
     assert drawn["pbft"] - drawn["qbft"] == {"bogus-new-view", "bogus-view-change", "usurp-view"}
 
 
-@pytest.mark.slow
 def test_every_relation_applies_and_holds_in_generated_attacks():
     applied = Counter()
     for seed in sized((0, 1, 20, 24, 51), range(90)):

@@ -2,7 +2,6 @@
 
 from itertools import combinations, permutations, product
 
-import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
@@ -127,7 +126,6 @@ def leaving(*nodes):
     return [reached(node, "view-change-started") for node in nodes]
 
 
-@pytest.mark.slow
 @given(traces(), st.sampled_from(list(PROTOCOLS)), st.sampled_from(["f+1", "quorum"]))
 @example((6, leaving("v4", "v5", "v3")), "pbft", "f+1")
 @example((7, [cutting(between(["v5", "v6"], names(5))), *leaving("v4", "v5", "v6")]), "qbft", "f+1")
@@ -154,7 +152,6 @@ def test_availability_agrees_with_the_brute_force_model_after_each_record(case, 
         assert availability.impaired() == model.cut_off | model.down
 
 
-@pytest.mark.slow
 def test_two_of_six_validators_that_are_cut_off_cause_the_same_downtime_as_their_crash():
     def uptime_ppm(fault):
         fault = f'{{ {fault}, at = "1s", for = "25s" }}'

@@ -7,11 +7,11 @@ from pathlib import Path
 import pytest
 
 import chainsim
-from tests.cases import sized, slow_if
+from tests.cases import sized
 from tests.properties import recount
 from tests.properties.figures import compare
 
-QUICK = {
+SITUATIONS = {
     2: "never-sent requests",
     3: "saturation",
     4: "client downtime that counts",
@@ -19,17 +19,14 @@ QUICK = {
     19: "refused requests",
     29: "an outage at the end",
 }
-"""The seeds of ``make test``, each with a situation that its run must contain."""
+"""Seeds, each with a situation that its run must contain."""
 
 
-@pytest.mark.parametrize(
-    "seed",
-    slow_if(lambda seed: seed not in QUICK, sized(sorted({*range(1, 10), *QUICK}), range(46))),
-)
+@pytest.mark.parametrize("seed", sized(sorted({*range(1, 10), *SITUATIONS}), range(46)))
 def test_summary_figures_equal_an_independent_recount_for_generated_scenarios(seed):
     outcome = compare(seed)
     assert outcome.mismatches == []
-    assert seed not in QUICK or QUICK[seed] in outcome.covered
+    assert seed not in SITUATIONS or SITUATIONS[seed] in outcome.covered
 
 
 def test_the_recount_imports_only_the_standard_library():
@@ -39,7 +36,6 @@ def test_the_recount_imports_only_the_standard_library():
     assert {module.partition(".")[0] for module in modules} <= sys.stdlib_module_names
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 def test_independent_recount_detects_a_leader_change_without_reading_the_summary(
     tmp_path, protocol

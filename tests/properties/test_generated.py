@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from chainsim.runs.build import build
 from chainsim.testing.generator import generate
-from tests.cases import sized, slow_if
+from tests.cases import sized
 from tests.mutants.further import MUTANTS
 from tests.properties.generated import CAPPED, Run, alarms, run
 from tests.properties.relations import RELATIONS, ten_times_slower, violation
@@ -24,18 +24,13 @@ def baseline(seed: int) -> Run:
 
 
 @pytest.mark.parametrize(
-    "seed",
-    slow_if(
-        lambda seed: seed > 2,
-        [1, 2, 3, 4, 21, 64, 121, 534, *sized([], [0, *range(5, 11), 32, 585])],
-    ),
+    "seed", [1, 2, 3, 4, 21, 64, 121, 534, *sized([], [0, *range(5, 11), 32, 585])]
 )
 def test_generated_scenario_gets_the_verdict_that_its_faults_imply(seed: int) -> None:
     assert alarms(generate(seed), baseline(seed)) == []
     assert baseline(seed).not_judged == ""
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("relation", RELATIONS)
 @pytest.mark.parametrize("seed", sized([1], [1, 2, 7, 8, 30]))
 def test_verdict_is_unchanged_under_a_metamorphic_relation(seed: int, relation: str) -> None:
@@ -43,7 +38,6 @@ def test_verdict_is_unchanged_under_a_metamorphic_relation(seed: int, relation: 
     assert violation(relation, generate(seed), baseline(seed)) == ("" if is_comparable else None)
 
 
-@pytest.mark.slow
 def test_timeout_mutant_raises_an_alarm_in_a_scenario_that_correct_code_passes() -> None:
     scenario = generate(SLOW_NETWORK)
     assert alarms(scenario, baseline(SLOW_NETWORK)) == []
@@ -58,7 +52,6 @@ def test_timeout_mutant_gets_the_same_verdict_with_negligible_loss() -> None:
         assert violation("loss", scenario, run(scenario)) == ""
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", sized([12, 19], [2, 12, 19]))
 def test_scaling_time_by_ten_multiplies_finality_by_ten(seed: int) -> None:
     scenario = generate(seed)
@@ -70,7 +63,6 @@ def test_scaling_time_by_ten_multiplies_finality_by_ten(seed: int) -> None:
     assert after == pytest.approx(10 * before, rel=0.01)
 
 
-@pytest.mark.slow
 def test_run_that_reaches_the_event_cap_is_not_judged() -> None:
     scenario = generate(9)
     capped = run(scenario, max_events=0)

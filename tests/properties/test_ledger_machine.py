@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from typing import Any
 
-import pytest
 from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, rule, run_state_machine_as_test
@@ -239,7 +238,6 @@ class LedgerMachine(RuleBasedStateMachine):
         assert (again.state_root, again.reply_root) == self.desk.roots()
 
 
-@pytest.mark.slow
 @must_reach(TRANSFER=5, CASH_BURN=1, DVP_SETTLE=1, FREEZE=5, UNFREEZE=5)
 def test_ledger_invariants_hold_after_accepted_and_refused_transactions() -> None:
     options = settings(max_examples=sized(25, 60), stateful_step_count=40, deadline=None)

@@ -52,7 +52,6 @@ def check(name: str, file: Path, count: int | None = None) -> None:
         assert end.value.code in (0, 2), (name, change, output.getvalue())
 
 
-@pytest.mark.slow
 def test_sample_of_wrong_keys_is_valid_or_refused(tmp_path: Path) -> None:
     for name in shipped():
         check(name, tmp_path / "wrong.toml", count=1)

@@ -24,7 +24,6 @@ def _child_process():
         yield
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", sized(SEEDS[:2], SEEDS))
 def test_figures_and_money_are_unchanged_under_all_relations(seed):
     scenario = in_real_days(seed)
@@ -43,7 +42,6 @@ def test_seeds_cover_opening_hours_a_baseline_raft_and_a_child_process():
     assert [name for name, has in OF_REAL_DAYS.items() if not any(map(has, scenarios))] == []
 
 
-@pytest.mark.slow
 def test_relations_report_the_figures_and_money_that_a_real_outage_changes(monkeypatch):
     calm = replace(in_real_days(3), faults=())
     outage = Crash(nodes=("v0", "v1"), at=1, for_=20 * 3600 * 10**6)

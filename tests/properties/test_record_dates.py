@@ -13,7 +13,6 @@ from tests.properties.record_dates import walk
 from tests.simulation.broken_guards import Patch, claims_forgotten, late_issues_lose
 
 
-@pytest.mark.slow
 def test_ledger_matches_the_model_on_coupon_claims_of_trades_and_auctions() -> None:
     claimed = {
         receipt.type
@@ -25,7 +24,6 @@ def test_ledger_matches_the_model_on_coupon_claims_of_trades_and_auctions() -> N
     assert claimed == {"DVP_SETTLE", "AUCTION_SETTLE"}
 
 
-@pytest.mark.slow
 def test_ledger_matches_the_model_on_trades_pending_at_redemption() -> None:
     both = walk(5, 500)
     sold = {value for r in both.desk.receipts for name, value in r.data if name == "transformed"}

@@ -155,7 +155,6 @@ def check(text: str, overrides: tuple[str, ...] = ()) -> None:
     assert all(error.message and str(error).isprintable() for error in errors)
 
 
-@pytest.mark.slow
 @must_reach(loaded=2, refused=10)
 @settings(max_examples=sized(50, 300))
 @given(st.lists(SCALARS, min_size=4, max_size=8), st.text(max_size=4))
@@ -172,7 +171,6 @@ def test_random_document_round_trips_or_raises_scenario_errors(
             check(to_toml(VALID | {section: {key: value}}))
 
 
-@pytest.mark.slow
 @must_reach(loaded=2, refused=4)
 @settings(max_examples=sized(50, 150))
 @given(st.sampled_from(shipped()), st.data())
@@ -196,7 +194,6 @@ def test_shipped_file_with_a_typo_round_trips_or_raises_scenario_errors(
     check("\n".join(lines))
 
 
-@pytest.mark.slow
 @must_reach(loaded=1, refused=10)
 @settings(max_examples=sized(70, 200))
 @given(
@@ -231,7 +228,6 @@ DAMAGE: tuple[Any, ...] = (
 )  # fmt: skip
 
 
-@pytest.mark.slow
 @must_reach(ran=1, refused=1)
 @settings(max_examples=sized(20, 100))
 @given(st.sampled_from(SAMPLES), st.data())

@@ -21,8 +21,6 @@ from tests.properties import settlement_oracle as oracle
 from tests.properties.settlement_markets import market, nested_outages
 from tests.unit.dashboard.support import finish, live, screen
 
-pytestmark = pytest.mark.slow
-
 OUTCOMES = ("on_time", "late", "failed", "open")
 
 

@@ -8,7 +8,6 @@ from decimal import Decimal
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -78,7 +77,6 @@ def doubts_the_scale(scenario: Scenario) -> bool:
 FACES = st.lists(st.integers(1, 30_000).map(lambda n: n * 100_000), min_size=1, max_size=4)
 
 
-@pytest.mark.slow
 @must_reach(read=2)
 @settings(max_examples=sized(25, 60), deadline=None)
 @given(st.data(), FACES, st.sampled_from(["PKR", "EUR", BOND]))
@@ -102,7 +100,6 @@ def test_register_in_any_style_is_read_correctly_or_refused(
     assert holdings(scenario) == {(a, asset): 100 * n for a, n in zip(accounts, faces, strict=True)}
 
 
-@pytest.mark.slow
 @must_reach(read=4)
 @settings(max_examples=sized(20, 40), deadline=None)
 @given(st.data(), FACES, st.sampled_from(["Price", "Bid Price per 100", "Yield (%)", "Bid Rate"]))

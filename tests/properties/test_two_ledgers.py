@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
 from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, rule
@@ -31,7 +30,6 @@ TestMachine = Machine.TestCase
 TestMachine.settings = settings(max_examples=sized(10, 25), stateful_step_count=30, deadline=None)
 
 
-@pytest.mark.slow
 def test_random_walks_cover_most_transaction_types_and_receipt_codes() -> None:
     codes: dict[tuple[str, str], int] = {}
     for seed in range(8):

@@ -31,7 +31,6 @@ TestMachine = Machine.TestCase
 TestMachine.settings = settings(max_examples=10, stateful_step_count=30, deadline=None)
 
 
-@pytest.mark.slow
 def test_random_walks_cover_issuance_transactions_and_their_error_codes() -> None:
     seen: set[tuple[str, str]] = set()
     for seed in range(6):

@@ -25,7 +25,6 @@ def walk(seed: int, count: int = 250) -> TwoOrders:
     return both
 
 
-@pytest.mark.slow
 def test_random_walks_cover_frozen_transfers_and_trades_cancelled_by_orders() -> None:
     cancelled = 0
     codes: set[tuple[str, str]] = set()

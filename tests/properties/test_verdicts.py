@@ -2,13 +2,10 @@
 
 from __future__ import annotations
 
-import pytest
-
 from tests.cases import sized
 from tests.properties.verdicts import judged
 
 
-@pytest.mark.slow
 def test_passing_run_has_no_open_request_and_no_lagging_validator() -> None:
     found = {seed: judged(seed) for seed in range(sized(6, 30))}
     assert not {seed: wrong for seed, (_, wrong) in found.items() if wrong}

@@ -64,7 +64,6 @@ CASES = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("case", CASES)
 def test_auction_sells_to_the_bids_on_the_ledger_and_reports_delays(case):
     faults, sold, said = CASES[case]
@@ -72,7 +71,6 @@ def test_auction_sells_to_the_bids_on_the_ledger_and_reports_delays(case):
     assert (allotted(result), remarks(result)) == (sold, said)
 
 
-@pytest.mark.slow
 def test_last_moment_bid_from_a_distant_dealer_counts_on_a_healthy_network():
     far = ['cities=["karachi"]', "genesis.parties[3].city=london"]
     result = sell(auction(*BIDS, first_bid=near_close(-11)), settings=far)
@@ -80,12 +78,10 @@ def test_last_moment_bid_from_a_distant_dealer_counts_on_a_healthy_network():
     assert not result.measures.tables.requests.absent
 
 
-@pytest.mark.slow
 def test_dealers_get_time_to_send_again_if_an_outage_ends_just_before_the_close():
     assert allotted(sell(auction(*BIDS), down("v0 v1 v2 v3", "590m", near_close(-100)))) == ALL
 
 
-@pytest.mark.slow
 def test_close_does_not_wait_for_a_censored_bid():
     result = sell(auction(*BIDS, first_bid=near_close(-1_000)), censor("a"))
     assert (allotted(result), remarks(result)) == (WITHOUT_A, [MISSED])
@@ -102,27 +98,23 @@ def scripted(bid_at, more=""):
     )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("end", "extension"), [("655m", []), ("665m", [extended("5 min")])])
 def test_late_close_extends_the_bidding_only_until_its_stated_end(end, extension):
     result = sell(scripted("10h", f', closes_at = "{end}"'), outage("590m", "680m"))
     assert remarks(result) == [*extension, "the close of the auction of B was 20 min late", MISSED]
 
 
-@pytest.mark.slow
 def test_scripted_close_does_not_wait_for_a_censored_bid():
     result = sell(scripted(near_close(-1_000)), censor("a"))
     assert executed(result, "BID", "AUCTION_CLOSE") == [("cb", "OK"), ("a", "E_LATE")]
 
 
-@pytest.mark.slow
 def test_auction_that_sold_nothing_shows_neither_a_settlement_nor_a_cut_off():
     found = table(sell(auction(*BIDS, more=", cut_off = 89.5"), down("a", "8h", "13h")))
     assert (found.title, found.standing) == ("x, nothing sold (due 2027-03-23)", "unsold")
     assert list(found.totals) == ["target", "accepted"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("settings", "price"), [([], "average"), ([UNIFORM], "cut-off")])
 def test_row_of_a_non_competitive_bid_names_the_price_that_it_pays(settings, price):
     bid = '{ dealer = "c", amount = "100.00 EUR", account = "b/main" }'
@@ -140,21 +132,18 @@ def overtaken(bid):
     return sell(auction(BIDS[0], bid), down("a", "8h", near_close(1_500)), slow)
 
 
-@pytest.mark.slow
 def test_close_that_a_better_bid_invalidates_is_decided_again():
     result = overtaken(("a", 90, 500))
     assert executed(result, "AUCTION_CLOSE") == [("cb", "E_PRICE"), ("cb", "OK")]
     assert allotted(result) == {"a": 500}
 
 
-@pytest.mark.slow
 def test_allotment_follows_the_sent_close_and_the_bid_that_came_after_it_is_reported():
     result = overtaken(("a", 88, 100))
     assert allotted(result) == WITHOUT_A
     assert "1 bid of a reached the ledger too late to count in the auction of B" in remarks(result)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("stated", "sold"),
     [
@@ -167,7 +156,6 @@ def test_stated_amount_is_a_ceiling_and_stated_cut_off_a_limit(stated, sold):
     assert allotted(sell(auction(*BIDS, more=f", {stated}"), down("a", "8h", "13h"))) == sold
 
 
-@pytest.mark.slow
 def test_uniform_price_rises_above_the_stated_cut_off_if_the_bid_at_it_is_missing():
     result = sell(auction(*BIDS, more=", cut_off = 89"), down("c", "8h", "13h"), settings=[UNIFORM])
     [close] = (dict(it.data) for it in receipts_of(result.chain) if it.type == "AUCTION_CLOSE")
@@ -182,7 +170,6 @@ def test_bid_from_a_script_counts_in_the_auction_of_a_workload():
     assert allotted(sell(f"{auction(BIDS[0])}, {script(bid)}")) == ALL
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("version", [2, 4])
 def test_probe_counts_neither_as_a_request_nor_as_a_refusal(version):
     crash, rules = down("a", "36000030ms", "13h"), [f"genesis.rules_version={version}"]
@@ -192,7 +179,6 @@ def test_probe_counts_neither_as_a_request_nor_as_a_refusal(version):
     assert result.transactions.by_code == {"OK": len(requests.planned)}
 
 
-@pytest.mark.slow
 def test_scripted_auction_of_sealed_bids_settles_without_an_absent_dealer():
     scenario = load("sealed-sukuk-auction", overrides=[f"faults=[{down('bank-a', '0s')}]"])
     result = build(scenario, memoise=True).run()
@@ -200,7 +186,6 @@ def test_scripted_auction_of_sealed_bids_settles_without_an_absent_dealer():
     assert int(dict(settled[-1].data)["settled"]) > 0
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_no_sale_fails_for_a_stale_decision_under_random_faults(seed):
     assert not list(sales.problems(*sales.play(seed)))

@@ -19,7 +19,6 @@ def realised(table: Auction) -> list[str]:
     return [row.figures["realised_pkr_m"].ours for row in table.rows]
 
 
-@pytest.mark.slow
 def test_auction_settled_late_shows_its_cut_off_rate_both_dates_and_the_cash_paid(
     tmp_path: Path,
 ) -> None:
@@ -31,7 +30,6 @@ def test_auction_settled_late_shows_its_cut_off_rate_both_dates_and_the_cash_pai
     assert (table.totals["cut-off rate"], realised(table)) == ("6.5000", ["10.000", "5.000"])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("pricing", "second", "wanted"),
     [
@@ -52,7 +50,6 @@ def test_auction_table_shows_the_cash_that_each_bid_paid(
     assert table.rows[-1].figures["cum_realised_final_pkr_m"].ours == table.totals["paid"]
 
 
-@pytest.mark.slow
 def test_the_notes_name_accepted_bids_that_rounding_leaves_unsold(tmp_path: Path) -> None:
     bids = bid("bank-a", 6000) + bid("bank-b", 6000)
     settings = ('genesis.policies.pro_rata_step="5000.00 USD"', "genesis.rules_version=2")

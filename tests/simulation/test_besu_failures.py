@@ -53,7 +53,6 @@ def skew(by, *others):
     return f'faults=[{{kind="skew", node="v2", by="{by}"}}, {",".join(others)}]'
 
 
-@pytest.mark.slow
 def test_default_build_limit_keeps_heavy_blocks_within_their_round():
     # 75 % of 2 s end during the 15th transfer: B + E = 1.5 + 1.4 < T.
     result = run(*HEAVY, "workload[0].stop=2.4s")
@@ -62,7 +61,6 @@ def test_default_build_limit_keeps_heavy_blocks_within_their_round():
     assert result.exit_code == 0
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("period", "timeout", "percent", "seconds", "changes"),
     [
@@ -91,7 +89,6 @@ def test_block_import_shorter_than_the_block_period_does_not_delay_the_next_bloc
     assert per_block(result, 1, 5) == by_hand(2, 0)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("by", ["-22s", "3s"])
 def test_validator_with_a_wrong_clock_misses_each_of_its_turns_as_proposer(by):
     # Behind, it waits for the parent's time; ahead, its block is rejected. v3 proposes T later.
@@ -100,7 +97,6 @@ def test_validator_with_a_wrong_clock_misses_each_of_its_turns_as_proposer(by):
     assert result.exit_code == 0
 
 
-@pytest.mark.slow
 def test_if_the_quorum_needs_a_validator_with_a_slow_clock_only_its_blocks_are_decided():
     # v2 starts round 0 one period after its own block, and proposes again in round 3.
     result = run(skew("-3s", '{kind="crash", node="v3", at="11s"}'), "workload[0].stop=60s")
@@ -108,7 +104,6 @@ def test_if_the_quorum_needs_a_validator_with_a_slow_clock_only_its_blocks_are_d
     assert per_block(result, 5, 6) == by_hand(2 + 4 + 8 + 16, 3)
 
 
-@pytest.mark.slow
 def test_commits_that_arrive_after_round_0_cost_a_round_for_each_block():
     # Three hops take 1.2 s > T. ROUND-CHANGE, PROPOSAL, PREPARE and COMMIT follow the time-out.
     result = run(*FAR, "workload[0].stop=15s")
@@ -124,7 +119,6 @@ def test_validator_that_leaves_each_round_too_early_is_sent_each_block():
     assert (result.chain[3].batch.proposer, result.exit_code) == ("v3", 0)
 
 
-@pytest.mark.slow
 def test_transaction_slower_than_the_build_limit_violates_liveness():
     result = run(
         "validators=1",
@@ -141,7 +135,6 @@ def test_transaction_slower_than_the_build_limit_violates_liveness():
     assert "max_build_percent" in failed.findings[0].what
 
 
-@pytest.mark.slow
 def test_bottleneck_names_the_build_limit_if_it_cuts_blocks_short():
     simulation = build(load_text(BASE, overrides=(*HEAVY, "consensus.qbft.max_build_percent=10")))
     measured = Utilisation(simulation, SECOND, 7 * SECOND)

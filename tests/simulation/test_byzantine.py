@@ -41,7 +41,6 @@ RIGHT = [
 CRASH = '\n[[faults]]\nkind = "crash"\nnode = "{node}"\nat = "1s"\nfor = "2s"\n'
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("behaviour", "node", "n", "seed"), RIGHT)
 def test_the_correct_protocol_survives_each_behaviour_combined_with_a_crash(
     behaviour: str, node: str, n: int, seed: int
@@ -53,7 +52,6 @@ def test_the_correct_protocol_survives_each_behaviour_combined_with_a_crash(
     assert run.result.metrics["transactions_final"] == 40
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("behaviour", PROVEN)
 def test_a_validator_that_sends_conflicting_messages_is_proven_guilty(behaviour: str) -> None:
     node, more, kind = PROVEN[behaviour]
@@ -65,7 +63,6 @@ def test_a_validator_that_sends_conflicting_messages_is_proven_guilty(behaviour:
     assert run.result.exit_code == ExitCode.OK, run.why()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "behaviour",
     [
@@ -84,7 +81,6 @@ def test_behaviours_without_conflicting_signatures_yield_no_evidence(behaviour: 
     assert Run(byzantine(behaviour, node, "chance = 1.0"), settings=BRIEF).proven() == {}
 
 
-@pytest.mark.slow
 def test_twins_sign_conflicting_messages_without_breaking_a_check() -> None:
     run = Run(byzantine("twins", "v0", 'groups = [["v1"], ["v2", "v3"]]'))
     signed: dict[tuple[object, ...], set[bytes]] = {}
@@ -96,7 +92,6 @@ def test_twins_sign_conflicting_messages_without_breaking_a_check() -> None:
     assert run.result.exit_code == ExitCode.OK, run.why()
 
 
-@pytest.mark.slow
 def test_a_delaying_primary_is_replaced_only_if_it_exceeds_the_time_out() -> None:
     just_under = Run(byzantine("delay-proposals")).result
     assert just_under.metrics["view_changes"] == 0
@@ -116,7 +111,6 @@ def harm(run: Run) -> list[str]:
     return [*run.broken(), *sorted(code for code in codes if code != "OK")]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("behaviour", DAMAGE)
 def test_each_behaviour_breaks_the_protocol_without_its_defence(behaviour: str) -> None:
     damage = DAMAGE[behaviour]

@@ -22,8 +22,6 @@ from tests.mutants.views import patient_backups
 from tests.mutants.votes import quorum_2f
 from tests.simulation import weakened
 
-pytestmark = pytest.mark.slow
-
 Patch = AbstractContextManager[None]
 
 FAST = "consensus.signatures=fast"

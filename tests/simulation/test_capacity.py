@@ -41,7 +41,6 @@ def test_search_finds_the_calculated_capacity_and_it_holds_ten_times_as_long(
     assert p99_us(case.settings, found.passed.value, 10 * 2 * SECOND_US) <= LIMIT_US
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 @pytest.mark.parametrize(
     ("settings", "expected"),
@@ -67,7 +66,6 @@ def test_overloaded_run_names_its_bottleneck(protocol, settings, expected) -> No
     assert " ".join(row.bottleneck.settings).startswith(named)
 
 
-@pytest.mark.slow
 def test_bottleneck_is_the_request_timeout_if_it_makes_leaders_propose_small_blocks() -> None:
     settings = ("consensus.protocol=qbft", "consensus.block_max_txs=200", "cpu.execute=3ms")
     settings += ("consensus.request_timeout=1s", "consensus.block_interval=100ms")
@@ -75,7 +73,6 @@ def test_bottleneck_is_the_request_timeout_if_it_makes_leaders_propose_small_blo
     assert row.bottleneck.settings == ("consensus.request_timeout",)
 
 
-@pytest.mark.slow
 def test_full_blocks_and_one_slow_validator_outside_the_quorum_are_not_a_bottleneck() -> None:
     slow = 'faults=[{kind="slow",node="v3",at="0s",factor=500}]'
     row = measure(network((slow, f"{RATE}=40/s")), ())
@@ -83,14 +80,12 @@ def test_full_blocks_and_one_slow_validator_outside_the_quorum_are_not_a_bottlen
     assert row.bottleneck.resource == "none"
 
 
-@pytest.mark.slow
 def test_backlog_grows_by_the_excess_over_the_capacity() -> None:
     row = measure(network((*CASES["block-size"].settings, f"{RATE}=50/s")), ())
     assert row.backlog is not None
     assert row.backlog.growth_per_hour / 3600 == pytest.approx(50 - 10 / 0.3, rel=0.2)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("rate", "grows"), [("20/s", False), ("60/s", True)])
 def test_backlog_of_random_arrivals_grows_only_above_the_capacity(rate: str, grows: bool) -> None:
     settings = (*CASES["block-size"].settings, "workload[0].arrivals=random", f"{RATE}={rate}")
@@ -106,7 +101,6 @@ def test_lengthened_request_workload_keeps_its_random_arrivals() -> None:
     assert (longer.stop, longer.arrivals) == (51 * SECOND_US, "random")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("at", ["0s", "500ms"])
 def test_open_requests_of_a_crashed_client_do_not_count_as_a_growing_backlog(at: str) -> None:
     dead = f'faults=[{{kind="crash",node="dealer-a",at="{at}"}}]'
@@ -115,7 +109,6 @@ def test_open_requests_of_a_crashed_client_do_not_count_as_a_growing_backlog(at:
     assert not row.is_growing
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("hours", [', hours="06:30-17:00"', ""])
 def test_rates_of_a_lengthened_load_leave_out_the_hours_since_the_day_opened(hours: str) -> None:
     day = ("duration=421m", f'calendar={{start=2027-05-03, day="24h"{hours}}}')
@@ -193,7 +186,6 @@ def modelled_search(low: str, high: str) -> Capacity:
     return CapacitySearch(partial(network, ()), RATE, limit).run(Search(low, high))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "unlucky", [(98,), (98, 96), (98, 96, 95), (98, 92, 93), range(90, 99), (94, 96, 97, 98, 99)]
 )
@@ -210,7 +202,6 @@ def test_reported_capacity_is_below_every_failed_rate_even_if_some_fail_by_chanc
     assert int(found.failed.value.removesuffix("/s")) in unlucky
 
 
-@pytest.mark.slow
 def test_search_reports_no_capacity_if_the_lowest_rate_fails_in_the_long_run(model) -> None:
     model(lambda rate, seconds: 3 if rate == 98 and seconds >= 50 else max(0, rate - 100))
     found = modelled_search("98/s", "102/s")
@@ -218,7 +209,6 @@ def test_search_reports_no_capacity_if_the_lowest_rate_fails_in_the_long_run(mod
     assert found.failed.value == "98/s"
 
 
-@pytest.mark.slow
 def test_reported_capacity_is_below_the_throughput_measured_under_overload(model) -> None:
     """The network keeps up with 100/s, but carries only 95/s once it has a backlog."""
     model(lambda rate, seconds: rate - 95 if rate > 100 else 0)
@@ -226,7 +216,6 @@ def test_reported_capacity_is_below_the_throughput_measured_under_overload(model
     assert (found.overloaded, found.passed.value) == ("95/s", "93/s")
 
 
-@pytest.mark.slow
 def test_capacity_lowered_as_a_precaution_reports_backlog_growth_and_claims_no_maximum(
     model,
 ) -> None:
@@ -241,7 +230,6 @@ def test_capacity_lowered_as_a_precaution_reports_backlog_growth_and_claims_no_m
     assert "at most" not in overload
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("seeds", "stop_at", "bounds"),
     [
@@ -262,7 +250,6 @@ def test_interrupted_search_gives_its_bounds_and_no_capacity(model, seeds, stop_
     assert (raised.value.so_far.holds_up_to, raised.value.so_far.exit_code) == (None, 130)
 
 
-@pytest.mark.slow
 def test_backlog_that_rises_once_and_then_stays_constant_is_not_reported_as_overload(model) -> None:
     """After a failover, the backlog drains to below its new level and then returns to it."""
     model(lambda rate, seconds: -2 if seconds < 50 else 0.5 if seconds == 50 else 0)
@@ -271,7 +258,6 @@ def test_backlog_that_rises_once_and_then_stays_constant_is_not_reported_as_over
     assert found.passed.row.load_us == 100 * SECOND_US
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("fluid")
 @pytest.mark.parametrize(
     ("limit", "ends", "burst", "passed", "failed"),

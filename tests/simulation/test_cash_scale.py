@@ -89,7 +89,6 @@ def test_the_bounds_are_the_same_whether_or_not_the_payments_settle(scale, used)
     assert (row["lower_bound_minor"], row["upper_bound_minor"]) == (50, 100)
 
 
-@pytest.mark.slow
 def test_the_chart_has_unsettled_value_and_delay_in_order_of_cash():
     points = [(f"genesis.cash_scale={scale}",) for scale in (1, 0.1, 0.5)]
     rows = [measure(load_text(MARKET, overrides=point), point) for point in points]
@@ -101,7 +100,6 @@ def test_the_chart_has_unsettled_value_and_delay_in_order_of_cash():
     assert delay.get_ydata()[1:] == pytest.approx([60 * 100 / 190, 0], abs=0.1)
 
 
-@pytest.mark.slow
 def test_late_value_is_charted_and_harm_without_faults_is_explained():
     outage = ('faults=[{kind="crash", node="a", at="690m", for="4h"}]', "expect.beside=undisturbed")
     points = [(f"genesis.cash_scale={scale}",) for scale in (0.1, 1)]

@@ -9,7 +9,7 @@ from chainsim.runs.build import build
 from tests.properties.sales import censor
 from tests.simulation.market_day import down, leg, outage, pay, run, scenario, script, step, trade
 
-pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
+pytestmark = pytest.mark.usefixtures("shared_runs")
 
 NO_QUORUM = "(no quorum: v2, v3 are down)"
 TRADE = script(*trade("9m", "10m", "12m"))

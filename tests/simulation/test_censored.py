@@ -40,7 +40,6 @@ def fault_line(targets, protocol):
     return line
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 def test_summary_counts_only_the_requests_that_waited_while_the_censor_led(protocol):
     line = fault_line('transactions=["TRANSFER"]', protocol)
@@ -51,7 +50,6 @@ def test_summary_counts_only_the_requests_that_waited_while_the_censor_led(proto
     assert line.censorship == "censored 2 requests: 2 TRANSFER of dealer-a, dealer-b"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("targets", "text"),
     [

@@ -1,7 +1,5 @@
 """The differences from the run without faults, with amounts that follow from the scenario."""
 
-import pytest
-
 from chainsim.results.changes.values import Cause
 from chainsim.results.service.periods import Period
 from chainsim.results.service.reasons import Reason
@@ -19,7 +17,6 @@ def differences(changes):
     return {(it.party, it.asset): it.difference for it in changes.costs if it.difference}
 
 
-@pytest.mark.slow
 def test_outage_only_delays_payments_that_have_no_deadline():
     result = run(script(pay("9h", "a", "b"), pay("10h", "b", "c")), outage("8h", "12h"))
     changes = result.beside.changes
@@ -28,7 +25,6 @@ def test_outage_only_delays_payments_that_have_no_deadline():
     assert delays == {"b": (10_000, 3), "c": (10_000, 2)}
 
 
-@pytest.mark.slow
 def test_coupon_lost_with_an_expired_trade_is_attributed_to_the_missed_deadline():
     workloads = f"{script(*trade('9h', '11h', '12h'))}, {COUPONS}"
     changes = run(workloads, outage("10h", "13h"), duration="60h").beside.changes
@@ -61,7 +57,6 @@ def test_payments_that_fail_because_a_client_was_lost_are_attributed_to_that_cli
     assert differences(changes) == {("a", "EUR"): 10_000, ("c", "EUR"): -10_000}
 
 
-@pytest.mark.slow
 def test_payment_that_overtakes_its_funding_is_attributed_to_the_absent_funder():
     steps = script(pay("9h", "a", "b", more=", wait = false"), pay("10h", "b", "c"))
     changes = run(steps, down("a", "8h", "11h")).beside.changes
@@ -69,7 +64,6 @@ def test_payment_that_overtakes_its_funding_is_attributed_to_the_absent_funder()
     assert differences(changes) == {("b", "EUR"): 10_000, ("c", "EUR"): -10_000}
 
 
-@pytest.mark.slow
 def test_payment_blocked_by_a_permanent_outage_is_reported_as_unfinished():
     changes = run(script(pay("9h", "a", "b")), outage("8h")).beside.changes
     reason = Reason("validators-out", ("v2", "v3"), (0,), ("down", "down"))
@@ -79,7 +73,6 @@ def test_payment_blocked_by_a_permanent_outage_is_reported_as_unfinished():
     assert (balance.undisturbed, balance.disturbed) == (0, 10_000)
 
 
-@pytest.mark.slow
 def test_queued_payment_that_expires_unfunded_is_attributed_to_the_absent_funder():
     queued = step("10h", "b", "PAYMENT_QUEUE", leg("b", "c", "100.00 EUR") + ', deadline = "11h"')
     changes = run(script(pay("9h", "a", "b"), queued), down("a", "8h", "15h")).beside.changes
@@ -87,7 +80,6 @@ def test_queued_payment_that_expires_unfunded_is_attributed_to_the_absent_funder
     assert receipts(changes) == [("PAYMENT_QUEUE", "settled", "expired", absent)]
 
 
-@pytest.mark.slow
 def test_trade_that_an_outage_lets_expire_is_listed_as_settled_in_the_fault_free_run():
     proposal, _ = trade("9h", "10h", "12h")
     steps = (step("10h", "c", "DVP_ACCEPT", 'id = "t"'), step("11h", "c", "DVP_SETTLE", 'id = "t"'))
@@ -98,13 +90,11 @@ def test_trade_that_an_outage_lets_expire_is_listed_as_settled_in_the_fault_free
     ]
 
 
-@pytest.mark.slow
 def test_trade_that_fails_while_the_seller_is_down_is_attributed_to_its_proposal():
     changes = run(script(*trade("9h", "10h", "12h")), down("a", "8h", "15h")).beside.changes
     assert {it.cause for it in changes.receipts} == {Cause("absent", "a", "DVP_PROPOSE")}
 
 
-@pytest.mark.slow
 def test_refusal_caused_indirectly_by_an_absent_party_is_attributed_to_that_party():
     queued = step("10h", "b", "PAYMENT_QUEUE", leg("b", "c", "100.00 EUR"))
     steps = script(pay("9h", "a", "b"), queued, pay("11h", "c", "a", "20100.00 EUR"))

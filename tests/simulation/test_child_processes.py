@@ -31,7 +31,6 @@ def _sigchld_ignored() -> Iterator[None]:
     signal.signal(signal.SIGCHLD, before)
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("_sigchld_ignored")
 @commands.temporary_permissions()
 def test_a_command_reports_the_exit_code_of_its_child_although_sigchld_was_ignored(
@@ -61,7 +60,6 @@ def test_children_are_ended_and_reaped_while_sigchld_is_ignored(has_exited: bool
             os.waitpid(pid, os.WNOHANG)
 
 
-@pytest.mark.slow
 def test_a_sent_descriptor_stays_open_until_the_snapshot_has_received_it(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

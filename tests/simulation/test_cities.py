@@ -51,7 +51,6 @@ def warnings(*settings, text=KENYA):
     return "\n".join(item for item in read if isinstance(item, str))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("settings", "late"),
     [(DECLARED, 100_00), ((*DECLARED, "schema=3"), 0), ((REGISTER, "schema=3"), 130_00)],

@@ -60,7 +60,6 @@ def assert_all_done_once(run: Run, refused: int = 0) -> None:
     assert run.simulation.world.settled()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", KEPT)
 def test_a_client_with_an_intact_disk_completes_its_payments_in_order_after_a_fault(
     name: str,
@@ -73,7 +72,6 @@ def test_a_client_with_an_intact_disk_completes_its_payments_in_order_after_a_fa
     assert own == list(enumerate(planned, 1)), "in the order in which its user wanted them"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", LOST)
 def test_client_that_lost_its_disk_continues_with_unused_request_numbers(name: str) -> None:
     for settings in ((), ("genesis.policies.request_window=4",)):
@@ -83,7 +81,6 @@ def test_client_that_lost_its_disk_continues_with_unused_request_numbers(name: s
         assert_all_done_once(run, open_then)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("kind", "n"), [("crash", 4), ("pause", 4), ("isolate", 4), ("isolate", 1)]
 )
@@ -107,7 +104,6 @@ def test_closing_line_counts_what_a_lost_client_never_sent(
     assert "client bank-b was lost" in closing
 
 
-@pytest.mark.slow
 def test_a_client_that_crashes_with_a_full_window_completes_its_payments() -> None:
     settings = (
         "genesis.policies.request_window=2",
@@ -116,7 +112,6 @@ def test_a_client_that_crashes_with_a_full_window_completes_its_payments() -> No
     assert_all_done_once(Run(KEPT["crash"], settings=settings))
 
 
-@pytest.mark.slow
 def test_transactions_refused_by_a_full_queue_are_reported_and_not_counted_as_open() -> None:
     settings = (
         "consensus.limits.client_queue=3",
@@ -133,7 +128,6 @@ def test_transactions_refused_by_a_full_queue_are_reported_and_not_counted_as_op
     assert run.result.measures.load.waits_us["request_window"].max > 100_000
 
 
-@pytest.mark.slow
 def test_a_flooding_client_resumes_its_attack_after_a_restart() -> None:
     attack = (
         '\n[[faults]]\nkind = "flood"\nnode = "mallory"\nat = "1s"\nfor = "1s"\nrate = "200/s"\n'
@@ -151,7 +145,6 @@ Faults = st.lists(
 )
 
 
-@pytest.mark.slow
 @trying(max_examples=sized(6, 15), deadline=None, suppress_health_check=list(HealthCheck))
 @given(Faults, st.sampled_from([1, 2, 64]), st.integers(1, 1000))
 def test_every_payment_executes_once_under_random_client_faults(

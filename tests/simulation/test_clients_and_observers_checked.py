@@ -71,13 +71,11 @@ BUGS = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("faults", [RESTART, RESTART + 'mode = "amnesia"'])
 def test_correct_clients_and_observers_pass(faults: str) -> None:
     assert findings(faults) == ""
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("expected", BUGS)
 def test_a_bug_in_a_client_or_light_observer_is_reported(expected: str, monkeypatch) -> None:
     monkeypatch.setattr(*BUGS[expected])
@@ -93,7 +91,6 @@ def test_replica_catches_up_across_more_epochs_than_fit_into_one_proof() -> None
     assert findings(faults, *limits) == ""
 
 
-@pytest.mark.slow
 def test_a_gap_in_an_observers_proofs_is_reported_although_checkpoints_follow(monkeypatch) -> None:
     def finish_late(self: Observer, round_: Round, finish=Observer._finish_round) -> None:
         if round_.target.sequence >= 36:
@@ -104,7 +101,6 @@ def test_a_gap_in_an_observers_proofs_is_reported_although_checkpoints_follow(mo
     assert re.search(r"not verified checkpoint 2 or a later one for 3\d\.", findings("", *load))
 
 
-@pytest.mark.slow
 def test_distant_observer_verifies_balances_although_validators_prune_blocks_quickly() -> None:
     far = '[[faults]]\nkind = "link"\nat = "0s"\nto = "watcher"\nlatency = "200ms"\n'
     fast = 'workload[0].rate="20/s"', 'workload[0].stop="7s"', 'duration="9s"'

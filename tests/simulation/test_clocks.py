@@ -37,7 +37,6 @@ def test_a_primary_whose_clock_is_ahead_has_its_proposals_postponed_and_is_repla
     assert run.result.metrics["transactions_final"] == 40
 
 
-@pytest.mark.slow
 def test_without_rule_8_a_fast_primary_clock_sets_the_block_time() -> None:
     with swapped((NormalCase, "_is_ahead_of_clock", lambda self, batch: False)):
         run = Run(AHEAD)
@@ -45,7 +44,6 @@ def test_without_rule_8_a_fast_primary_clock_sets_the_block_time() -> None:
     assert run.result.metrics["view_changes"] == 0
 
 
-@pytest.mark.slow
 def test_clock_skew_within_the_drift_bound_causes_no_view_change() -> None:
     run = Run(
         fault("skew", 'node = "v0"\nby = "400ms"') + fault("skew", 'node = "v3"\nby = "-99ms"')
@@ -56,7 +54,6 @@ def test_clock_skew_within_the_drift_bound_causes_no_view_change() -> None:
     assert run.simulation.context.honest == {"v0", "v1", "v2", "v3"}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("by", ["-20s", "-400ms"])
 def test_block_times_never_fall_when_the_primary_clock_is_behind(by: str) -> None:
     run = Run(fault("skew", f'node = "v0"\nby = "{by}"\nat = "1s"'))
@@ -65,7 +62,6 @@ def test_block_times_never_fall_when_the_primary_clock_is_behind(by: str) -> Non
     assert times == sorted(times)
 
 
-@pytest.mark.slow
 def test_timers_run_out_early_on_a_fast_clock() -> None:
     run = Run(fault("drift", 'node = "v0"\nrate = 20.0\nat = "1s"'))
     assert run.result.exit_code == ExitCode.OK, run.why()
@@ -79,13 +75,11 @@ def test_timers_run_out_early_on_a_fast_clock() -> None:
 SET_BACK = fault("jump", 'node = "v0"\nby = "300ms"\nat = "1s"\nfor = "70ms"')
 
 
-@pytest.mark.slow
 def test_primary_keeps_proposing_when_its_clock_is_set_back() -> None:
     run = Run(SET_BACK)
     assert run.result.metrics["finality_max"] < 200_000, run.why()
 
 
-@pytest.mark.slow
 def test_without_monotonic_time_a_clock_set_back_delays_finality() -> None:
     def reading(self: Elapsed, reading_us: int) -> int:
         self.now_us = reading_us

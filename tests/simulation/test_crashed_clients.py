@@ -23,7 +23,6 @@ def figure_s(name, *faults, protocol="pbft"):
     return summarise(case, build(case).run(), 0).figures[name] / SECOND
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("shared", [fault("isolate", "a", *OTHERS), NO_REQUESTS])
 @pytest.mark.parametrize(
     ("protocol", "own"),
@@ -38,7 +37,6 @@ def test_the_crash_of_the_waiting_client_does_not_end_an_outage(shared, protocol
     assert 55 <= figure_s("longest_recovery", shared, own, protocol=protocol) < 55.5
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("others", [[], [fault("crash", "b")], [fault("isolate", "c")]])
 def test_a_cut_of_all_parties_with_business_counts_from_its_start_whatever_idle_ones_do(others):
     assert 55 <= figure_s("time_down", fault("isolate", "a", "cb"), *others) < 55.5

@@ -85,7 +85,6 @@ def debt(finished):
     return str(money_figure("overnight_credit", finished.summary.money))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "outage",
     [
@@ -103,13 +102,11 @@ def test_an_outage_that_prevents_a_draw_meets_no_bound_on_the_debt(outage):
     assert MISSED in story_of(missed.summary).credit
 
 
-@pytest.mark.slow
 def test_a_late_draw_within_its_day_leaves_the_debt_exact():
     late = run(EARLIER, "faults[0].for=11h")
     assert (debt(late), late.summary.exit_code) == ("417.00 EUR", 0)
 
 
-@pytest.mark.slow
 def test_starting_an_outage_before_the_draw_is_no_remedy():
     shorter, longer = run().summary, run(EARLIER).summary
     judgement = remedy.judge(shorter.money.total_harm, longer.money.total_harm)
@@ -125,7 +122,6 @@ def test_the_story_calls_the_debt_of_an_unfinished_day_unknown():
     assert last == "the last day has not ended, so its overnight credit is unknown"
 
 
-@pytest.mark.slow
 def test_screened_rows_have_the_debts_and_bounds_of_full_runs():
     starts = {"faults[0].at": ["1m", "0s"]}
     rows = chainsim.vary(MARKET, starts, rank="overnight_credit", screen=True, jobs=1).rows
@@ -134,7 +130,6 @@ def test_screened_rows_have_the_debts_and_bounds_of_full_runs():
     assert debts == [debt(run()), debt(run(EARLIER))] == ["900.00 EUR", "at least 0.00 EUR"]
 
 
-@pytest.mark.slow
 def test_a_ranking_by_debt_says_why_a_debt_is_a_lower_bound():
     rows = chainsim.vary(MARKET, {"faults[0].at": ["1m", "0s"]}, jobs=1).rows
     text = " ".join(note.text for note in notes(Ranking("overnight_credit", rows)))
@@ -142,7 +137,6 @@ def test_a_ranking_by_debt_says_why_a_debt_is_a_lower_bound():
     assert "a longer duration" not in text
 
 
-@pytest.mark.slow
 def test_a_compressed_day_has_the_credit_of_a_real_one():
     body = '{source="alder/cash", target="birch/cash", amount="731.00 EUR", urgent=true}'
     step = f'{{at="3s", from="alder", tx="PAYMENT_QUEUE", body={body}}}'
@@ -153,7 +147,6 @@ def test_a_compressed_day_has_the_credit_of_a_real_one():
     assert (debt(short), short.summary.figures["urgent_unsettled"]) == ("631.00 EUR", 0)
 
 
-@pytest.mark.slow
 def test_the_terminal_and_all_tables_give_the_same_amounts(tmp_path, capsys):
     def command(*arguments):
         with pytest.raises(SystemExit, match="0"):

@@ -47,7 +47,6 @@ def credit(finished, bank="bank-b"):
     ]
 
 
-@pytest.mark.slow
 def test_peak_use_is_the_need_beyond_own_cash_and_credit_is_no_turnover():
     repaid = run(GATE)
     assert credit(repaid) + credit(repaid, "bank-c") == [(720, 592, 0), (270, 80, 0)]
@@ -58,7 +57,6 @@ def test_peak_use_is_the_need_beyond_own_cash_and_credit_is_no_turnover():
     assert (used["bank-b"], used["bank-c"]) == (792 * MILLION, 180 * MILLION)
 
 
-@pytest.mark.slow
 def test_a_debt_at_the_end_reconciles_fails_its_gate_and_hides_no_loss():
     summary = run(NEVER_BACK, GATE).summary
     assert (summary.figures["overnight_credit"], summary.exit_code) == (642 * MILLION, 1)
@@ -70,12 +68,10 @@ def test_a_debt_at_the_end_reconciles_fails_its_gate_and_hides_no_loss():
     }
 
 
-@pytest.mark.slow
 def test_a_repayment_that_waits_for_an_absent_party_is_no_slow_finality():
     assert run(NEVER_BACK, GATE).summary.figures["finality_max"] < 1_000_000
 
 
-@pytest.mark.slow
 def test_a_repayment_after_midnight_is_overnight_credit_and_nothing_else():
     late = run(*AWAY_AT_NIGHT)
     assert credit(late) == [(720, 0, 720), (720, 0, 0)]
@@ -84,7 +80,6 @@ def test_a_repayment_after_midnight_is_overnight_credit_and_nothing_else():
     assert UNBOOKED in story_of(late.summary).credit
 
 
-@pytest.mark.slow
 def test_a_bank_that_is_down_at_the_end_lacks_no_cash_even_if_it_used_credit_earlier():
     faults = (
         'faults=[{kind="crash", node="bank-a", at="11h", for="2h"},'
@@ -95,7 +90,6 @@ def test_a_bank_that_is_down_at_the_end_lacks_no_cash_even_if_it_used_credit_ear
     assert UNBOOKED in closing.money(down.summary)
 
 
-@pytest.mark.slow
 def test_a_debt_for_lack_of_cash_says_what_stays_without_faults():
     caused = "642.00 million EUR of credit stayed overnight for lack of cash"
     assert caused in closing.money(run(NEVER_BACK, GATE).summary)
@@ -106,7 +100,6 @@ def test_a_debt_for_lack_of_cash_says_what_stays_without_faults():
     ) in closing.money(anyway.summary)
 
 
-@pytest.mark.slow
 def test_the_story_names_a_borrower_whose_line_was_too_small():
     lent, short, *_ = story_of(run("workload[1].haircut=40").summary).credit
     assert "banks used" in lent
@@ -114,21 +107,18 @@ def test_the_story_names_a_borrower_whose_line_was_too_small():
     assert not run(GATE).summary.money.short_borrowers
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("settings", [AWAY_AT_NIGHT, AWAY_AT_NIGHT[:-1]])
 def test_credit_that_waits_for_its_bank_is_no_wait_of_business(settings):
     figures = run(*settings).summary.figures
     assert max(figures["longest_wait"], figures["submit_to_final_p99"]) < 1_000_000
 
 
-@pytest.mark.slow
 def test_a_debt_counts_on_each_day_of_a_halt_but_not_after_the_last_midnight():
     halt = 'faults=[{kind="crash", nodes=["v0", "v1", "v2", "v3"], at="15h"}]'
     slow = "consensus.request_timeout=10m"
     assert credit(run(halt, slow, "duration=48h", "expect={}")) == [(720, 0, 720)] * 2
 
 
-@pytest.mark.slow
 def test_without_credit_the_table_is_empty_and_the_gate_holds():
     plain = run("workload[1].haircut=100", "faults=[]", "expect={}", GATE)
     assert (credit(plain), plain.summary.exit_code) == ([], 0)
@@ -149,7 +139,6 @@ def test_the_verdict_on_a_remedy_states_overnight_credit(debt, verdict, clause):
     assert clause in remedy.clauses(judgement, lambda minor, _asset: str(minor))
 
 
-@pytest.mark.slow
 def test_the_dashboard_shows_credit_and_calls_nothing_overnight_during_the_day():
     app = App(live(load(NAME, BASE)), 1_000)
     until(app.run, 25 * HOUR_US // 2)
@@ -160,7 +149,6 @@ def test_the_dashboard_shows_credit_and_calls_nothing_overnight_during_the_day()
         assert "overnight" not in text
 
 
-@pytest.mark.slow
 def test_a_redemption_that_repays_credit_reconciles():
     # The redemption replaces the auction. Bank B ends Monday with 200 + 600 + 180 - 1,500.
     redeemed = run(
@@ -175,7 +163,6 @@ def test_a_redemption_that_repays_credit_reconciles():
     assert redeemed.summary.exit_code == 0
 
 
-@pytest.mark.slow
 def test_screened_rows_know_the_overnight_credit_of_each_night():
     # The market recovers on Monday, on Tuesday, and never.
     starts = {"faults[0].at": ["1h", "15h", "39h"]}
@@ -188,7 +175,6 @@ def test_screened_rows_know_the_overnight_credit_of_each_night():
     assert "owed overnight" in rows[0].money.harms
 
 
-@pytest.mark.slow
 def test_the_story_says_when_a_lost_purchase_spares_a_bank_its_debt():
     no_bid = ("faults[0].node=bank-b", "faults[0].at=9h")
     summary = run("workload[2].rows[3].amount=500000000.00 EUR", *no_bid).summary

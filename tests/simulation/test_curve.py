@@ -26,7 +26,6 @@ def summary_of(*settings):
     return chainsim.run(MARKET, [BESIDE, *settings]).summary
 
 
-@pytest.mark.slow
 def test_the_gap_at_the_peak_is_the_value_held_up_in_each_unit():
     for settings, assets in [((HALT,), ["EUR", "USD"]), ((HALT, RATE), ["EUR"])]:
         money = summary_of(*settings).money
@@ -39,7 +38,6 @@ def test_the_gap_at_the_peak_is_the_value_held_up_in_each_unit():
         assert stored.curves == money.curves
 
 
-@pytest.mark.slow
 def test_a_late_settlement_is_a_sharp_jump_after_the_close():
     curve = summary_of("faults[0].for=150m").money.curve()
     assert (curve.close_us, 500_00, 7000_00) in curve.points
@@ -48,20 +46,17 @@ def test_a_late_settlement_is_a_sharp_jump_after_the_close():
         assert before[1:] == after[1:] or after.at_us - before.at_us < MINUTE_US
 
 
-@pytest.mark.slow
 def test_what_never_settles_is_only_in_the_baseline():
     curve = summary_of("faults[0].for=30h").money.curve()
     assert curve.points[-1] == (curve.close_us, 500_00, 7000_00)
 
 
-@pytest.mark.slow
 def test_the_curve_of_a_run_that_ends_early_does_not_reach_the_close():
     summary = summary_of("duration=945m")
     assert summary.money.curve().points[-1].at_us < 950 * MINUTE_US
     assert ">close<" not in curve_figure(summary.money, "EUR", summary.clock, "down")
 
 
-@pytest.mark.slow
 def test_the_number_of_points_is_bounded(monkeypatch):
     monkeypatch.setattr("chainsim.results.money.curve.MAX_POINTS", 6)
     assert len(summary_of().money.curve().points) == 6
@@ -79,14 +74,12 @@ def test_the_chart_escapes_its_label_and_is_empty_without_a_curve():
     assert curve_figure(Settlements(), "EUR", summary.clock, "") == ""
 
 
-@pytest.mark.slow
 def test_without_a_hold_up_the_curve_shows_the_busiest_day():
     summary = summary_of(*TWO_DAYS, "faults[0].node=v3")
     last = summary.money.curve().points[-1]
     assert (summary.clock.at(last.at_us), last.settled) == ("2027-03-12 16:00", 3600_00)
 
 
-@pytest.mark.slow
 def test_the_chart_says_when_the_hold_up_began_on_an_earlier_day():
     summary = summary_of(*TWO_DAYS, "faults[0].for=40h")
     assert summary.money.curve().points[-1][1:] == (0, 3600_00)
@@ -94,7 +87,6 @@ def test_the_chart_says_when_the_hold_up_began_on_an_earlier_day():
     assert "6,600.00 EUR held up at the peak, counting earlier days" in chart
 
 
-@pytest.mark.slow
 def test_without_opening_hours_the_curve_spans_the_hours_in_which_value_settles():
     curve = summary_of('calendar={start=2027-03-11, day="24h"}').money.curve()
     hours = [curve.points[end].at_us / (60 * MINUTE_US) for end in (0, -1)]

@@ -71,7 +71,6 @@ def test_every_market_scenario_has_a_rule_breaking_patch() -> None:
     assert list(GUARDS) == list(SCENARIOS)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "guard", "notices"),
     [
@@ -90,7 +89,6 @@ def test_a_market_scenario_fails_when_its_ledger_rule_is_disabled(
     assert notices in [what for what, *_ in failures(result)], failures(result)
 
 
-@pytest.mark.slow
 def test_the_coupon_check_detects_pages_that_pay_holders_again() -> None:
     settings = [FAST, "workload[1].page=3", "workload[1].pages=3"]
     with forgetful_pages():

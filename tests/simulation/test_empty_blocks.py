@@ -66,7 +66,6 @@ def test_a_short_idle_chain_has_the_blocks_of_a_full_simulation() -> None:
     assert [it.batch for it in blocks] == [it.batch for it in all_blocks]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("line", "drift_us"),
     [
@@ -95,7 +94,6 @@ def test_chain_rounds_and_finality_equal_those_of_a_full_simulation(line, drift_
     assert f"those for {len(agreed):,} empty blocks were not simulated" in votes.detail
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "line",
     [
@@ -113,7 +111,6 @@ def test_votes_are_simulated_unless_the_network_is_calm(line: str) -> None:
     assert not agreed
 
 
-@pytest.mark.slow
 def test_a_validator_that_remembers_its_votes_still_does_after_a_restart() -> None:
     crash = 'faults = [{ kind = "crash", node = "v1", at = "10500ms", for = "1s" }]'
     result, _, agreed = observed(scenario(f"consensus.qbft.remember_round = true\n{crash}"))
@@ -121,7 +118,6 @@ def test_a_validator_that_remembers_its_votes_still_does_after_a_restart() -> No
     assert result.ok
 
 
-@pytest.mark.slow
 def test_the_gaps_between_rare_empty_blocks_are_skipped_as_idle_time_instead() -> None:
     rare = scenario('consensus.qbft.empty_block_interval = "200s"')
     late = replace(rare.workload[1], start=1500 * SECOND, stop=1501 * SECOND)
@@ -135,12 +131,10 @@ def test_the_gaps_between_rare_empty_blocks_are_skipped_as_idle_time_instead() -
             assert not skipper.empty_blocks.is_running
 
 
-@pytest.mark.slow
 def test_the_replay_of_an_earlier_release_simulates_all_votes() -> None:
     assert not observed(scenario(), legacy=RELEASES["0.4.0"])[2]
 
 
-@pytest.mark.slow
 def test_the_digest_depends_on_neither_the_trace_level_nor_pauses(tmp_path) -> None:
     whole, _, _ = observed(scenario())
     recorder = Recorder("messages", tmp_path / "trace")
@@ -155,7 +149,6 @@ def test_the_digest_depends_on_neither_the_trace_level_nor_pauses(tmp_path) -> N
     assert times_us == sorted(times_us)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("at_us", [30_020_000, 30_600_000])
 def test_a_fault_injected_on_the_way_reproduces_from_the_saved_scenario(at_us: int) -> None:
     """The first time lies inside a round, and the second between two."""
@@ -167,7 +160,6 @@ def test_a_fault_injected_on_the_way_reproduces_from_the_saved_scenario(at_us: i
     assert live.leave().digest == observed(live.scenario)[0].digest
 
 
-@pytest.mark.slow
 def test_a_test_cluster_sees_the_votes_of_every_round() -> None:
     cluster = Cluster(scenario())
     cluster.run_for("9500ms")
@@ -175,7 +167,6 @@ def test_a_test_cluster_sees_the_votes_of_every_round() -> None:
     assert cluster.now_us // SECOND == 10
 
 
-@pytest.mark.slow
 def test_a_test_cluster_that_skips_takes_a_byzantine_validator_inside_a_round() -> None:
     cluster = Cluster(replace(scenario(), skip_idle=True))
     cluster.run_for("10020ms")

@@ -9,8 +9,6 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import MessageMoved, Routed
 from tests.simulation.two_sites import SECOND, failed_checks, fault, run, scenario
 
-pytestmark = pytest.mark.slow
-
 PROTOCOLS = pytest.mark.parametrize("protocol", ["pbft", "qbft", "raft"])
 
 

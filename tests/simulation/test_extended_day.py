@@ -50,7 +50,6 @@ def run(workloads, faults=(), extension_us=0, end="30T23:00", day="240s"):
     return build(market(DAYS, COUPONS, *workloads, settings=settings)).run()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("workload", "fault"),
     [
@@ -104,7 +103,6 @@ def test_payments_that_settle_before_the_close_or_are_requested_after_it_extend_
     assert outcome_of(result).tone == "good"
 
 
-@pytest.mark.slow
 def test_extension_does_not_move_a_deadline_of_the_payment() -> None:
     before, after = (run([expiring(at)], [crash()], 5 * HOUR).money for at in ("14:30", "15:20"))
     assert before.count("failed") == after.count("failed") == 1
@@ -112,7 +110,6 @@ def test_extension_does_not_move_a_deadline_of_the_payment() -> None:
     assert describe(after.extension).startswith("the day was extended by 20 min, but no extension")
 
 
-@pytest.mark.slow
 def test_unfunded_payment_uses_the_whole_extension_and_stays_unpaid() -> None:
     money = run([log(), log("14:30", amount=5_000_000)], [crash()], 5 * HOUR).money
     assert (money.count("on_time"), money.count("failed")) == (3, 1)
@@ -120,7 +117,6 @@ def test_unfunded_payment_uses_the_whole_extension_and_stays_unpaid() -> None:
     assert "1 of the 2 settlements" in describe(money.extension)
 
 
-@pytest.mark.slow
 def test_no_extension_is_enough_for_an_outage_past_midnight() -> None:
     money = run([log()], [crash(until="30T01:00")], 9 * HOUR).money
     assert money.count("late") == 1
@@ -140,13 +136,11 @@ def test_run_that_ends_during_the_extension_does_not_hide_an_unpaid_payment() ->
     assert (money.extension.kind, money.extension.used_us) == ("unknown", 2 * HOUR)
 
 
-@pytest.mark.slow
 def test_payment_under_way_at_the_end_keeps_its_value_date_within_the_extension() -> None:
     result = run([log(day=30)], [crash("30T11:00", "30T17:00")], 5 * HOUR, end="30T17:00")
     assert (result.value_date.on_time, result.value_date.late) == (3, 0)
 
 
-@pytest.mark.slow
 def test_longest_of_several_extended_days_is_reported() -> None:
     faults = [crash(), crash("30T11:00", "30T19:00")]
     extension = run([log(), log(day=30)], faults, 9 * HOUR).money.extension

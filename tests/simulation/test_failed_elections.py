@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
-
 from chainsim.dashboard.app import App
 from chainsim.runs.build import build
 from scenarios.loader import load_text
@@ -46,7 +44,6 @@ def test_elections_are_counted_and_no_leader_is_shown_while_they_fail() -> None:
     assert "★" not in shown
 
 
-@pytest.mark.slow
 def test_a_crashed_leader_is_not_blamed_on_one_slow_disk() -> None:
     crash = '"20s" }, { kind = "crash", node = "primary", at = "6s" }'
     text = TEXT.replace('["v0", "v1", "v2"]', '["v4"]').replace('"20s" }', crash)

@@ -48,7 +48,6 @@ def path_of(text):
     return next(routes(setup, pace, baseline)), baseline, Market(setup, pace)
 
 
-@pytest.mark.slow
 def test_both_paths_agree_over_two_days_with_credit_trades_a_log_and_urgent_payments():
     name, pairs = both_paths(0, has_credit=True)
     assert name == "fast"
@@ -57,7 +56,6 @@ def test_both_paths_agree_over_two_days_with_credit_trades_a_log_and_urgent_paym
         assert fast == ordinary
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("more", ["", ' { id = "c/other", owner = "c", balance = ["9.00 EUR"] },'])
 def test_both_paths_agree_on_shared_blocks_a_full_queue_and_a_second_account(monkeypatch, more):
     monkeypatch.setattr(queue_rules, "MAX_WAITING_PER_PARTY", 5)
@@ -79,7 +77,6 @@ def test_a_cancellation_or_a_forbidden_payment_keeps_a_market_on_the_ordinary_pa
     assert path_of(DAY + STEP + step)[0].name == "ordinary"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("owner", "name", "mutant"),
     [

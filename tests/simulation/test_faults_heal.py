@@ -67,7 +67,6 @@ def test_every_temporary_fault_kind_has_a_healing_test() -> None:
     assert {name.partition("/")[0] for name in DISTURBANCES} | LASTING | {"diverge"} == set(FAULTS)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", DISTURBANCES)
 def test_a_healed_fault_leaves_balances_and_vote_counts_as_in_a_fault_free_run(name: str) -> None:
     run, calm = disturbed(name), undisturbed()

@@ -20,14 +20,12 @@ def status_of_v0(faults: str, protocol: str = "pbft") -> NodeStatus:
     return msgspec.msgpack.decode(encoded, type=NodeStatus)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 def test_validator_is_reported_as_idle_only_if_it_waits_for_nothing(protocol: str) -> None:
     assert status_of_v0("", protocol).idle
     assert not status_of_v0(HALF_DOWN, protocol).idle
 
 
-@pytest.mark.slow
 def test_plain_text_from_waits_for_is_quoted_and_does_not_mark_the_validator_idle(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

@@ -116,7 +116,6 @@ def test_two_colluders_among_four_are_convicted_by_evidence_that_verifies() -> N
     assert all(it is not None and judge(it, found.origin.scheme).holds for it in files)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("n", "seed"), sized(RUNS[:1], RUNS))
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 @pytest.mark.parametrize(
@@ -148,7 +147,6 @@ def test_rule_34_a_fork_convicts_more_than_f_validators_and_no_honest_one(
         assert judge(content, found.origin.scheme).holds
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("n", sized([5], SIZES))
 def test_one_colluder_fewer_than_the_quorum_overlap_causes_no_fork(n: int) -> None:
     culprits, faults = colluders(n)
@@ -160,7 +158,6 @@ def test_one_colluder_fewer_than_the_quorum_overlap_causes_no_fork(n: int) -> No
     assert found.findings.culprits == ()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("n", sized([7], [7, 8, 10]))
 def test_a_coalition_of_f_validators_causes_no_fork(n: int) -> None:
     members = names(ids(range(max_faulty(n))))
@@ -171,7 +168,6 @@ def test_a_coalition_of_f_validators_causes_no_fork(n: int) -> None:
     assert set(run.proven()) <= set(ids(range(max_faulty(n))))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", sized([1], [1, 2]))
 def test_single_byzantine_accomplice_violates_no_property(seed: int) -> None:
     fault = '\n[[faults]]\nkind = "byzantine"\nnode = "v2"\nbehaviour = "accomplice"\n'
@@ -180,7 +176,6 @@ def test_single_byzantine_accomplice_violates_no_property(seed: int) -> None:
     assert run.proven() == {}
 
 
-@pytest.mark.slow
 @pytest.mark.runs_shipped("colluders-fork")
 def test_forensics_of_a_recorded_fork_names_the_colluders(tmp_path: Path) -> None:
     scenario = load("colluders-fork")

@@ -70,7 +70,6 @@ def test_the_bill_of_fork_bond_belongs_to_elm_at_the_ministry_and_to_oak_at_the_
     assert owners == {("ministry",): "elm", ("central-bank",): "oak"}
 
 
-@pytest.mark.slow
 @BOTH
 def test_three_branches_are_compared_at_the_height_of_the_shortest(protocol: str) -> None:
     faults = forgetting(["v0", *HELPERS], [["v4"], ["v5"], ["v6"]])
@@ -86,7 +85,6 @@ def test_three_branches_are_compared_at_the_height_of_the_shortest(protocol: str
     assert fork.measured == ("A", "B")  # B overtook A
 
 
-@pytest.mark.slow
 def test_a_validator_that_stopped_before_the_split_is_on_no_branch() -> None:
     faults = conspiracy(HELPERS, ["v4"], ["v5"], ', changes = ["request"]')
     faults += '{ kind = "crash", node = "v6", at = "0s" }'
@@ -97,7 +95,6 @@ def test_a_validator_that_stopped_before_the_split_is_on_no_branch() -> None:
     )
 
 
-@pytest.mark.slow
 def test_a_validator_that_crashed_after_the_split_keeps_its_branch() -> None:
     faults = conspiracy(["v1"], ["v2"], ["v3"]) + '{ kind = "crash", node = "v3", at = "1s" }'
     result, fork = judged(forked(faults))
@@ -105,7 +102,6 @@ def test_a_validator_that_crashed_after_the_split_keeps_its_branch() -> None:
     assert sides(fork) == {("v2",), ("v3",)}
 
 
-@pytest.mark.slow
 def test_a_validator_that_installs_a_snapshot_of_another_branch_abandons_its_own() -> None:
     simulation = build(forked(forgetting(["v0", "v1"], [["v2"], ["v3"]]), stop_s=5))
     forks, at_snapshot = simulation.measurement.forks, {}
@@ -117,7 +113,6 @@ def test_a_validator_that_installs_a_snapshot_of_another_branch_abandons_its_own
     assert fork.culprits == ("v0", "v1")
 
 
-@pytest.mark.slow
 def test_an_abandoned_branch_does_not_limit_the_comparison_of_those_that_are_held() -> None:
     scenario = forked(forgetting(["v0", *HELPERS], [["v4"], ["v5"], ["v6"]]), n=7, stop_s=7)
     simulation = build(scenario, memoise=True)
@@ -130,7 +125,6 @@ def test_an_abandoned_branch_does_not_limit_the_comparison_of_those_that_are_hel
     assert fork.differences.height == fork.branches[0].height > fork.branches[2].height
 
 
-@pytest.mark.slow
 def test_a_fork_of_raft_has_branches_and_balances_but_no_culprits() -> None:
     faults = forgetting(["v0"], [["v1"], ["v2"]])
     _, fork = judged(forked(faults, "consensus.protocol=raft", n=3, stop_s=5))

@@ -24,7 +24,6 @@ def test_covered_payment_is_sent_on_time_although_a_credit_is_under_way():
     assert payment.offered_us == payment.due_us < loan.executed_us
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "earlier",
     [
@@ -43,7 +42,6 @@ def test_payment_waits_for_a_recent_credit_if_its_payer_lacks_the_cash_because_o
     assert (executed(result, "TRANSFER")[-1], broken(result)) == (("a", "OK"), [])
 
 
-@pytest.mark.slow
 def test_cash_from_a_sale_covers_a_payment():
     sale = log(("08:00:00", "a", "b", CASH), ("09:00:00", "a", "c", f"{CASH}, {BOND}"))
     payment = rows(in_outage(sale, LOAN_AND_PAYMENT), "TRANSFER")[-1]

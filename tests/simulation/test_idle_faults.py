@@ -54,7 +54,6 @@ def byzantine(behaviour: str, node: str = "v2", more: str = "") -> str:
     return f'[[faults]]\nkind = "byzantine"\nbehaviour = "{behaviour}"\nnode = "{node}"\n{more}\n'
 
 
-@pytest.mark.slow
 def test_expecting_a_mangle_fault_to_take_effect_fails_if_it_matches_no_message() -> None:
     mangle = '[[faults]]\nkind = "mangle"\nto = "v3"\nsequence = {}\ndrop = true\nat = "0s"\n'
     expect = '[expect]\nsometimes = ["mangle"]\n'
@@ -145,7 +144,6 @@ def test_add_validator_counts_as_effective_only_if_the_ledger_accepts_it() -> No
     assert second.nothing == f"refused by the ledger: E_STATE ({ONE_AT_A_TIME})"
 
 
-@pytest.mark.slow
 def test_refused_additions_turn_the_closing_line_amber_and_keep_the_exit_code() -> None:
     add = '[[faults]]\nkind = "add-validator"\nnode = "{}"\nat = "1s"\n'
     observers = OBSERVERS + '[[observers]]\nid = "w3"\n'
@@ -221,7 +219,6 @@ balance = ["1000000.00 PKR"]
 """
 
 
-@pytest.mark.slow
 def test_a_client_attack_reports_the_number_of_messages_sent() -> None:
     flood = (
         MALLORY
@@ -249,7 +246,6 @@ def test_a_slowdown_by_factor_one_is_reported_as_idle(kind: str) -> None:
     assert (line.touched, line.nothing) == ({}, "its factor is 1")
 
 
-@pytest.mark.slow
 def test_a_cut_that_is_the_reason_for_an_outage_has_an_effect_even_if_nothing_crosses_it() -> None:
     both = (down("a b c cb", "8m", "14m").replace("crash", kind) for kind in ("crash", "isolate"))
     day = scenario(script(pay("9m", "c", "a")), *both, duration="20m")
@@ -258,7 +254,6 @@ def test_a_cut_that_is_the_reason_for_an_outage_has_an_effect_even_if_nothing_cr
     assert [line.nothing for line in summary.faults] == ["", ""]
 
 
-@pytest.mark.slow
 def test_a_cut_that_makes_a_client_hold_back_its_step_has_an_effect() -> None:
     cut = down("b", "8m", "14m").replace("crash", "isolate")
     steps = script(pay("9m", "a", "b"), pay("10m", "b", "c"))

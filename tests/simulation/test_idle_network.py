@@ -87,7 +87,6 @@ def catch_up_us(protocol: str, faults: tuple[str, ...], end_ms: int) -> int:
     return max(step.at_us for step in steps if step.node == "v3") - end_ms * 1000
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("protocol", sized(["pbft"], ["pbft", "qbft"]))
 @pytest.mark.parametrize("case", CASES)
 def test_back_off_does_not_slow_catching_up(protocol: str, case: str) -> None:

@@ -25,20 +25,17 @@ def figures(it):
     return it.asset, it.value_failed_or_late, it.value_on_others, it.extra_liquidity
 
 
-@pytest.mark.slow
 def test_a_payment_that_waits_for_the_absent_banks_money_falls_on_others():
     found = money()
     assert list(map(figures, found.impacts)) == [("EUR", 6500_00, 3500_00, 0)]
     assert list(wording.impact(found)) == ["0.00 EUR failed and 6,500.00 EUR late"]
 
 
-@pytest.mark.slow
 def test_a_delay_within_the_day_costs_only_liquidity():
     [impact] = money("faults[0].at=2027-03-11T10:00:00").impacts
     assert figures(impact) == ("EUR", 0, 0, 200_00)  # cedar pays before it has been paid
 
 
-@pytest.mark.slow
 def test_currencies_are_added_only_at_a_stated_rate():
     halt = "faults[0].node=city:north"
     apart = money(halt).impacts
@@ -48,13 +45,11 @@ def test_currencies_are_added_only_at_a_stated_rate():
     assert next(wording.impact(found)).endswith("currencies are added at 1 USD = 0.9 EUR")
 
 
-@pytest.mark.slow
 def test_money_that_is_held_up_at_the_end_makes_the_figure_a_lower_bound():
     [impact] = money("duration=2027-03-11T15:45:00").impacts
     assert (impact.value_failed_or_late, impact.still_open, impact.at_least) == (0, 6500_00, True)
 
 
-@pytest.mark.slow
 def test_liquidity_is_a_lower_bound_while_a_payment_can_still_settle():
     [unpaid] = money("faults[0].for=30h").impacts
     [late] = money().impacts
@@ -62,7 +57,6 @@ def test_liquidity_is_a_lower_bound_while_a_payment_can_still_settle():
     assert not unpaid.is_lower_bound("value_failed_or_late")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("harmful", ["alder.desk", "city:north"])
 @pytest.mark.parametrize(
     "harmless",
@@ -87,7 +81,6 @@ def stopping(kind, nodes):
     return f'faults=[{{kind="{kind}",{targets},at=2027-03-11T14:00:00,for="3h"}}]'
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["crash", "isolate", "partition"])
 @pytest.mark.parametrize(
     ("nodes", "on_others"),
@@ -104,7 +97,6 @@ def test_a_payment_is_its_payers_own_however_its_client_or_validator_was_taken_a
     assert figures(money(stopping(kind, nodes)).impacts[0])[1:3] == (6500_00, on_others)
 
 
-@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore:idle time on unreliable links")
 @pytest.mark.parametrize(
     "fault",
@@ -118,7 +110,6 @@ def test_a_payer_whose_links_lose_everything_is_cut_off(fault):
     assert figures(impact)[1:3] == (6500_00, 3500_00)
 
 
-@pytest.mark.slow
 def test_an_outage_of_a_payer_whose_payment_has_failed_already_leaves_it_on_others():
     faults = (
         'faults=[{kind="crash",node="alder.desk",at="14h"},{kind="crash",node="birch",at="940m"}]'
@@ -132,21 +123,18 @@ def test_a_payment_that_also_fails_without_the_fault_is_not_counted():
     assert figures(impact)[:3] == ("EUR", 3000_00, 0)
 
 
-@pytest.mark.slow
 def test_a_fault_that_never_begins_costs_zero_and_not_an_unknown_amount():
     never = 'faults=[{kind="crash",node="v1",when={event="height",sequence=999}}]'
     assert list(map(figures, money(never).impacts)) == [("EUR", 0, 0, 0)]
     assert chainsim.run(MARKET).summary.money.impacts == ()
 
 
-@pytest.mark.slow
 def test_a_longer_outage_never_costs_less():
     lengths = ("30m", "119m", "2h", "5h", "30h")
     found = [money(f"faults[0].for={it}").impacts[0].value_failed_or_late for it in lengths]
     assert found == [0, 0, 6500_00, 6500_00, 6500_00]
 
 
-@pytest.mark.slow
 def test_a_failure_that_the_fault_only_enlarges_counts_with_the_difference():
     """Birch's bid is always refused, so half of the auction is unsold even without the fault."""
     settings = [
@@ -184,7 +172,6 @@ OUTAGES = [
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("node", "at", "struck"), sized(OUTAGES[:3], OUTAGES))
 def test_the_figures_equal_sums_over_two_separate_runs(node, at, struck):
     settings = [f"faults[0].node={node}", f"faults[0].at={at}"]

@@ -56,7 +56,6 @@ def test_a_client_that_is_served_in_time_has_no_downtime(fault):
     assert lost_s(payment(fault)) == {}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("own", [RARE_LOSS, NO_REPLIES])
 @pytest.mark.parametrize("shared", [DEAD_LEADER, 'kind = "mangle", type = "commit", drop = true'])
 def test_a_fault_of_the_only_active_client_hides_no_outage(own, shared):
@@ -65,7 +64,6 @@ def test_a_fault_of_the_only_active_client_hides_no_outage(own, shared):
     assert found.length_us == pytest.approx(expected.length_us, abs=SECOND // 2)
 
 
-@pytest.mark.slow
 @PROTOCOLS
 @pytest.mark.parametrize(
     "fault",
@@ -86,18 +84,15 @@ def test_random_loss_of_all_clients_datagrams_is_an_outage():
     assert [it.state for it in impaired(payment(fault, RARE_LOSS))] == ["stalled"]
 
 
-@pytest.mark.slow
 def test_the_backlog_of_a_blocked_client_is_no_saturation():
     fault = '{ kind = "mangle", from = "dealer-a", drop = true, at = "1s", for = "15s" }'
     assert impaired(run(fault, "genesis.policies.request_window = 1", rate="10/s")) == []
 
 
-@pytest.mark.slow
 def test_lost_replies_to_one_client_saturate_no_tcp_link():
     assert impaired(payment(NO_REPLIES, settings=["network.transport=tcp"])) == []
 
 
-@pytest.mark.slow
 def test_the_back_off_of_a_client_after_its_own_fault_is_no_outage():
     case = scenario(
         script(pay("10s", "a", "b")),
@@ -108,7 +103,6 @@ def test_the_back_off_of_a_client_after_its_own_fault_is_no_outage():
     assert impaired(summarise(case, build(case).run(), 0)) == []
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("change", ['latency = "10s"', "loss = 0.5"])
 def test_a_bad_link_of_one_client_does_not_excuse_the_wait_of_others(change):
     own = f'{{ kind = "link", from = "dealer-a", {change}, at = "1s", for = "15s" }}'

@@ -60,7 +60,6 @@ def test_credit_covers_the_days_payments_and_is_repaid_despite_an_outage(fault, 
     assert (debts(result), minutes(result, "CREDIT_REPAY")) == ([800, 0], [60 * repaid_hour])
 
 
-@pytest.mark.slow
 def test_central_bank_that_fails_right_after_opening_the_day_costs_no_credit():
     [opening] = rows(with_credit(BORROW_AND_COVER), "DAY_OPEN")
     result = with_credit(BORROW_AND_COVER, down("cb", f"{opening.final_us + 1}us", "10h"))

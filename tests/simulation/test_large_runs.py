@@ -53,7 +53,6 @@ def test_cluster_submits_from_a_party_that_had_no_client() -> None:
     assert "late" in cluster.history("v0")
 
 
-@pytest.mark.slow
 def test_loader_refuses_more_senders_than_the_simulator_has_room_for() -> None:
     assert MAX_NODES == INSTANCES - 1
     investors = MAX_NODES - 6  # four validators; the ministry and the central bank also send
@@ -84,7 +83,6 @@ def test_auction_table_reads_each_figure_a_fixed_number_of_times(
     assert len(reads) <= 5 * 50
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("files", "message"),
     [

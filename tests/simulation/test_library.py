@@ -11,7 +11,7 @@ from chainsim.results.story.wording import sentences_of
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from scenarios import loader
-from tests.cases import sized, slow_if
+from tests.cases import sized
 from tests.simulation.library import NAMES, RUN_ELSEWHERE
 from tools.acceptance.scenarios import FAST
 
@@ -19,17 +19,6 @@ SEED = 4
 UNDER_LOAD = ("delayed-proposals", "flooding-client", "forced-view-changes")
 """Attacks under a long load, of which other files have short versions."""
 CASES = sized([name for name in NAMES if name not in (*RUN_ELSEWHERE, *UNDER_LOAD)], NAMES)
-QUICK = (
-    "court-order",
-    "dollar-bill-and-floater",
-    "equivocating-primary",
-    "gridlock",
-    "primary-crash",
-    "quick",
-    "sealed-sukuk-auction",
-    "upgrade-and-new-holiday",
-)
-"""The scenarios of ``make test``."""
 
 
 def marks_of(module_or_test: object) -> list[pytest.Mark | pytest.MarkDecorator]:
@@ -50,7 +39,7 @@ def test_each_scenario_skipped_here_has_a_test_in_ci_that_must_run_it(
     assert marks <= {"runs_shipped", "slow", "parametrize"}
 
 
-@pytest.mark.parametrize("name", slow_if(lambda name: name not in QUICK, CASES))
+@pytest.mark.parametrize("name", CASES)
 def test_every_shipped_scenario_meets_its_expectations_and_attributes_its_losses(name: str) -> None:
     scenario = loader.load(name, FAST, SEED)
     result = build(scenario, memoise=True).run()

@@ -6,32 +6,32 @@ import pytest
 
 from chainsim.runs.build import build
 from scenarios import loader
-from tests.cases import sized, slow_if
+from tests.cases import sized
 from tests.simulation.by_nature import EVERYWHERE, SOMEWHERE
 from tests.simulation.library import NAMES
 from tools.acceptance.scenarios import FAST
 
-QUICK = ("primary-crash", "equivocating-primary", "add-and-remove-validator")
-"""The scenarios that ``make test`` runs under QBFT."""
 SAMPLE = (
-    *QUICK,
+    "add-and-remove-validator",
     "all-restart",
     "amnesia-beyond-f",
     "clocks-apart",
     "coalition-forks",
     "coupon-day-partition",
+    "equivocating-primary",
     "future-flood",
     "key-rotation",
     "late-joiner",
     "mangled-messages",
     "ministry-censors-bids",
     "observer-follows",
+    "primary-crash",
     "twins",
 )
 """One scenario for each kind of fault. The rules of the market don't depend on the protocol."""
 
 
-@pytest.mark.parametrize("name", slow_if(lambda name: name not in QUICK, sized(SAMPLE, NAMES)))
+@pytest.mark.parametrize("name", sized(SAMPLE, NAMES))
 def test_shipped_scenarios_miss_only_the_listed_expectations_under_qbft(name: str) -> None:
     scenario = loader.load(name, FAST)
     if scenario.consensus.protocol != "qbft":  # the preset besu is QBFT already

@@ -45,7 +45,6 @@ def failures(result: RunResult) -> list[Any]:
     return [line for line in (*result.checks, *result.expectations) if not line.ok]
 
 
-@pytest.mark.slow
 @pytest.mark.runs_shipped("observer-follows")
 def test_rule_29_an_observer_follows_three_reconfigurations_despite_false_proofs() -> None:
     simulation, result, records = as_shipped()
@@ -70,7 +69,6 @@ def test_rule_29_an_observer_follows_three_reconfigurations_despite_false_proofs
     assert line.skipped == 0
 
 
-@pytest.mark.slow
 def test_rule_29_observer_events_are_milestones_that_scenarios_can_name() -> None:
     _, _, records = as_shipped()
     events = {r.event for r in records if isinstance(r, Reached) and r.node == "auditor"}
@@ -86,7 +84,6 @@ def test_rule_29_the_summary_counts_proven_receipts_and_balances() -> None:
     assert line.balances > 20
 
 
-@pytest.mark.slow
 def test_rule_29_an_observer_that_crashes_starts_again_from_genesis() -> None:
     crash = 'faults[4].node="auditor"'
     _, result, records = run(1, crash)
@@ -101,7 +98,6 @@ def test_rule_29_an_observer_that_crashes_starts_again_from_genesis() -> None:
     assert line.committee_changes == 3
 
 
-@pytest.mark.slow
 def test_rule_29_an_observer_accepts_nothing_while_down_and_catches_up_later() -> None:
     cut = [
         'faults[4].kind="crash"',
@@ -124,7 +120,6 @@ def credulous_balance(header: Header, proof: BalanceProof) -> Balance | None:
 FALSE_BALANCES = ("faults[1].chance=1.0", 'faults[1].types=["balance-proof"]')
 
 
-@pytest.mark.slow
 def test_rule_29_an_observer_that_skips_balance_proofs_fails_the_safety_check(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -157,7 +152,6 @@ def _left_out(self: false_proofs.FalseProofs, answer: ReceiptProof) -> Message:
     return self._left_out(answer)
 
 
-@pytest.mark.slow
 def test_rule_29_an_observer_receives_only_headers_and_proofs() -> None:
     moved = [record for record in as_shipped()[2] if isinstance(record, MessageMoved)]
     kinds = {m.type for m in moved if m.node == "auditor" and m.what == "delivered"}

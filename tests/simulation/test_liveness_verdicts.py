@@ -13,7 +13,7 @@ from chainsim.results.verdict import full_verdict
 from chainsim.runs import build
 from chainsim.runs.recorded import summarise
 from scenarios.loader import load_text
-from tests.cases import sized, slow_if
+from tests.cases import sized
 from tests.mutants.further import MUTANTS
 
 ONE_LEADER = "chainsim.examples.one_leader:OneLeader"
@@ -43,7 +43,6 @@ def run(*extra, **settings):
     return summary.exit_code, full_verdict(summary), categories
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "fault",
     [
@@ -69,7 +68,6 @@ OUTAGE = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("duration", sized(["10s"], ["10s", "21m", "2h"]))
 def test_recovery_delayed_by_doubled_round_timers_passes_and_is_explained_at_any_run_length(
     duration,
@@ -80,13 +78,11 @@ def test_recovery_delayed_by_doubled_round_timers_passes_and_is_explained_at_any
     assert "service resumed 1 h 8 min after the repair because round timers had doubled" in line
 
 
-@pytest.mark.slow
 def test_recovery_delayed_by_doubled_round_timers_fails_an_expect_within_deadline():
     code, _, categories = run('expect.within = "1m"', duration="21m", **OUTAGE)
     assert (code, categories) == (4, {"late"})
 
 
-@pytest.mark.slow
 def test_liveness_is_not_judged_if_the_message_limit_ends_the_run_before_recovery(monkeypatch):
     monkeypatch.setattr(build, "SETTLING_MESSAGES", 0)
     monkeypatch.setattr(build, "OVERTIME", 0)
@@ -96,7 +92,6 @@ def test_liveness_is_not_judged_if_the_message_limit_ends_the_run_before_recover
     assert "everything holds" not in line
 
 
-@pytest.mark.slow
 def test_sweep_saves_and_reports_runs_that_have_no_liveness_verdict(monkeypatch, tmp_path):
     monkeypatch.setattr(build, "SETTLING_MESSAGES", 0)
     monkeypatch.setattr(build, "OVERTIME", 0)
@@ -115,7 +110,6 @@ def test_a_payment_at_the_very_end_of_a_long_idle_time_is_awaited():
     assert run(rate="1/m", stop="61001ms", duration="61001ms")[0] == 0
 
 
-@pytest.mark.slow
 def test_many_missed_expect_within_deadlines_do_not_hide_another_liveness_finding():
     faults = """{ kind = "crash", node = "v0", at = "0s" },
         { kind = "mangle", type = "new-view", drop = true, at = "1s", for = "8s" }"""
@@ -127,7 +121,7 @@ def test_many_missed_expect_within_deadlines_do_not_hide_another_liveness_findin
 SCARCE = {"CPU": 'cpu.execute = "400ms"', "link": 'network.bandwidth = "48kbit"'}
 
 
-@pytest.mark.parametrize("resource", slow_if(lambda resource: resource == "link", SCARCE))
+@pytest.mark.parametrize("resource", SCARCE)
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 def test_overload_names_the_saturated_resource_and_passes(protocol, resource):
     code, line, _ = run(SCARCE[resource], protocol, rate="20/s", stop="3s")
@@ -135,7 +129,6 @@ def test_overload_names_the_saturated_resource_and_passes(protocol, resource):
     assert f"the {resource} of v" in line
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("extra", ["", *SCARCE.values()])
 def test_a_halted_chain_is_a_deadlock_with_or_without_saturation(extra):
     crash = '{ kind = "crash", node = "v0", at = "2.5s" }'

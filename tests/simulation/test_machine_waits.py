@@ -37,7 +37,6 @@ def test_only_the_longest_wait_has_the_downtime_of_a_counterparty(length, minute
     assert result.metrics["longest_wait"] == pytest.approx(minutes * MINUTE, abs=5 * SECOND)
 
 
-@pytest.mark.slow
 def test_an_outage_counts_while_a_step_is_held_for_a_counterparty():
     outage = 'kind = "crash", nodes = ["v2", "v3"], at = "11h", for = "10m"'
     requests = run(DOWN + ', for = "2h"', outage).measures.tables.requests

@@ -41,7 +41,6 @@ def epochs(records: list[Record], node: str) -> list[str]:
     ]
 
 
-@pytest.mark.slow
 @pytest.mark.runs_shipped("add-and-remove-validator")
 def test_rule_27_added_and_removed_validators_vote_only_in_their_epochs() -> None:
     simulation, records = run("add-and-remove-validator")
@@ -60,7 +59,6 @@ def test_rule_27_added_and_removed_validators_vote_only_in_their_epochs() -> Non
     assert len(heads) == 1
 
 
-@pytest.mark.slow
 def test_rule_29_active_clients_learn_the_current_committee() -> None:
     simulation, _ = run("add-and-remove-validator")
     planned = Counter(submission.party for submission in simulation.plan)
@@ -73,7 +71,6 @@ def test_rule_29_active_clients_learn_the_current_committee() -> None:
     assert {client.committee.epoch for client in busy} == {2}
 
 
-@pytest.mark.slow
 @pytest.mark.runs_shipped("key-rotation")
 def test_rule_25_a_validator_with_a_lost_disk_votes_again_under_a_new_key() -> None:
     simulation, records = run("key-rotation")
@@ -94,7 +91,6 @@ def test_rule_25_a_validator_with_a_lost_disk_votes_again_under_a_new_key() -> N
     assert node.replica.core.votes  # type: ignore[attr-defined]
 
 
-@pytest.mark.slow
 def test_rule_25_a_validator_with_a_lost_disk_never_votes_without_a_new_key() -> None:
     _, records = run("key-rotation", 1, 'faults[4].node="v0"')
     after = [
@@ -103,7 +99,6 @@ def test_rule_25_a_validator_with_a_lost_disk_never_votes_without_a_new_key() ->
     assert not [record for record in after if record.type in VOTES]
 
 
-@pytest.mark.slow
 @pytest.mark.runs_shipped("proactive-recovery")
 def test_rule_26_proactive_recovery_rotates_all_keys_within_the_fault_budget() -> None:
     simulation, records = run("proactive-recovery")
@@ -125,7 +120,6 @@ def test_rule_26_proactive_recovery_rotates_all_keys_within_the_fault_budget() -
     assert not [at_us for at_us in ordered if down[0] < at_us < down[1]]
 
 
-@pytest.mark.slow
 def test_rule_26_a_vote_signed_with_a_rotated_key_is_rejected() -> None:
     simulation, _ = run("proactive-recovery")
     stolen = simulation.keys.validator("v1")
@@ -174,7 +168,6 @@ for = "30s"
 """Two key rotations, of which the first is refused because a reconfiguration is pending."""
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("later", ["1500ms", "700ms"])
 def test_rule_27_a_validator_keeps_voting_after_a_refused_key_rotation(later: str) -> None:
     run = Run(REFUSED.replace("1500ms", later) + LATER)
@@ -190,7 +183,6 @@ def test_rule_27_a_validator_keeps_voting_after_a_refused_key_rotation(later: st
     assert [r for r in run.signed("v1") if r.type == "commit" and r.at_us > LATER_US]
 
 
-@pytest.mark.slow
 def test_rule_22_a_validator_isolated_for_two_epochs_fetches_the_state_and_votes() -> None:
     simulation, records = run(
         "add-and-remove-validator",

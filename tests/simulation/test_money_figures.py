@@ -29,7 +29,6 @@ def bound(name, value):
     return f'expect.metric=[{{name="{name}", op="<=", value={value!r}}}]'
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("start", "late", "length"), [("14:00", 6500_00, 60), ("13:59", 0, 59)])
 def test_the_value_held_up_is_the_same_whether_or_not_an_outage_touches_the_close(
     start, late, length
@@ -49,20 +48,17 @@ def test_the_value_held_up_is_the_same_whether_or_not_an_outage_touches_the_clos
     assert minutes(summary.harm(without_faults=True).mean_delay_us) == 0
 
 
-@pytest.mark.slow
 def test_hold_ups_at_different_times_are_not_added():
     outages = (f'{{kind="crash",node="alder.desk",at="{at}",for="20m"}}' for at in ("10h", "890m"))
     assert money(f"faults=[{','.join(outages)}]").hold_up().value_held_up == 3000_00
 
 
-@pytest.mark.slow
 def test_a_payment_that_misses_the_close_by_less_than_the_threshold_is_late_but_not_held_up():
     slow = 'faults=[{kind="link", from=["v1", "v2"], latency="400ms", at="959m"}]'
     summary = money(slow, "workload[1].steps[4].at=57599700ms")
     assert (summary.impacts[0].value_late, summary.hold_up().value_held_up) == (3500_00, 0)
 
 
-@pytest.mark.slow
 def test_what_never_settles_stays_held_up_and_waits_until_the_end():
     summary = money("faults[0].for=30h")
     hold_up, harm = summary.hold_up(), summary.harm()
@@ -75,7 +71,6 @@ def test_what_never_settles_stays_held_up_and_waits_until_the_end():
     assert minutes(harm.mean_delay_us) == round((3000 * 300 + 3500 * 270) / 7000)
 
 
-@pytest.mark.slow
 def test_a_payment_that_fails_anyway_is_unsettled_but_not_held_up():
     assert money(UNFUNDED).hold_up().value_held_up == 3000_00
     alone = chainsim.run(MARKET, [UNFUNDED, "faults=[]"]).summary
@@ -84,12 +79,10 @@ def test_a_payment_that_fails_anyway_is_unsettled_but_not_held_up():
     assert "value_held_up" not in alone.figures
 
 
-@pytest.mark.slow
 def test_the_unsettled_value_is_a_lower_bound_while_payments_wait_before_the_close():
     assert str(money_figure("value_unsettled", money("duration=945m"))) == "at least 0.00 EUR"
 
 
-@pytest.mark.slow
 def test_currencies_are_added_only_at_a_stated_rate():
     def held_up(*settings):
         return {own.asset: own.value_held_up for own in money(HALT, *settings).hold_ups}
@@ -104,7 +97,6 @@ def test_figures_that_an_earlier_release_did_not_record_are_unknown():
     assert known == ["value_failed_or_late", "value_on_others", "extra_liquidity"]
 
 
-@pytest.mark.slow
 def test_a_bound_applies_to_the_currency_that_it_names_and_says_what_it_leaves_out():
     run = chainsim.run(MARKET, [BESIDE, HALT, bound("value_held_up", "7000.00 USD")])
     [line] = [line for line in run.summary.expectations if not line.ok]
@@ -127,7 +119,6 @@ def test_a_bound_that_could_not_be_judged_is_refused(settings, message):
         chainsim.run(MARKET, settings)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("screen", [False, True])
 def test_equal_hold_ups_are_ranked_by_their_delay(screen):
     lengths = {"faults[0].for": ["95m", "115m", "100m", "110m"]}
@@ -141,14 +132,12 @@ def test_equal_hold_ups_are_ranked_by_their_delay(screen):
     ]
 
 
-@pytest.mark.slow
 def test_the_value_held_up_breaks_ties_among_outages_that_make_nothing_late():
     starts = {"faults[0].at": ["11h", "10h", "825m"]}
     rows = chainsim.vary(MARKET, starts, rank="value_failed_or_late").rows
     assert [row.figure("value_held_up").value for row in rows] == [6500_00, 300_00, 0]
 
 
-@pytest.mark.slow
 def test_a_wait_adds_to_the_peak_only_once_it_exceeds_the_threshold():
     # Alder's 3,000 EUR wait until 15:20. Birch's 100 EUR begin to wait a second before that.
     outages = (("alder.desk", "14h", "80m"), ("birch", "15h", "30m"))
@@ -157,7 +146,6 @@ def test_a_wait_adds_to_the_peak_only_once_it_exceeds_the_threshold():
     assert money(f"faults=[{faults}]", *payment).hold_up().value_held_up == 3000_00
 
 
-@pytest.mark.slow
 def test_the_mean_wait_is_weighted_by_value_and_the_day_includes_what_fails_anyway():
     assert minutes(money().hold_up().mean_wait_us) == round((3000 * 60 + 3500 * 30) / 6500)
     summary = money(UNFUNDED)

@@ -109,7 +109,6 @@ def gain(run, account):
     return sum(Decimal(row["delta_minor"]) / 100 for row in rows if row["height"])
 
 
-@pytest.mark.slow
 def test_italian_bill_of_october_2015_is_sold_above_par():
     scenario = market()
     run = checked(scenario)
@@ -118,7 +117,6 @@ def test_italian_bill_of_october_2015_is_sold_above_par():
     assert gain(run, "north/cash") == Decimal("-100027813.29")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("settings", "cut_off", "north", "saver"),
     [
@@ -151,7 +149,6 @@ def test_cut_off_and_prices_keep_the_sign_of_the_yields(settings, cut_off, north
     assert (gain(run, "north/cash"), gain(run, "saver/main")) == (-Decimal(north), -Decimal(saver))
 
 
-@pytest.mark.slow
 def test_bill_bought_above_par_is_redeemed_without_tax_or_refund():
     tax = f'{SERIES}.terms.tax={{ rate = 12.5, account = "treasury/tax" }}'
     settings = [
@@ -186,7 +183,6 @@ def scripted(rate_e4, *settings, sealed=False):
     return [(row["code"], row["detail"]) for row in run.transactions.rows()][-2:]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("sealed", [False, True])
 def test_negative_bid_and_cut_off_are_malformed_before_rules_7(sealed):
     refusal = ("E_SCHEMA", "no transaction of a known type and form")

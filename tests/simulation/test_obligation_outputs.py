@@ -75,7 +75,6 @@ WORDS = (
 )
 
 
-@pytest.mark.slow
 def test_json_and_csv_list_gross_tax_and_net_amounts_and_both_legs_of_a_trade(
     summary: RunSummary, tmp_path: Path
 ) -> None:
@@ -87,7 +86,6 @@ def test_json_and_csv_list_gross_tax_and_net_amounts_and_both_legs_of_a_trade(
     assert found == {kind: list(map(str, row)) for kind, row in ROWS.items()}
 
 
-@pytest.mark.slow
 def test_the_python_table_has_major_units(summary: RunSummary) -> None:
     table = Ledger(chain_of(summary), market()).obligations()
     columns = (table[it] for it in ("tax_major", "net_major", "quantity_major"))
@@ -96,7 +94,6 @@ def test_the_python_table_has_major_units(summary: RunSummary) -> None:
     assert (found["allotment"][2], found["trade"][2]) == (Decimal("1.5"), Decimal("1000.000001"))
 
 
-@pytest.mark.slow
 def test_the_terminal_and_the_report_show_tax_and_both_legs(summary: RunSummary) -> None:
     console = Console(width=80, record=True)
     print_summary(console, summary)

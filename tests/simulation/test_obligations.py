@@ -22,7 +22,6 @@ from chainsim.runs.build import build
 from chainsim.runs.recorded import run_recorded
 from nodes.ledger.execution import Ledger
 from scenarios.loader import load
-from tests.cases import slow_if
 from tests.simulation.obligations_market import OVERDRAWN, scenario, totals
 from tests.unit.dashboard.support import live, screen, until
 from tests.unit.report.summaries import banner
@@ -112,7 +111,7 @@ STATES = {
 }
 
 
-@pytest.mark.parametrize("seed", slow_if(lambda seed: seed > 1, range(1, 6)))
+@pytest.mark.parametrize("seed", range(1, 6))
 def test_obligations_of_random_markets_agree_with_the_ledgers_state(seed: int) -> None:
     simulation = build(load("explore-money", seed=seed))
     result = simulation.run()

@@ -31,12 +31,10 @@ def test_close_does_not_wait_for_a_censored_order(party, more):
     assert codes(sell(f"{party}/main", censor(party), more=more)) == ["E_LATE"]
 
 
-@pytest.mark.slow
 def test_close_waits_for_an_order_that_an_outage_delays():
     assert codes(sell("c/main", outage("10400ms", "30s"))) == ["OK"]
 
 
-@pytest.mark.slow
 def test_close_waits_for_orders_that_queue_behind_full_blocks():
     """Validators serve clients in the order of their names, so ``cb`` overtakes the savers."""
     settings = [

@@ -29,7 +29,6 @@ GOLD_SALE = """
 min_order = "2500 GOLD", start = "1h", close = "64h", settle_after = "9h" }"""
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft", "raft"])
 def test_steps_delayed_by_an_outage_execute_in_their_planned_order(protocol):
     steps = script(
@@ -43,7 +42,6 @@ def test_steps_delayed_by_an_outage_execute_in_their_planned_order(protocol):
     assert not broken(result)
 
 
-@pytest.mark.slow
 def test_wait_of_a_delayed_step_is_measured_from_its_planned_time():
     result = run(CHAIN, outage("8h", "12h"))
     requests, held = result.measures.tables.requests, rows(result, "TRANSFER")[1]
@@ -53,13 +51,11 @@ def test_wait_of_a_delayed_step_is_measured_from_its_planned_time():
     assert (parts.held_us // HOUR, sum(parts)) == (2, requests.wait_us(held))
 
 
-@pytest.mark.slow
 def test_step_with_wait_false_is_sent_at_its_planned_time():
     steps = script(pay("9h", "a", "b"), pay("10h", "b", "c", more=", wait = false"))
     assert rows(run(steps, outage("8h", "12h")), "TRANSFER")[1].offered_us == 10 * HOUR
 
 
-@pytest.mark.slow
 def test_check_reports_a_step_that_overtakes_its_prerequisite(monkeypatch):
     monkeypatch.setattr(Queue, "wait", lambda *_: None)
     result = run(CHAIN, down("a", "8h", "11h"), settings=["clients.patience=5h"])
@@ -70,7 +66,6 @@ def test_check_reports_a_step_that_overtakes_its_prerequisite(monkeypatch):
     )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("patience", "hour"), [("6s", 10), ("2h", 11)])
 def test_later_steps_stop_waiting_for_a_crashed_client_after_the_configured_patience(
     patience, hour
@@ -82,21 +77,18 @@ def test_later_steps_stop_waiting_for_a_crashed_client_after_the_configured_pati
     assert not broken(result)
 
 
-@pytest.mark.slow
 def test_client_that_is_down_only_during_a_network_outage_keeps_its_place_in_the_order():
     result = run(CHAIN, outage("8h", "12h"), down("a", "8h", "11h"))
     assert not result.measures.tables.requests.deferred
     assert executed(result, "TRANSFER") == [("a", "OK"), ("b", "OK")]
 
 
-@pytest.mark.slow
 def test_client_on_a_very_slow_link_does_not_hold_up_the_market():
     slow = '{ kind = "link", from = "a", latency = "10m", at = "539m", until = "550m" }'
     result = run(script(pay("9h", "a", "c"), pay("541m", "c", "b")), slow)
     assert executed(result, "TRANSFER") == [("c", "OK"), ("a", "OK")]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("effect", ['latency = "10m"', "loss = 0.8"])
 def test_city_selector_gives_the_same_run_as_its_nodes(effect):
     steps = script(pay("9h", "a", "c"), pay("541m", "c", "b"))
@@ -112,7 +104,6 @@ def test_city_selector_gives_the_same_run_as_its_nodes(effect):
     assert (by_city.digest, by_city.metrics) == (by_name.digest, by_name.metrics)
 
 
-@pytest.mark.slow
 def test_fault_that_slows_a_quorum_along_with_the_clients_makes_nobody_absent():
     nodes = ["v0", "v1", "v2", "a", "b"]
     slow = f'{{ kind = "link", from = {nodes}, latency = "2m", at = "539m", until = "545m" }}'
@@ -127,7 +118,6 @@ def test_absence_is_recorded_even_if_no_step_waited_for_the_client():
     assert (list(requests.absent.values()), requests.deferred) == (["a"], {})
 
 
-@pytest.mark.slow
 def test_payment_refused_while_its_funder_was_down_is_sent_again():
     result = run(CHAIN, down("a", "8h", "15h"))
     assert executed(result, "TRANSFER") == [("b", "E_FREE_BAL"), ("a", "OK"), ("b", "OK")]
@@ -135,7 +125,6 @@ def test_payment_refused_while_its_funder_was_down_is_sent_again():
     assert (result.value_date.on_time, result.value_date.refused) == (2, 0)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("other", "fault"),
     [
@@ -151,21 +140,18 @@ def test_refused_payment_is_sent_again_once_any_funder_succeeds(other, fault):
     assert [code for party, code in found if party == "b"] == ["E_FREE_BAL", "OK"]
 
 
-@pytest.mark.slow
 def test_refused_payment_is_not_sent_again_for_money_that_it_had_already():
     steps = script(pay("9h", "a", "b"), pay("10h", "b", "c", "150.00 EUR"), pay("11h", "c", "b"))
     result = run(steps, down("a", "32400020ms", "15h"))
     assert executed(result, "TRANSFER") == [("a", "OK"), ("b", "E_FREE_BAL"), ("c", "OK")]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("payee", ["a", "c"])
 def test_refused_payment_is_not_sent_again_if_it_did_not_depend_on_the_absent_party(payee):
     steps = script(pay("9h", "a", payee), pay("10h", "b", "c"))
     assert [it for it, _ in executed(run(steps, down("a", "8h", "15h")), "TRANSFER")] == ["b", "a"]
 
 
-@pytest.mark.slow
 def test_settlement_is_sent_again_when_the_vault_is_back():
     result = run(GOLD_SALE, down("vault", "23h", "85h"), duration="95h")
     assert executed(result, "OFFER_SETTLE") == [("cb", "E_STALE_ATTEST"), ("cb", "OK")]
@@ -173,7 +159,6 @@ def test_settlement_is_sent_again_when_the_vault_is_back():
     assert not broken(result)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("absent", "sold"), [("a", {"c": 30_000}), ("a c", {})])
 def test_auction_is_allotted_without_the_bids_of_absent_dealers(absent, sold):
     auction = """{ kind = "auction", id = "x", series = "B", target = "300.00 EUR", cash = "main", \
@@ -189,7 +174,6 @@ settles = "34h", bids = [{ dealer = "a", price = 90, amount = "100.00 EUR" }, \
     assert set(result.beside.changes.by_cause) == {"absent"}
 
 
-@pytest.mark.slow
 def test_trade_match_waits_for_an_absent_seller_while_other_payments_proceed():
     steps = script(*trade("9h", "10h", "20h"), pay("11h", "c", "b"))
     result = run(steps, down("a", "8h", "15h"))
@@ -198,7 +182,6 @@ def test_trade_match_waits_for_an_absent_seller_while_other_payments_proceed():
     assert rows(result, "TRANSFER")[0].offered_us == 11 * HOUR
 
 
-@pytest.mark.slow
 def test_no_business_is_done_before_an_absent_central_bank_opens_the_day():
     result = run(script(pay("25h", "a", "b")), down("cb", "23h", "30h"), duration="40h")
     assert executed(result, "DAY_OPEN", "TRANSFER") == [("cb", "OK"), ("cb", "OK"), ("a", "OK")]
@@ -209,7 +192,6 @@ def test_no_business_is_done_before_an_absent_central_bank_opens_the_day():
     assert waiting.step not in requests.deferred
 
 
-@pytest.mark.slow
 def test_digest_is_the_same_if_nothing_measures_the_run(monkeypatch):
     def digest():
         simulation = build(scenario(CHAIN, outage("8h", "12h"), down("a", "8h", "15h")))
@@ -221,7 +203,6 @@ def test_digest_is_the_same_if_nothing_measures_the_run(monkeypatch):
     assert digest() == measured
 
 
-@pytest.mark.slow
 def test_steps_delayed_by_an_outage_do_not_overflow_the_client_queue_afterwards():
     queued = (step("9h", "c", "PAYMENT_QUEUE", leg("c", "b", "1.00 EUR")) for _ in range(90))
     settings = ["consensus.limits.client_queue=5", "genesis.policies.request_window=4"]
@@ -229,7 +210,6 @@ def test_steps_delayed_by_an_outage_do_not_overflow_the_client_queue_afterwards(
     assert executed(result, "PAYMENT_QUEUE") == [("c", "OK")] * 90
 
 
-@pytest.mark.slow
 def test_dropped_transaction_turns_the_outcome_into_a_warning():
     load = '{ kind = "transfers", rate = "2000/s", start = "1s", stop = "1050ms" }'
     settings = ["consensus.limits.client_queue=5", "genesis.policies.request_window=4"]
@@ -237,7 +217,6 @@ def test_dropped_transaction_turns_the_outcome_into_a_warning():
     assert (outcome.tone, outcome.concerns) == ("warning", ("failed", "dropped"))
 
 
-@pytest.mark.slow
 def test_step_still_waiting_to_be_sent_when_the_run_ends_counts_as_unsettled():
     result = run(CHAIN, outage("8h"), duration="25h")
     assert "held" in outcome_of(result).concerns

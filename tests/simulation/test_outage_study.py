@@ -8,14 +8,12 @@ from scenarios.workload import WORKLOADS
 from tools.acceptance.outages import Draw, measure
 
 
-@pytest.mark.slow
 def test_independent_calculation_confirms_the_reported_changes_and_races() -> None:
     result = measure(Draw("tight-cash", "quorum", "raft", 1))
     assert result["confirmed"]["race"]
     assert not any(result["objections"].values()), result
 
 
-@pytest.mark.slow
 def test_independent_calculation_detects_steps_that_execute_out_of_order(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

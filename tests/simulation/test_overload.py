@@ -16,7 +16,6 @@ from tests.simulation.overload import (
 pytestmark = pytest.mark.parametrize("protocol", PROTOCOLS)
 
 
-@pytest.mark.slow
 def test_load_of_twice_the_capacity_keeps_goodput_high_and_causes_no_view_change(protocol) -> None:
     limits = [("link", 4), ("signing", 100)]
     for name, clients in sized(limits[:1] if protocol == "qbft" else limits[1:], limits):
@@ -25,7 +24,6 @@ def test_load_of_twice_the_capacity_keeps_goodput_high_and_causes_no_view_change
         assert (load.views_left, load.failed) == ([], []), name
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "fault", "seconds"),
     [("link", "failover", 22), *sized([], [("link", "partition", 75)])],
@@ -36,14 +34,12 @@ def test_the_backlog_of_a_fault_drains_at_70_percent_load(protocol, name, fault,
     assert load.failed == []
 
 
-@pytest.mark.slow
 def test_a_rate_close_to_the_capacity_leaves_no_backlog(protocol) -> None:
     setting, _, rate = BOTTLENECKS["link"]
     load = Load(protocol, setting, rate, 8)
     assert load.backlog(load.stop_us) < rate // 2
 
 
-@pytest.mark.slow
 def test_a_burst_on_64_kbit_links_is_served_near_the_rate_of_the_links(protocol) -> None:
     """Four copies of each request and a reply take 0.16 s; votes take about as long again."""
     load = Load(protocol, 'network.bandwidth = "64kbit"', 10, 9, grace=30, validators=5)

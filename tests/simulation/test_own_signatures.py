@@ -42,7 +42,6 @@ def verdicts(monkeypatch: pytest.MonkeyPatch) -> list[bool]:
     return found
 
 
-@pytest.mark.slow
 def test_run_verifies_only_forged_signatures_and_equals_one_that_verifies_all(verdicts) -> None:
     trusting = build(load_text(FORGED)).run()
     assert set(verdicts) == {False}
@@ -54,7 +53,6 @@ def test_run_verifies_only_forged_signatures_and_equals_one_that_verifies_all(ve
     assert (trusting.digest, trusting.metrics) == (verifying.digest, verifying.metrics)
 
 
-@pytest.mark.slow
 def test_replay_verifies_own_signatures_only_with_the_option_verify(
     chainsim: Chainsim, verdicts
 ) -> None:

@@ -31,8 +31,6 @@ from tests.simulation.disturbances import DISTURBANCES
 from tests.simulation.runs import MALLORY
 from tests.simulation.screened_day import DAY
 
-pytestmark = pytest.mark.slow
-
 STEADY = """
 schema = 4
 name = "steady"

@@ -23,7 +23,6 @@ def auctions(tmp_path_factory):
     return run_recorded(scenario, tmp_path_factory.mktemp("runs"), "off").settlement.auctions
 
 
-@pytest.mark.slow
 def test_summary_has_a_row_for_each_auction_and_bids_only_for_the_failed_one(auctions):
     console = Console(width=80, record=True)
     console.print(*auction_sections(auctions, "+", "-"))
@@ -38,7 +37,6 @@ def test_chart_of_the_plan_has_one_row_for_all_auctions():
     assert (row.label, row.note) == ("4 auctions", "20 transactions")
 
 
-@pytest.mark.slow
 def test_report_headings_name_the_currency_of_the_series_and_the_keys_stay(auctions):
     headings = figure_names(auctions[0])
     assert headings["realised_pkr_m"] == "realised USD m"
@@ -68,7 +66,6 @@ def capped(dollars):
     return chainsim.run(load_text(TEXT.replace("USD", "EUR"), overrides=settings)).summary
 
 
-@pytest.mark.slow
 def test_a_repetition_above_the_cap_names_its_entry_the_cap_and_the_total_of_the_check():
     refused = capped(2_000_000)
     (line,) = (it for it in refused.expectations if "E_CAP" in it.got)

@@ -10,7 +10,6 @@ from tools.acceptance.command import ROOT
 PAGE = (ROOT / "docs/reference/validation.md").read_text(encoding="utf-8")
 
 
-@pytest.mark.slow
 def test_bft_smart_latencies_on_aws_are_predicted_within_three_percent() -> None:
     predicted = published.bft_smart_ms()
     assert predicted == pytest.approx(published.BFT_SMART_MS, rel=0.03)
@@ -18,7 +17,6 @@ def test_bft_smart_latencies_on_aws_are_predicted_within_three_percent() -> None
         assert f"| {published.BFT_SMART_MS[name]} ms | {ms:.1f} ms |" in PAGE
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("system", "sites"), testbed.LATENCIES_MS)
 def test_testbed_latencies_are_predicted_as_the_page_states(system: str, sites: str) -> None:
     measured, predicted = testbed.LATENCIES_MS[system, sites], testbed.latencies_ms(system, sites)

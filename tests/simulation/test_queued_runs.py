@@ -5,8 +5,6 @@ from __future__ import annotations
 from collections import Counter
 from pathlib import Path
 
-import pytest
-
 from chainsim.export.chain import read_chain
 from chainsim.results import run_folder
 from chainsim.results.money.summary.market_values import Liquidity
@@ -19,7 +17,6 @@ from tests.simulation.obligations_market import OVERDRAWN, scenario, totals
 QUEUED = OVERDRAWN.replace("TRANSFER", "PAYMENT_QUEUE")
 
 
-@pytest.mark.slow
 def test_gridlock_scenario_reports_liquidity_and_obligations_and_exports_entries_in_order(
     tmp_path: Path,
 ) -> None:

@@ -43,7 +43,6 @@ def about(us, within_us=SECOND // 5):
     return pytest.approx(us, abs=within_us)
 
 
-@pytest.mark.slow
 def test_an_outage_counts_in_finality_although_the_clients_are_down_too():
     faults = '{ kind = "crash", node = "city:karachi", at = "5.5s", for = "20s" }'
     summary = run(faults, 'expect.finality_p99 = "2s"', TWO_CITIES, rate="1/s", stop="30s")
@@ -53,7 +52,6 @@ def test_an_outage_counts_in_finality_although_the_clients_are_down_too():
     assert summary.figures["transactions_in_outages"] == 20
 
 
-@pytest.mark.slow
 def test_client_downtime_counts_towards_the_longest_wait_but_not_towards_finality():
     faults = '{ kind = "crash", nodes = ["a", "b"], at = "5.5s", for = "20s" }'
     summary = run(faults, 'expect.finality_p99 = "2s"', TWO_CITIES, rate="1/s", stop="30s")
@@ -63,7 +61,6 @@ def test_client_downtime_counts_towards_the_longest_wait_but_not_towards_finalit
     assert "p99 wait" in [figure.metric.short for figure in summary.shown("row")]
 
 
-@pytest.mark.slow
 def test_rates_of_the_main_workload_are_not_diluted_by_a_longer_background_workload():
     text = """schema = 1\nname = "x"\nduration = "1m"\nvalidators = 4\nconsensus.signatures = "fast"
     [[workload]]\nkind = "days"
@@ -73,7 +70,6 @@ def test_rates_of_the_main_workload_are_not_diluted_by_a_longer_background_workl
     assert figures["main_final_rate"] == pytest.approx(5 * 3600, rel=0.02)
 
 
-@pytest.mark.slow
 def test_value_date_share_and_downtime_are_lower_bounds_if_the_outage_never_ends():
     faults = '{ kind = "crash", nodes = ["v1", "v2"], at = "2s" }'
     figures = run(faults, 'calendar.day = "1h"', stop="5s", duration="10s").measured
@@ -88,7 +84,6 @@ def test_longest_recovery_is_a_lower_bound_if_the_last_outage_never_ends():
     assert str(summary.measured["longest_recovery"]) == "at least 5 s"
 
 
-@pytest.mark.slow
 def test_closing_line_counts_trades_that_expired_unaccepted_during_an_outage():
     """Of four trades, those proposed at 2 s and 3 s expire, and the later two are proposed late."""
     trades = 'series="BOND", between=["dealer-a","dealer-b"], start="2s", stop="6s", deadline="5s"'
@@ -105,7 +100,6 @@ def test_closing_line_counts_trades_that_expired_unaccepted_during_an_outage():
     assert "; the ledger refused 10 transactions" in verdict(summary)
 
 
-@pytest.mark.slow
 def test_finality_expectation_passes_if_requests_open_at_the_end_are_served_promptly():
     summary = run("", 'expect.finality_p99 = "1s"', rate="50/s", stop="3s", duration="3s")
     assert summary.transactions.open
@@ -140,7 +134,6 @@ def test_a_leader_that_crashes_just_after_its_proposal_causes_no_outage(more):
     assert (summary.finality_us.max, impaired(summary)) == (about(10 * SECOND), [])
 
 
-@pytest.mark.slow
 def test_closing_line_starts_with_a_long_outage_and_its_total_time_without_a_quorum():
     starts = (f'{{ kind = "late-start", node = "v{n}", at = "{30 * n}s" }}' for n in (1, 2, 3))
     summary = run(", ".join(starts), *besu(2, 4), rate="10/m", stop="125s", duration="130s")
@@ -158,7 +151,6 @@ def test_a_run_without_a_verdict_on_liveness_is_not_green():
     assert verdict(summary).startswith("liveness is not judged: ")
 
 
-@pytest.mark.slow
 def test_slow_network_lowers_availability_but_not_uptime():
     summary = run("", 'cpu.execute = "100ms"', rate="20/s", stop="5s")
     figures = summary.figures
@@ -167,7 +159,6 @@ def test_slow_network_lowers_availability_but_not_uptime():
     assert figures["availability_ppm"] < 700_000
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("more", "until_us"), [("", None), (", rejoins = true", 4 * SECOND)])
 def test_a_crash_with_amnesia_lasts_to_the_end_unless_the_validator_rejoins(more, until_us):
     crash = f'{{ kind = "crash", node = "v1", mode = "amnesia", at = "2s", for = "2s"{more} }}'
@@ -176,7 +167,6 @@ def test_a_crash_with_amnesia_lasts_to_the_end_unless_the_validator_rejoins(more
     assert ("rejoins = true" in verdict(summary)) == (until_us is None)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("protocol", [besu(2, 4), ()], ids=["besu", "pbft"])
 @pytest.mark.parametrize("is_cut_off", [True, False])
 def test_a_full_observer_is_listed_and_named_if_it_ends_behind(protocol, is_cut_off):
@@ -186,7 +176,6 @@ def test_a_full_observer_is_listed_and_named_if_it_ends_behind(protocol, is_cut_
     assert ("observer rpc ends" in verdict(summary)) == is_cut_off
 
 
-@pytest.mark.slow
 def test_no_payment_misses_its_value_date_if_no_day_is_opened():
     summary = run("", 'calendar.day = "2s"', rate="20/s", stop="3s")
     assert summary.figures["final_by_value_date_ppm"] == 1_000_000
@@ -229,7 +218,6 @@ terms = { frequency = 4, day_count = "30E/360", record_days = 1 }
 """  # noqa: E501
 
 
-@pytest.mark.slow
 def test_coupon_paid_on_its_due_day_but_after_the_planned_time_is_reported_as_delayed(tmp_path):
     """Pages of five are planned from 10:00 every ten minutes. The last 12 wait for 12:15."""
     (tmp_path / "coupon.toml").write_text(COUPON)
@@ -249,14 +237,12 @@ def test_coupon_paid_on_its_due_day_but_after_the_planned_time_is_reported_as_de
     assert found.service.rows()[1]["until_at"] == local("2027-03-29 12:15")
 
 
-@pytest.mark.slow
 def test_planned_time_of_an_unpaid_coupon_is_that_of_its_first_unexecuted_page():
     owed = build(load_text(COUPON.replace(', for = "2h"', ""))).run().owed
     [unpaid] = [batch for batch in owed if batch.ended_us is None]
     assert (len(unpaid.amounts), unpaid.plan.at_us) == (12, (34 * 60 + 20) * MINUTE)
 
 
-@pytest.mark.slow
 def test_delay_of_a_coupon_is_measured_from_the_first_attempt_that_lacked_funds():
     steps = """{ kind = "script", steps = [
       { at = 2027-03-29T10:25:00, from = "bank", tx = "CASH_MINT", body = { account = "treasury/cash", amount = "1000.00 PHP" } },
@@ -268,7 +254,6 @@ def test_delay_of_a_coupon_is_measured_from_the_first_attempt_that_lacked_funds(
     assert (first.plan.at_us, first.delay_us) == (34 * 60 * MINUTE, about(30 * MINUTE))
 
 
-@pytest.mark.slow
 @pytest.mark.runs_shipped("overseas-retail-bond")
 def test_each_page_of_an_offer_has_its_own_planned_time():
     result = build(load("overseas-retail-bond", ["consensus.signatures=fast"])).run()
@@ -280,7 +265,6 @@ def test_each_page_of_an_offer_has_its_own_planned_time():
     assert len(planned) > 1
 
 
-@pytest.mark.slow
 def test_steps_waiting_for_an_unanswered_request_count_as_held_and_as_open(tmp_path):
     loss = '{ kind = "crash", nodes = ["v0", "v1"], at = "3s" }'
     text = f"""schema = 1\nname = "x"\nduration = "30s"\nvalidators = 4\nfaults = [{loss}]

@@ -113,7 +113,6 @@ def _scenario(faults: str, seed: int) -> Scenario:
     return msgspec.structs.replace(load_text(BASE + faults), seed=seed)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("number", sorted(FINDS))
 def test_a_rare_mutant_is_detected_by_its_minimal_scenario(number: int) -> None:
     faults, check = FINDS[number]

@@ -37,7 +37,6 @@ LOCK = "height.prepared = Prepared(accepted, prepares)"
 LOST, UNDONE = "broken-promise", "broken-invariant"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("protocol", "edit", "category"),
     [
@@ -58,7 +57,6 @@ def test_replica_bug_that_breaks_a_state_invariant_is_reported(
         assert category in [found.category for found in run_scenario(scenario).found]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("target", "logged"),
     [("v2", ["v2"]), ("primary", ["v0", "v1", "v2", "v3"]), ("random:1", ["v0", "v1", "v2", "v3"])],
@@ -86,7 +84,6 @@ def test_a_timer_loop_without_delay_ends_the_run(monkeypatch: pytest.MonkeyPatch
         assert "the timer batch of v0 fires without end" in run_scenario(scenario).found[0].detail
 
 
-@pytest.mark.slow
 def test_qbft_options_are_randomised_only_for_an_explore_base_that_sets_none() -> None:
     def variants(name: str, *settings: str) -> list[Any]:
         base = load(name, ("consensus.protocol=qbft", *settings))

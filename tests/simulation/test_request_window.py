@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
-
 from chainsim.planning.bottleneck import identify
 from chainsim.planning.utilisation import Utilisation
 from chainsim.results.summary import FaultLine, NodeLine, Term
@@ -29,7 +27,6 @@ request_timeout = "6s"
 """
 
 
-@pytest.mark.slow
 def test_request_window_is_the_bottleneck_despite_one_saturated_validator_downlink():
     simulation = build(load_text(SLOW_MEMBER, overrides=["validators[3].downlink=280kbit"]))
     measured = Utilisation(simulation, SECOND, 21 * SECOND)

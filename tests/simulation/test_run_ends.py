@@ -26,7 +26,6 @@ def ends(faults: str) -> tuple[int, int]:
     return result.exit_code, result.settling_us
 
 
-@pytest.mark.slow
 def test_a_fault_that_ends_soon_after_the_duration_is_awaited() -> None:
     code, settling_us = ends(half_down("9s"))
     assert code == ExitCode.OK
@@ -41,7 +40,6 @@ def test_a_fault_that_ends_hours_after_the_duration_counts_as_permanent(lasts: s
     assert settling_us < 10_000_000
 
 
-@pytest.mark.slow
 def test_the_return_of_a_validator_that_the_quorum_does_not_need_is_not_awaited() -> None:
     code, settling_us = ends(half_down("3h").replace(', "v2"', ""))
     assert code == ExitCode.OK
@@ -69,7 +67,6 @@ def run_with(protocol: str, faults: str, n: int = 4, light: bool = False) -> tup
     return result, next(check.detail for check in result.checks if check.name == "liveness")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft", "besu"])
 @pytest.mark.parametrize(
     ("faults", "n", "light"),
@@ -89,7 +86,6 @@ def test_nodes_that_stay_cut_off_neither_prolong_a_run_nor_cause_a_timer_warning
     assert "time-outs" not in detail
 
 
-@pytest.mark.slow
 def test_timers_of_an_isolated_validator_do_not_prolong_the_wait_for_an_open_request() -> None:
     client = '{ kind = "isolate", node = "dealer-a", at = "3s" }'
     alone, _ = run_with("besu", f"{client}, {ISOLATED.replace('isolate', 'crash')}")
@@ -98,7 +94,6 @@ def test_timers_of_an_isolated_validator_do_not_prolong_the_wait_for_an_open_req
     assert abs(result.settling_us - alone.settling_us) < 1_000_000
 
 
-@pytest.mark.slow
 def test_a_reconfiguration_is_awaited_although_a_validator_stays_cut_off() -> None:
     """The new member is down, so the next epoch has no quorum."""
     added = '{ kind = "add-validator", node = "o", at = "19.7s" }'
@@ -108,7 +103,6 @@ def test_a_reconfiguration_is_awaited_although_a_validator_stays_cut_off() -> No
     assert "which left 3 of the 4 validators that a quorum needs" in detail
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 def test_a_reachable_laggard_is_awaited_although_a_validator_stays_cut_off(protocol: str) -> None:
     returns = '{ kind = "crash", node = "v4", at = "3s", for = "18s" }'
@@ -117,7 +111,6 @@ def test_a_reachable_laggard_is_awaited_although_a_validator_stays_cut_off(proto
     assert 1_100_000 < result.settling_us < 10_000_000
 
 
-@pytest.mark.slow
 def test_a_discarded_run_leaves_no_validator_to_the_garbage_collector() -> None:
     crash = '[[faults]]\nkind = "crash"\nnode = "v1"\nat = "1s"\nfor = "1s"'
     with gc_disabled():

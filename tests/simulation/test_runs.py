@@ -20,7 +20,6 @@ from tests.cases import sized
 Make = Callable[..., Cluster]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("n", "per_decision"), [(4, 24), (7, 84), *sized([], [(10, 180)])])
 def test_fault_free_message_counts_match_the_pbft_formulas(
     cluster: Make, n: int, per_decision: int
@@ -52,7 +51,6 @@ def test_sovereign_day_has_the_same_digest_with_and_without_memoisation() -> Non
     assert plain.digest == memoised.digest
 
 
-@pytest.mark.slow
 def test_another_seed_has_another_digest() -> None:
     assert len({build(load("explore-base", seed=seed)).run().digest for seed in (1, 2)}) == 2
 
@@ -116,7 +114,6 @@ def lone_decision(c: Cluster) -> set[str]:
     return {check.name for check in c.result().checks if not check.ok}
 
 
-@pytest.mark.slow
 @pytest.mark.seeds(3)
 def test_a_batch_decided_by_one_validator_survives_the_view_change(cluster: Make) -> None:
     c = cluster(n=4)

@@ -37,7 +37,6 @@ def euros(summary):
     return {it: line.part(it).value / 100 for line in lines for it in parts if line.part(it)}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "fault", [down(QUORUM, 9, 13), down(QUORUM, 9), down("birch", 9, 13), down("alder", 9)]
 )
@@ -78,27 +77,23 @@ def test_repeated_payment_counts_once(faults, outcome):
     assert euros(run(twice, faults)) == {outcome: 7}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("hour", "sender"), [(14, "alder"), (11.5, "cb")])
 def test_cancellation_that_cannot_succeed_hides_no_failed_trade(hour, sender):
     agreed = PROPOSAL + step(11, "birch", "DVP_ACCEPT", 'id = "t"')
     assert euros(run(agreed + step(hour, sender, "DVP_CANCEL", 'id = "t"'))) == {"failed": 990}
 
 
-@pytest.mark.slow
 def test_cancellation_that_is_planned_after_the_settlement_hides_no_lost_order():
     cancel = step(45, "cb", "OFFER_CLOSE", 'offer = "offer-1", cancel = true')
     assert euros(run(OFFER + cancel, down(QUORUM, 8))) == {"failed": 1900}
 
 
-@pytest.mark.slow
 def test_offer_that_never_opens_is_not_on_time():
     expect = 'expect={obligations="on-time", refusals="ignore"}'
     summary = run(OFFER, down("treasury", 8), expect, 'workload[1].min_order="2000.00 EUR"')
     assert (euros(summary), summary.exit_code) == ({"failed": 1900}, 1)
 
 
-@pytest.mark.slow
 def test_repeated_order_that_is_never_sent_counts_once():
     body = 'offer = "offer-1", amount = "1000.00 EUR BILL", cash_account = "birch/a", '
     body += 'securities_account = "birch/a"'
@@ -107,26 +102,22 @@ def test_repeated_order_that_is_never_sent_counts_once():
     assert euros(summary) == {"on_time": 1900}
 
 
-@pytest.mark.slow
 def test_second_proposal_under_one_id_is_no_lost_trade():
     assert euros(run(TRADE + PROPOSAL.replace('"10h"', '"10.5h"'))) == {"on_time": 990}
 
 
-@pytest.mark.slow
 def test_closing_line_adds_allotments_and_payments_that_missed_the_close():
     summary = run(AUCTION + pay(38, 25, "PAYMENT_QUEUE") + pay(39, 5), down(QUORUM, 36, 41))
     assert verdict(summary).startswith("1,930.00 EUR missed the close and settled late (3 of 3")
     assert [it.amount for it in summary.money.details.worst] == [190_000, 2_500, 500]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("fault", [down("cb", 8), down(QUORUM, 11.5), down("alder birch", 9, 14)])
 def test_auction_that_allots_nothing_is_unsold_with_its_face_value(fault):
     summary = run(AUCTION, fault)
     assert (euros(summary), summary.money.details.counts) == ({"failed": 2000}, {"unsold": 1})
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("absent", "found", "tone"),
     [("alder", {"on_time": 1880}, "warning"), ("birch", {"on_time": 1900}, "good")],
@@ -136,20 +127,17 @@ def test_bid_that_misses_its_auction_is_amber_only_if_it_would_have_won(absent, 
     assert (euros(summary), summary.outcome.tone) == (found, tone)
 
 
-@pytest.mark.slow
 def test_face_value_that_no_other_bid_takes_from_an_absent_winner_is_unsold():
     summary = run(AUCTION, down("alder", 9, 14), 'workload[1].target="3000.00 EUR"')
     assert euros(summary) == {"on_time": 1880, "failed": 1000}
 
 
-@pytest.mark.slow
 def test_closing_line_names_the_issuer_that_lost_money_and_not_the_bank_that_bought_bills():
     assert verdict(run(AUCTION, down("alder", 9, 14), BESIDE)).startswith(
         "treasury ends with 20.00 EUR less"
     )
 
 
-@pytest.mark.slow
 def test_lost_exchange_counts_once_and_in_both_currencies():
     exchange = TRADE.replace("1000.00 EUR BOND", "1100.00 USD")
     money = run(exchange, down("birch", 9, 13), 'genesis.currencies=["EUR", "USD"]').money
@@ -158,7 +146,6 @@ def test_lost_exchange_counts_once_and_in_both_currencies():
     assert (money.count("due"), money.count("failed")) == (1, 1)
 
 
-@pytest.mark.slow
 def test_wait_for_funds_in_both_runs_is_not_attributed_to_the_outage():
     funds = step(11, "cb", "CASH_MINT", 'account = "alder/a", amount = "2000.00 EUR"')
     summary = run(pay(10, 6000, "PAYMENT_QUEUE") + funds + pay(13, 5), down(QUORUM, 12, 14), BESIDE)
@@ -167,7 +154,6 @@ def test_wait_for_funds_in_both_runs_is_not_attributed_to_the_outage():
     assert "; 5.00 EUR settled on time, but up to 1 h later than without" in full_verdict(summary)
 
 
-@pytest.mark.slow
 def test_changed_balance_is_not_blamed_on_an_outage_that_only_delayed_a_payment():
     """Without an exchange rate the offer never settles, so only birch's reservation differs."""
     faults = down("birch", 9, 14)[:-1] + "," + down(QUORUM, 35, 37).removeprefix("faults=[")
@@ -175,14 +161,12 @@ def test_changed_balance_is_not_blamed_on_an_outage_that_only_delayed_a_payment(
     assert "2 balances; cause: birch was absent" in verdict(summary)
 
 
-@pytest.mark.slow
 def test_order_that_misses_its_offer_fails_with_the_absence_as_its_cause():
     summary = run(OFFER, down("birch", 9, 14), BESIDE)
     assert euros(summary) == {"on_time": 950, "failed": 950}
     assert list(map(wording.cause, summary.money.causes)) == ["birch was absent"]
 
 
-@pytest.mark.slow
 def test_order_that_others_replace_in_an_offer_is_amber_and_no_failure():
     summary = run(OFFER, down("birch", 9, 14), BESIDE, 'workload[1].min_order="2000.00 EUR"')
     assert euros(summary) == {"on_time": 1900}
@@ -190,7 +174,6 @@ def test_order_that_others_replace_in_an_offer_is_amber_and_no_failure():
     assert "missed-bids" in summary.outcome.concerns
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("fault", "values"),
     [
@@ -203,7 +186,6 @@ def test_order_that_others_replace_in_part_fails_only_with_what_stays_unsold(fau
     assert euros(run(OFFER, fault, *settings)) == values
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("sale", [AUCTION, OFFER], ids=["auction", "offer"])
 @pytest.mark.parametrize(
     "limit",
@@ -217,7 +199,6 @@ def test_issue_that_a_limit_refuses_counts_for_the_issuer(sale, limit):
     assert [line.party for line in payers if line.failed] == ["treasury"]
 
 
-@pytest.mark.slow
 def test_payment_that_fails_in_both_runs_is_not_attributed_to_the_outage():
     summary = run(pay(10, 9000) + pay(12, 10), down(QUORUM, 11, 13), BESIDE)
     assert verdict(summary).startswith(
@@ -226,7 +207,6 @@ def test_payment_that_fails_in_both_runs_is_not_attributed_to_the_outage():
     assert "10.00 EUR settled on time, but up to 1 h later than without" in full_verdict(summary)
 
 
-@pytest.mark.slow
 def test_main_cause_is_that_of_the_largest_value_and_not_of_the_most_rows():
     large = step(
         12, "birch", "TRANSFER", 'source = "birch/a", target = "treasury/a", amount = "900.00 EUR"'
@@ -235,7 +215,6 @@ def test_main_cause_is_that_of_the_largest_value_and_not_of_the_most_rows():
     assert "main cause: birch was absent" in verdict(summary)
 
 
-@pytest.mark.slow
 def test_money_that_moves_only_because_of_a_fault_leads_an_amber_closing_line():
     freeze = step(10, "cb", "FREEZE", 'account = "alder/a", order = "o"')
     summary = run(freeze + pay(11, 1500), down("cb", 9, 12), BESIDE)
@@ -245,7 +224,6 @@ def test_money_that_moves_only_because_of_a_fault_leads_an_amber_closing_line():
     assert [(it.used, it.baseline_used) for it in summary.money.liquidity] == [(150_000, 0)]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("settings", "hours"), [([], 31), (['calendar={start=2027-03-11, day="24h"}'], 23)]
 )
@@ -254,7 +232,6 @@ def test_unpaid_coupon_is_late_until_the_end_of_the_scenario(settings, hours):
     assert (coupon.outcome, coupon.amount, coupon.late_minutes) == ("unpaid", 9_000, hours * 60)
 
 
-@pytest.mark.slow
 def test_unpaid_coupon_names_the_refusal_of_its_payment_and_no_fault_if_there_is_none():
     summary = run(
         '[[workload]]\nkind = "coupons"\nstart = "0s"', "duration=2027-03-15T23:00:00", BESIDE
@@ -269,7 +246,6 @@ def test_payment_that_still_waits_before_the_close_makes_the_closing_line_amber(
     assert verdict(summary).startswith("7.00 EUR remained open (1 settlement)")
 
 
-@pytest.mark.slow
 def test_liquidity_counts_a_reservation_on_its_own_day_and_nets_earlier_receipts():
     summary = run(OFFER + pay(9.5, 100) + pay(35, 7))
     assert [(it.party, it.date, it.used) for it in summary.money.liquidity] == [
@@ -279,7 +255,6 @@ def test_liquidity_counts_a_reservation_on_its_own_day_and_nets_earlier_receipts
     ]
 
 
-@pytest.mark.slow
 def test_deadline_beyond_any_calendar_counts_as_none(tmp_path):
     distant = PROPOSAL.replace(
         'deadline = "12h"', "deadline_us = 4000000000000000000, settlement_date = 2030-03-12"

@@ -55,7 +55,6 @@ def _rows_with_digests(monkeypatch):
     monkeypatch.setattr(MeteredRun, "row", with_digests)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft", "raft"])
 def test_a_branch_has_the_digests_and_figures_of_a_run_from_the_start(monkeypatch, protocol):
     faults = [
@@ -74,14 +73,12 @@ def test_a_branch_has_the_digests_and_figures_of_a_run_from_the_start(monkeypatc
     assert branched(tasks) == expected
 
 
-@pytest.mark.slow
 def test_a_branch_runs_its_own_baseline_if_the_shared_one_cannot_be_pickled(monkeypatch):
     monkeypatch.setattr(History, "__getstate__", lambda _self: lambda: None)
     tasks = tasks_of([outage("crash", "a", "09:20:00")])
     assert branched(tasks) == from_the_start(tasks)
 
 
-@pytest.mark.slow
 def test_an_outage_that_adds_a_client_runs_from_the_start(monkeypatch):
     monkeypatch.setattr("scenarios.plan.clients.FEW_PARTIES", 1)
     tasks = tasks_of([outage("crash", "b", "10:00:00")], "workload[1].steps[5].from=a")
@@ -93,7 +90,6 @@ def test_a_scenario_that_may_be_built_differently_cannot_branch(setting):
     assert not can_branch(load(DAY, (setting,)))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("victim", ["branch", "snapshot", "main"])
 def test_no_process_is_left_after_one_is_killed(monkeypatch, victim):
     tasks = tasks_of([outage("crash", "a", time) for time in ("09:00:00", "10:00:00")])

@@ -42,7 +42,6 @@ def second_fault(kind: str, fields: str) -> str:
     return f'{{ kind = "{kind}", {fields}, at = "100s", for = "30s" }}'
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("setting", "fault"),
     [
@@ -74,7 +73,6 @@ def test_skipped_retransmissions_keep_the_results_and_message_counts(setting, fa
         assert requests[0] == pytest.approx(requests[1], rel=0.02)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("setting", "skips"),
     [
@@ -90,7 +88,6 @@ def test_retransmissions_are_skipped_while_new_requests_keep_arriving(setting, s
     assert (world.skipper.skipped_messages > world.messages().sent["request"] / 2) == skips
 
 
-@pytest.mark.slow
 def test_pauses_and_observers_change_neither_the_digest_nor_the_counts() -> None:
     whole = build(scenario()).run()
     recorder, traffic = Recorder(), Workload(whole.virtual_time_us, (1, 1, 1))

@@ -95,7 +95,6 @@ def cases():
             yield case, protocol, transport
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("case", "protocol", "transport"), list(cases()))
 def test_skipping_idle_time_keeps_the_chain_finality_and_message_counts(
     case, protocol, transport
@@ -130,7 +129,6 @@ def _long_at_once():
         yield
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "line",
     [
@@ -169,7 +167,6 @@ def test_a_long_run_skips_idle_time_under_false_votes_and_after_a_fork(
     assert world.skipper.is_suspended
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("line", "skips"),
     [
@@ -189,7 +186,6 @@ def test_a_long_run_skips_only_after_a_period_without_random_events(line: str, s
     assert (world.skipper.skipped_messages > 0) == skips
 
 
-@pytest.mark.slow
 def test_a_lossy_run_skips_only_after_its_first_hour_whatever_its_duration() -> None:
     world = build(scenario(NOT_SKIPPED["loss"])).world
     world.run(3600 * SECOND)
@@ -198,7 +194,6 @@ def test_a_lossy_run_skips_only_after_its_first_hour_whatever_its_duration() -> 
     assert world.skipper.skipped_messages > 0
 
 
-@pytest.mark.slow
 def test_an_idle_year_takes_no_more_events_than_an_idle_hour() -> None:
     world = build(scenario()).world
     world.run(3600 * SECOND, stop=lambda: False)
@@ -208,7 +203,6 @@ def test_an_idle_year_takes_no_more_events_than_an_idle_hour() -> None:
     assert world.messages().sent["status"] - sent == 365 * 86_400 // 32 * 4 * 3
 
 
-@pytest.mark.slow
 def test_a_light_observer_stops_at_the_same_poll_when_its_trust_expires() -> None:
     def stops(skip_idle: bool) -> list[Reached]:
         found: list[Reached] = []
@@ -221,7 +215,7 @@ def test_a_light_observer_stops_at_the_same_poll_when_its_trust_expires() -> Non
     assert stops(True) == stops(False) != []
 
 
-@pytest.mark.parametrize("validators", [4, pytest.param(16, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("validators", [4, 16])
 def test_the_digest_depends_on_neither_the_trace_level_nor_pauses(validators, tmp_path) -> None:
     """With 16 validators, CPUs work ahead unless messages are traced."""
     given = scenario(SKIPPED["crash"], f"validators = {validators}")
@@ -244,7 +238,6 @@ def test_the_digest_depends_on_neither_the_trace_level_nor_pauses(validators, tm
     assert not [it for it in records if gap.since_us < it.at_us < gap.at_us]
 
 
-@pytest.mark.slow
 def test_live_fault_injected_during_skipped_idle_time_reproduces_from_the_saved_scenario() -> None:
     live = LiveRun(scenario(), Recorder)
     live.advance(300 * SECOND, NEVER_NS)
@@ -256,7 +249,6 @@ def test_live_fault_injected_during_skipped_idle_time_reproduces_from_the_saved_
     assert live.leave().digest == outcome(live.scenario)[0].digest
 
 
-@pytest.mark.slow
 def test_crash_injected_into_a_test_cluster_during_skipped_idle_time_is_reproducible() -> None:
     cluster = Cluster(scenario())
     cluster.run_for("300s")
@@ -268,7 +260,6 @@ def test_crash_injected_into_a_test_cluster_during_skipped_idle_time_is_reproduc
     assert cluster.reproduces()
 
 
-@pytest.mark.slow
 def test_costs_include_the_skipped_traffic_and_work() -> None:
     given = scenario(SKIPPED["isolation"])
     fast, slow = costs.measure(given), costs.measure(replace(given, skip_idle=False))
@@ -276,7 +267,6 @@ def test_costs_include_the_skipped_traffic_and_work() -> None:
     assert fast.work == slow.work
 
 
-@pytest.mark.slow
 def test_run_of_an_earlier_release_is_replayed_without_skipping_idle_time(tmp_path: Path) -> None:
     digest = outcome(replace(scenario(), skip_idle=False))[0].digest
     assert digest != outcome(scenario())[0].digest
@@ -286,7 +276,6 @@ def test_run_of_an_earlier_release_is_replayed_without_skipping_idle_time(tmp_pa
     assert replay(scenario(), tmp_path).equal
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 def test_a_back_off_of_an_hour_violates_liveness(protocol: str) -> None:
     """v3 misses a block, and no later request makes it ask before its next STATUS."""

@@ -16,7 +16,6 @@ def alarms(run: Run) -> dict[str, str]:
     return {check.name: check.detail for check in run.result.checks if not check.ok}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("network", [SLOW, JITTERY], ids=["slow", "jittery"])
 def test_view_changes_while_timeouts_adapt_to_a_slow_network_are_not_a_livelock(
     network: tuple[str, ...],
@@ -26,7 +25,6 @@ def test_view_changes_while_timeouts_adapt_to_a_slow_network_are_not_a_livelock(
     assert [alarms(run) for run in runs] == [{}] * 3
 
 
-@pytest.mark.slow
 def test_liveness_check_reports_time_outs_that_fail_to_grow_on_a_slow_network() -> None:
     with planted(Planted("tests.mutants.further", 308)):
         detail = alarms(Run("", settings=(*SPARSE, *SLOW)))["liveness"]

@@ -108,7 +108,6 @@ CAUSES = [
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("cause", "setting", "overrides"), CAUSES, ids=[it[0] for it in CAUSES])
 def test_a_finding_names_the_cause_of_a_stall_and_its_setting(
     cause: str, setting: str, overrides: list[str]
@@ -118,7 +117,6 @@ def test_a_finding_names_the_cause_of_a_stall_and_its_setting(
     assert f"; see {setting}" in stall.explanation
 
 
-@pytest.mark.slow
 def test_a_validator_whose_link_is_too_slow_to_vote_turns_the_run_amber() -> None:
     slow = 'validators=[{id="v0"}, {id="v1"}, {id="v2"}, {id="v3", downlink="16kbit"}]'
     summary = run(slow, "duration=31s", "workload[0].stop=30s", "workload[0].rate=5/s")
@@ -140,7 +138,6 @@ def test_stall_finding_describes_the_state_at_the_deadline_and_not_after_the_rec
     assert all(node.up for node in summary.nodes)
 
 
-@pytest.mark.slow
 def test_endless_elections_are_a_livelock_in_every_output_and_no_validator_is_caught_up() -> None:
     summary = run(*SHORT_ELECTIONS, FAR, "consensus.request_timeout=200ms")
     stall, output = stall_of(summary), StringIO()
@@ -155,7 +152,6 @@ def test_endless_elections_are_a_livelock_in_every_output_and_no_validator_is_ca
     assert document["first_violation"]["stall"]["cause"] == "timeout-below-round-trip"
 
 
-@pytest.mark.slow
 def test_open_requests_without_a_verdict_get_a_likely_cause() -> None:
     slow = fault('kind="slow-fsync", nodes=["v0", "v1", "v2"], factor=100.0, at="2s"')
     [note] = run(*SHORT_ELECTIONS, slow, "consensus.request_timeout=200ms").notes

@@ -7,8 +7,6 @@ from chainsim.results.story.wording import sentences_of
 from chainsim.runs.build import build
 from tests.simulation.two_sites import SECOND, failed_checks, fault, run, scenario
 
-pytestmark = pytest.mark.slow
-
 STANDBY = 'validators[0].standby={ city = "london", after = "6s" }'
 POWER_CUT = fault("crash", "city:islamabad")
 AMNESIA = ', mode = "amnesia"'

@@ -25,7 +25,6 @@ def play(name: str) -> tuple[RunResult, list[Record]]:
     return build(scenario, recorder, memoise=True).run(), records
 
 
-@pytest.mark.slow
 @pytest.mark.runs_shipped("checkpoint-lag-state-transfer")
 def test_rule_22_a_lagging_validator_installs_a_state_instead_of_pruned_blocks() -> None:
     result, records = play(LAG)
@@ -38,7 +37,6 @@ def test_rule_22_a_lagging_validator_installs_a_state_instead_of_pruned_blocks()
     assert all(r.state_root == at[r.sequence] for r in jumped)
 
 
-@pytest.mark.slow
 @pytest.mark.runs_shipped("state-transfer-source-lies")
 def test_rule_22_forged_state_pieces_are_refused_and_the_transfer_completes() -> None:
     result, records = play(FORGED)
@@ -62,7 +60,6 @@ def test_rule_22_state_transfer_mutants_violate_safety(number: int, name: str) -
     assert broken & {"agreement", "equal-state-roots", "chain-integrity"}
 
 
-@pytest.mark.slow
 def test_rule_22_a_transfer_longer_than_the_rejoin_bound_ends_under_load_without_an_alarm() -> None:
     point = Point("qbft", "validator", accounts=300, rate=5, round_trip_ms=100, load_s=9, away_s=11)
     narrow = "consensus.limits.pieces_per_source=1", "consensus.limits.piece_bytes=1"

@@ -58,7 +58,6 @@ body = { source = "bank/main", target = "mof/cash", amount = "5.00 PKR" }
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(4))
 def test_obligations_that_fall_due_during_an_outage_are_paid_when_it_ends(seed):
     owed = build(load_text(OUTAGE, seed=seed), memoise=True).run().owed

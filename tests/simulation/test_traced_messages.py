@@ -52,7 +52,6 @@ def run() -> TracedRun:
     return TracedRun()
 
 
-@pytest.mark.slow
 def test_every_sent_message_is_delivered_dropped_or_still_in_flight(run: TracedRun) -> None:
     sent = {move.flight: move for move in run.moves if move.what == "sent"}
     assert len(sent) == sum(run.result.messages.sent.values())
@@ -75,7 +74,6 @@ def test_every_sent_message_is_delivered_dropped_or_still_in_flight(run: TracedR
     assert len(sent) - len(ends) == in_flight
 
 
-@pytest.mark.slow
 def test_message_bodies_reach_subscribers_but_not_the_trace_file(
     run: TracedRun, tmp_path: Path
 ) -> None:
@@ -90,7 +88,6 @@ def test_message_bodies_reach_subscribers_but_not_the_trace_file(
     assert all(move.message is None for move in written)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("traced", [False, True])
 def test_arrived_and_sent_records_match_the_message_trace(run: TracedRun, *, traced: bool) -> None:
     recorder = Recorder()
@@ -125,7 +122,6 @@ def test_cpu_records_match_the_configured_costs_and_never_overlap(run: TracedRun
         free_at[work.node] = work.at_us + work.busy_us
 
 
-@pytest.mark.slow
 def test_subscribers_and_trace_files_do_not_change_the_digest(
     run: TracedRun, tmp_path: Path
 ) -> None:

@@ -53,7 +53,6 @@ def down_s(result):
     return result.metrics["time_down"] / SECOND
 
 
-@pytest.mark.slow
 @PROTOCOLS
 @pytest.mark.parametrize(("kind", "length", "hours"), [("crash", "20h", 8), ("isolate", "13h", 2)])
 def test_opening_hours_before_the_day_is_opened_are_an_outage(protocol, kind, length, hours):
@@ -84,7 +83,6 @@ def test_the_service_is_down_if_no_party_with_business_could_reach_it(kind, node
     assert down_s(run(fault(kind, "11h", "10m", *nodes))) == seconds
 
 
-@pytest.mark.slow
 @PROTOCOLS
 @pytest.mark.parametrize(
     ("action", "crash_at"),
@@ -104,27 +102,23 @@ def test_lost_votes_that_leave_a_quorum_are_no_outage(protocol):
     assert down_s(run(lost, protocol=protocol)) == 0
 
 
-@pytest.mark.slow
 def test_the_loss_of_nearly_all_replies_on_ordered_links_is_an_outage():
     lost = fault("mangle", "10h", "1m", more=', type = "reply", drop = true, probability = 0.9999')
     assert down_s(run(lost, protocol="raft")) == pytest.approx(60, abs=10)
 
 
-@pytest.mark.slow
 def test_elections_that_fail_are_an_outage_although_no_client_waits():
     slow = fault("slow-fsync", "11h", "1m", "v0", "v1", "v2", "v3", more=", factor = 2000")
     result = run(slow, fault("crash", "11h", "1h", "primary"), protocol="raft")
     assert down_s(result) == pytest.approx(60, abs=10)
 
 
-@pytest.mark.slow
 def test_the_wait_of_a_client_that_is_cut_off_is_no_stop_of_the_service():
     result = run(fault("isolate", "9h30m", "7h", "v0", "a"))
     assert down_s(result) == pytest.approx(4, abs=0.5)
     assert [note for check in result.checks for note in check.notes] == []
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("length", "share"), [("9h", 1_000_000), ("24h", 500_000)])
 def test_throughput_in_real_days_counts_what_was_final_on_its_planned_day(length, share):
     """The plan has two openings and two payments. The second opening is on its day either way."""

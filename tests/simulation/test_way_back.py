@@ -38,14 +38,12 @@ def findings(faults: str, blocks: int, *edits: Edit) -> str:
     return "; ".join(f"{each.check}: {each.detail}" for each in outcome.found)
 
 
-@pytest.mark.slow
 def test_a_laggard_that_always_asks_the_same_peer_fails_only_with_a_single_source() -> None:
     assert not findings(AWAY + ONE_SOURCE, FAR)
     assert not findings(AWAY, FAR, ASKS_ONE)
     assert "although v2 could have served it" in findings(AWAY + ONE_SOURCE, FAR, ASKS_ONE)
 
 
-@pytest.mark.slow
 def test_a_link_that_loses_only_other_types_of_message_is_a_way_back() -> None:
     faults = AWAY + losing("pre-prepare") + losing("prepare") + losing("commit")
     assert not findings(faults, NEAR)
@@ -57,7 +55,6 @@ def test_a_laggard_whose_only_way_back_is_closed_has_no_deadline(lost: str, bloc
     assert not findings(AWAY + ONE_SOURCE + losing(lost), blocks)
 
 
-@pytest.mark.slow
 def test_malformed_pieces_expose_a_missing_check_of_their_shape() -> None:
     faults = AWAY + ONE_SOURCE + malforming("bogus-state")
     edit = (tree_pieces, "_build_subtree", "len(set(paths)) < len(paths)", "False")
@@ -65,7 +62,6 @@ def test_malformed_pieces_expose_a_missing_check_of_their_shape() -> None:
     assert "internal-error" in findings(faults, FAR, edit)
 
 
-@pytest.mark.slow
 def test_a_false_denial_of_a_balance_exposes_a_careless_observer() -> None:
     silent = losing("state-proof").replace('["v3"]', '["w"]\nfrom = ["v0", "v1", "v3"]')
     faults = WATCHER + silent + malforming("false-proofs")

@@ -37,7 +37,6 @@ def calculated_balances():
     return +held
 
 
-@pytest.mark.slow
 @pytest.mark.runs_shipped("weekly-bills-egypt")
 def test_final_balances_follow_from_the_yields_dates_and_tax_rates(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)

@@ -35,7 +35,6 @@ def test_uptime_is_a_share_of_the_stated_days(hours, share, idle):
     assert result.metrics["uptime_ppm"] == pytest.approx(share * 1e6, abs=10)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("hours", ["", HOURS])
 def test_an_idle_fault_changes_no_figure_of_a_payment_that_is_never_sent(hours):
     gone = '{ kind = "crash", node = "dealer-c", at = "13h" }'
@@ -46,14 +45,12 @@ def test_an_idle_fault_changes_no_figure_of_a_payment_that_is_never_sent(hours):
     assert one.money == other.money
 
 
-@pytest.mark.slow
 def test_rates_below_one_an_hour_are_compared_before_rounding():
     result = run(PAYMENTS, 'expect.beside = "undisturbed"', faults=(OUTAGE,))
     assert result.metrics["throughput"] == 0
     assert result.metrics["beside_throughput_ppm"] == pytest.approx(1e6, abs=1000)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("hours", ["", HOURS])
 def test_costs_are_the_same_for_early_and_late_payments(hours):
     def costs(hour):
@@ -66,7 +63,6 @@ def test_costs_are_the_same_for_early_and_late_payments(hours):
     assert early.years[0].traffic_bytes == pytest.approx(late.years[0].traffic_bytes, rel=0.05)
 
 
-@pytest.mark.slow
 def test_market_hours_keep_the_volume_of_real_days_without_opening_hours():
     load = 'rate = "20/h", arrivals = "even", start = "9h", stop = "9h30m"'
     scenario = two_days(f'workload = [{{ kind = "transfers", {load} }}]', "")

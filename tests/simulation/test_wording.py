@@ -6,8 +6,6 @@ import json
 import subprocess
 import sys
 
-import pytest
-
 from chainsim.dashboard.facts import run_info
 from chainsim.results.summary import to_json
 from chainsim.runs.build import build
@@ -106,7 +104,6 @@ body = { source = "ivy/main", target = "jade/main", amount = "5000000.00 KES" }
 """
 
 
-@pytest.mark.slow
 def test_figures_tones_and_exit_codes_stay_equal_when_all_templates_are_nonsense() -> None:
     fork = (ROOT / "scenarios/library/colluders-fork.toml").read_text("utf-8")
     scenarios = [NO_QUORUM, PARTITION, MISSED_OFFER, fork]

@@ -42,14 +42,12 @@ def resolves(name: str) -> bool:
     return True
 
 
-@pytest.mark.slow
 def test_released_commands_fields_and_signatures_still_exist(release: Path) -> None:
     released = (release / "names.txt").read_text("utf-8").splitlines()
     assert len(released) > 1000
     assert sorted(set(released) - set(names())) == []
 
 
-@pytest.mark.slow
 def test_public_api_page_shows_only_public_names() -> None:
     shown = {f"{module}.{name}" for module, main_names in MODULES.items() for name in main_names}
     assert "chainsim.run" in shown
@@ -77,7 +75,6 @@ def test_old_path_of_a_moved_module_imports_the_new_module(package: str) -> None
         assert module.__name__ == module.__spec__.name == f"{package}.{new}"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("command", sorted({command for each in OUTPUTS for command in each}))
 def test_json_csv_and_api_results_keep_their_released_fields(chainsim, command: str) -> None:
     released = {field for each in OUTPUTS for field in each.get(command, "").split()}
@@ -94,7 +91,6 @@ def stress_test(chainsim, commit: str, form: str) -> tuple[str, str]:
     return (folder / f"runs.{form}").read_text("utf-8"), done.stdout
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("commit", STRESS_TESTS)
 def test_a_stress_test_keeps_its_released_csv_columns(chainsim, commit: str) -> None:
     tables = stress_test(chainsim, commit, "csv")
@@ -102,7 +98,6 @@ def test_a_stress_test_keeps_its_released_csv_columns(chainsim, commit: str) -> 
     assert [column for column in current if column in released] == released
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("commit", STRESS_TESTS)
 def test_a_stress_test_keeps_its_released_json_fields(chainsim, commit: str) -> None:
     outputs = stress_test(chainsim, commit, "json")

@@ -72,7 +72,6 @@ def test_an_older_failure_keeps_the_waits_that_its_release_had(rules, days_wait)
     assert [it.ordering != "none" for it in plan] == [days_wait, days_wait, False, True]
 
 
-@pytest.mark.slow
 def test_a_held_step_that_misses_its_expectation_names_wait_false():
     counted = 'expect.receipts=[{ tx = "TRANSFER", code = "E_FREE_BAL", count = 1 }]'
 
@@ -85,7 +84,6 @@ def test_a_held_step_that_misses_its_expectation_names_wait_false():
     assert missed() == ["0", "OK"]
 
 
-@pytest.mark.slow
 def test_a_regression_that_an_older_release_saved_still_finds_its_bug():
     saved = load(str(STORED.parents[1] / FOLDER / "vote-forgotten-in-a-restart.toml"))
     with planted(Planted("tests.mutants", 4)):

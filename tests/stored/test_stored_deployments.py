@@ -14,9 +14,8 @@ from chainsim.processes.deployed.intents import INTENTS
 from chainsim.processes.deployed.orders import operation_of, order_of
 from chainsim.processes.journal import Reader
 from nodes.ledger.versions import LATEST_RULES
-from tests.cases import slow_if
 from tests.stored.deployment import SAMPLES, block_hashes, http_get, metric_series, metric_types
-from tests.stored.releases import RELEASES, releases_with_deployment
+from tests.stored.releases import releases_with_deployment
 from tests.stored.upgraded import collected, operate, restored
 from tests.unit.processes.network import VALIDATORS, Network
 
@@ -62,9 +61,7 @@ async def restart_and_pay(network: Network, expected: dict, from_genesis: bool) 
     assert await network.heights() == [height + 1] * 4
 
 
-@pytest.mark.parametrize(
-    ("commit", "sample"), slow_if(lambda *case: case != (RELEASES[-1], "snapshot"), DEPLOYMENTS)
-)
+@pytest.mark.parametrize(("commit", "sample"), DEPLOYMENTS)
 def test_a_released_deployment_replays_its_chain_accepts_a_payment_and_passes_collect(
     chainsim, tmp_path: Path, commit: str, sample: str
 ) -> None:
@@ -86,7 +83,6 @@ async def lose_the_quorum(network: Network, expected: dict) -> None:
     assert body.startswith(f"not {expected['health'].splitlines()[1]}: ")
 
 
-@pytest.mark.slow
 def test_health_of_a_released_deployment_without_a_quorum_is_503(tmp_path: Path) -> None:
     operate(tmp_path, lose_the_quorum, restored("8c7a066", "pbft", tmp_path))
 
@@ -98,7 +94,6 @@ async def lose_v3(network: Network, expected: dict) -> None:
     assert await health_of(network) == expected["health"]
 
 
-@pytest.mark.slow
 def test_health_of_a_released_deployment_names_a_validator_that_is_down(tmp_path: Path) -> None:
     operate(tmp_path, lose_v3, restored("835668c", "snapshot", tmp_path))
 
@@ -116,7 +111,6 @@ async def upgrade_and_add_a_holiday(network: Network) -> None:
     assert len(set(await network.heights())) == 1
 
 
-@pytest.mark.slow
 def test_an_upgraded_deployment_accepts_a_new_transaction_restarts_and_passes_collect(
     chainsim, tmp_path: Path
 ) -> None:
@@ -147,7 +141,6 @@ async def upgrade_to_the_latest_rules(network: Network, rules: int) -> None:
     assert len(set(await network.heights())) == 1
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("commit", "rules"),
     [("f4a4dff", 1), ("8c7a066", 2), ("835668c", 3), ("560c052", 4), ("4401baa", 5)],
@@ -185,7 +178,6 @@ async def upgrade_and_draw_credit(network: Network) -> None:
         assert ledger.balance("bank-a/bonds", series, "pledged") == 900_000_00
 
 
-@pytest.mark.slow
 def test_a_deployment_under_rules_6_upgrades_draws_credit_and_passes_collect(
     chainsim, tmp_path: Path
 ) -> None:

@@ -34,7 +34,6 @@ def without_new_fields(value, stored):
     return value
 
 
-@pytest.mark.slow
 def test_every_released_scenario_file_loads(release: Path, tmp_path: Path) -> None:
     unpack(release / "scenarios.tar.xz", tmp_path)
     files = sorted(tmp_path.rglob("*.toml"))
@@ -53,7 +52,6 @@ def test_a_released_sweep_journal_decodes_without_loss(release: Path) -> None:
         assert preserved_fields(stored, msgspec.json.decode(line, type=Line).chunk) == stored
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("release", [it for it in RELEASES if it not in NODE_SWEEPS], indirect=True)
 def test_resuming_a_sweep_keeps_the_results_in_a_released_journal(chainsim, release: Path) -> None:
     (journal,) = Path(shutil.copytree(release / "sweep", "runs")).glob("*/journal.jsonl")
@@ -72,7 +70,6 @@ def test_resuming_a_sweep_keeps_the_results_in_a_released_journal(chainsim, rele
     assert ("is of another scenario text or other settings" in done.stderr) == (not resumed)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("sample", "version"), [("dfea528/sweep", "0.8.0"), ("e9ebb4c/passed-sweep", "0.9.0")]
 )
@@ -94,7 +91,6 @@ def test_resuming_a_released_sweep_of_a_node_keeps_its_passed_seed_and_warns_of_
     assert "The remaining seeds may be drawn differently" in notice
 
 
-@pytest.mark.slow
 def test_resuming_a_released_sweep_runs_its_failed_seed_again_and_keeps_the_saved_find(
     chainsim,
 ) -> None:

@@ -101,7 +101,6 @@ def test_replay_verifies_a_stored_find_or_names_the_other_version(
         assert (done.returncode, "another version recorded the run" in done.stdout) == (5, True)
 
 
-@pytest.mark.slow
 def test_the_timeline_and_the_report_of_a_stored_find_show_its_fork(chainsim: Chainsim) -> None:
     shutil.copytree(HOTSTUFF_FORK, "find")
     fork = "n3 decided token 52300c648d7bf3be with digest b52eab19 at index 1"

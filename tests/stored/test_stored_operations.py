@@ -65,7 +65,6 @@ def rows(table: Path) -> list[dict[str, str]]:
     return list(csv.DictReader(table.read_text("utf-8-sig").splitlines()))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("sample", sized(["snapshot"], SAMPLES))
 def test_a_stored_queued_payment_and_offer_settle_and_a_stored_holiday_stays(
     chainsim, call, tmp_path: Path, commit: str, sample: str
@@ -94,7 +93,6 @@ def test_a_stored_queued_payment_and_offer_settle_and_a_stored_holiday_stays(
     assert collected(chainsim)["rules_version"] == RULES_VERSIONS[commit]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("sample", "has_intents"),
     [(sample, has) for sample in ("snapshot", "successor") for has in (True, False)],
@@ -122,7 +120,6 @@ def test_repeating_a_stored_reference_returns_the_first_result_and_pays_nothing(
     operate(tmp_path, work)
 
 
-@pytest.mark.slow
 def test_a_stored_taxed_coupon_exchange_of_currencies_and_sale_of_gold_keep_their_balances(
     call, tmp_path: Path
 ) -> None:
@@ -142,7 +139,6 @@ def test_a_stored_taxed_coupon_exchange_of_currencies_and_sale_of_gold_keep_thei
     operate(tmp_path, work)
 
 
-@pytest.mark.slow
 def test_a_stored_chain_keeps_its_friday_weekend_and_a_coupon_in_a_cash_account(
     call, tmp_path: Path
 ) -> None:
@@ -159,7 +155,6 @@ def test_a_stored_chain_keeps_its_friday_weekend_and_a_coupon_in_a_cash_account(
     operate(tmp_path, work)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("sample", ["pbft", "snapshot"])
 def test_a_stored_chain_keeps_its_equal_coupons_and_its_netted_and_expired_payments(
     call, tmp_path: Path, sample: str
@@ -186,7 +181,6 @@ def test_a_stored_chain_keeps_its_equal_coupons_and_its_netted_and_expired_payme
     operate(tmp_path, work)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("sample", sized(["snapshot"], SAMPLES))
 def test_a_stored_chain_keeps_its_pledges_its_overnight_credit_and_its_urgent_payments(
     call, tmp_path: Path, sample: str
@@ -220,7 +214,6 @@ def test_a_stored_chain_keeps_its_pledges_its_overnight_credit_and_its_urgent_pa
     operate(tmp_path, work)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("file", ["signed.json", "unsigned.json"])
 def test_request_file_of_an_earlier_release_takes_effect_once_and_its_copy_is_a_duplicate(
     call, submit, tmp_path: Path, commit: str, file: str
@@ -238,7 +231,6 @@ def test_request_file_of_an_earlier_release_takes_effect_once_and_its_copy_is_a_
     operate(tmp_path, work)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("sample", SAMPLES)
 def test_a_stored_block_archive_alone_exports_the_complete_chain(
     chainsim, tmp_path: Path, commit: str, sample: str
@@ -259,7 +251,6 @@ def test_a_stored_block_archive_alone_exports_the_complete_chain(
     assert types >= {"OFFER_SETTLE", "PAYMENT_SETTLE", "HOLIDAYS_ADD", "COUPON_PAY"}
 
 
-@pytest.mark.slow
 def test_recovery_file_of_an_earlier_release_applies_and_a_pending_payment_is_paid_once(
     chainsim, call, tmp_path: Path, commit: str
 ) -> None:
@@ -286,7 +277,6 @@ def test_recovery_file_of_an_earlier_release_applies_and_a_pending_payment_is_pa
     collected(chainsim)
 
 
-@pytest.mark.slow
 def test_chain_retired_by_a_recovery_in_an_earlier_release_can_be_exported(
     chainsim, tmp_path: Path, commit: str
 ) -> None:

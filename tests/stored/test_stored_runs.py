@@ -26,7 +26,7 @@ import pytest
 from chainsim.cli.scenario_argument import load_recorded
 from scenarios.keys import Keys
 from scenarios.market.genesis import make_genesis
-from tests.cases import sized, slow_if
+from tests.cases import sized
 from tests.stored.releases import RULES_VERSIONS
 from tests.stored.runs import (
     ABSENCE,
@@ -53,7 +53,6 @@ from tests.stored.runs import (
     RUNS,
     STANDBY,
     TENDERMINT,
-    TRADES,
     assert_recorded_figures,
     copied,
     summary_of,
@@ -68,14 +67,11 @@ LONG = sized((COUPON, OVERSEAS, LATER_OVERSEAS, RETAIL, FRIDAY), ())
 """Long runs, which below full size are replayed, but neither investigated nor run again."""
 
 
-@pytest.fixture(
-    params=slow_if(lambda name: name in (RETAIL, TRADES, OVERSEAS, LATER_OVERSEAS), RUNS)
-)
+@pytest.fixture(params=RUNS)
 def run(request: pytest.FixtureRequest, tmp_path: Path) -> str:
     return copied(request.param, tmp_path)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "run",
     sized(
@@ -127,7 +123,6 @@ def test_the_report_of_a_stored_run_shows_its_recorded_summary(
         assert "balances at the end" in page
 
 
-@pytest.mark.slow
 def test_charts_use_the_recorded_trace_if_the_replay_of_a_stored_run_diverges(
     tmp_path: Path,
 ) -> None:
@@ -150,7 +145,6 @@ def test_charts_use_the_recorded_trace_if_the_replay_of_a_stored_run_diverges(
     assert any("enters view 1" in moment.text for moment in observed.timeline.moments)
 
 
-@pytest.mark.slow
 def test_a_stored_run_exports_as_a_perfetto_trace(chainsim: Chainsim, tmp_path: Path) -> None:
     done = chainsim("report", copied(FORK, tmp_path), "--format", "perfetto")
     assert done.returncode == 0, done.stderr
@@ -158,7 +152,6 @@ def test_a_stored_run_exports_as_a_perfetto_trace(chainsim: Chainsim, tmp_path: 
     assert {"view 0", "block 10"} <= {event["name"] for event in events}
 
 
-@pytest.mark.slow
 def test_replay_verifies_a_stored_run_or_says_why_it_cannot(chainsim: Chainsim, run: str) -> None:
     done = chainsim("replay", run, "--verify")
     if run == REAL:
@@ -175,7 +168,6 @@ def test_replay_verifies_a_stored_run_or_says_why_it_cannot(chainsim: Chainsim, 
     assert "first at milestone " in done.stdout
 
 
-@pytest.mark.slow
 def test_replay_of_a_diverging_stored_run_prints_the_new_result_and_exits_5(
     chainsim: Chainsim, tmp_path: Path
 ) -> None:
@@ -184,7 +176,6 @@ def test_replay_of_a_diverging_stored_run_prints_the_new_result_and_exits_5(
     assert "safety: violated" in done.stdout
 
 
-@pytest.mark.slow
 def test_forensics_names_the_culprits_of_a_stored_fork(chainsim: Chainsim, tmp_path: Path) -> None:
     """The fork lies before the first difference, so the logs up to there prove it."""
     done = chainsim("forensics", copied(FORK, tmp_path), "--json")
@@ -197,7 +188,6 @@ def test_forensics_names_the_culprits_of_a_stored_fork(chainsim: Chainsim, tmp_p
         assert chainsim("verify", proof["evidence"]).returncode == 0
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", [BESU, LATER_BESU, INVESTIGATED_BESU])
 def test_forensics_names_the_culprits_of_a_stored_fork_under_besu_rules(
     chainsim: Chainsim, tmp_path: Path, name: str
@@ -208,7 +198,6 @@ def test_forensics_names_the_culprits_of_a_stored_fork_under_besu_rules(
     assert (found["culprits"], [fork["sequence"] for fork in found["forks"]]) == (["v1", "v3"], [3])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "name", [name for name in RUNS if name not in (*FORKED, *EXTERNALS, RAFT, *LONG)]
 )
@@ -221,7 +210,6 @@ def test_forensics_reports_no_fork_for_a_stored_run_without_one(
     assert done.stdout.startswith("No fork: ")
 
 
-@pytest.mark.slow
 def test_the_saved_timeline_of_a_stored_external_run_shows_its_fork_without_the_program(
     chainsim: Chainsim, tmp_path: Path
 ) -> None:
@@ -257,7 +245,6 @@ def test_a_stored_chain_exports_as_beancount_csv_and_goaml(
         assert Path(f"chain.{form}").exists()
 
 
-@pytest.mark.slow
 def test_compare_accepts_stored_runs_and_finds_a_run_equal_to_itself(
     chainsim: Chainsim, tmp_path: Path
 ) -> None:
@@ -271,7 +258,6 @@ def test_compare_accepts_stored_runs_and_finds_a_run_equal_to_itself(
     assert "values differ" in done.stdout
 
 
-@pytest.mark.slow
 def test_the_scenario_of_a_stored_run_gives_its_recorded_exit_code(
     chainsim: Chainsim, run: str
 ) -> None:
@@ -284,7 +270,6 @@ def test_the_scenario_of_a_stored_run_gives_its_recorded_exit_code(
     assert code == (2 if run in EXTERNALS else summary_of(run)["exit_code"])  # it needs --exec
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("command", ["shrink", "when"])
 def test_the_shrink_and_when_commands_refuse_a_stored_run_whose_violation_is_expected(
     chainsim: Chainsim, tmp_path: Path, command: str
@@ -326,7 +311,6 @@ def test_a_run_folder_of_a_later_format_is_refused(
     )
 
 
-@pytest.mark.slow
 def test_report_and_forensics_work_without_a_trace_and_the_report_says_it_is_missing(
     chainsim: Chainsim, tmp_path: Path
 ) -> None:
@@ -342,7 +326,6 @@ def test_report_and_forensics_work_without_a_trace_and_the_report_says_it_is_mis
     assert "another version recorded the run" in done.stderr
 
 
-@pytest.mark.slow
 def test_report_reads_a_truncated_trace_up_to_the_damage(
     chainsim: Chainsim, tmp_path: Path
 ) -> None:

@@ -15,7 +15,6 @@ def blocks() -> tuple[Block, ...]:
     return tuple(build(load("quick", ["consensus.signatures=fast"])).run().chain)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("kept", [0, 7, 10**6])
 def test_the_agreed_chain_returns_blocks_unchanged_from_memory_or_disk(
     blocks: tuple[Block, ...], kept: int

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from functools import partial
 
-import pytest
 from msgspec.structs import replace
 
 from chainsim.explore.sweep.ledger_run import run_on_ledger
@@ -24,7 +23,6 @@ def test_guard_has_a_place_for_each_step_of_a_deal_that_calls_it():
     assert found == {"mint", "open_auction", "open_offer", "settle"}
 
 
-@pytest.mark.slow
 def test_refusal_counts_only_for_its_own_place_and_the_audit_notices_its_absence():
     def observed():
         observer = Observer()

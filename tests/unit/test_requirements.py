@@ -35,7 +35,6 @@ def test_a_lock_contains_every_package_of_its_extras(lock):
     assert declared(EXTRAS[lock]) <= set(re.findall(r"(?m)^([\w.-]+)==", text))
 
 
-@pytest.mark.slow
 def test_the_report_imports_only_declared_packages():
     modules = set()
     for path in (ROOT / "chainsim/report").rglob("*.py"):

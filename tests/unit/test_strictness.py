@@ -49,7 +49,6 @@ def test_every_test_of_this_suite_has_a_time_limit(pytestconfig: pytest.Config) 
     assert float(pytestconfig.getini("timeout")) > 0
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("ci", "outcomes"), [("", {"skipped": 4}), ("true", {"skipped": 1, "failed": 1, "errors": 2})]
 )

@@ -23,7 +23,6 @@ from tests.unit.cli.conftest import SMALL, environment
 from tests.unit.external.support import SCENARIO, command
 
 
-@pytest.mark.slow
 def test_every_kind_of_source_gives_the_digest_of_the_command_line(cli, small):
     done = cli("run", small, "--json", "--seed", "9", "--set", "network.loss=0.1")
     for source in (small, Path("small.toml"), SMALL, tomllib.loads(SMALL), chainsim.load(small)):
@@ -88,7 +87,6 @@ def test_unsaved_run_leaves_no_files(tmp_path, monkeypatch):
     assert not list(tmp_path.iterdir())
 
 
-@pytest.mark.slow
 def test_vary_function_returns_the_same_figures_as_the_csv_output_of_the_command(
     cli, small, monkeypatch
 ):
@@ -101,7 +99,6 @@ def test_vary_function_returns_the_same_figures_as_the_csv_output_of_the_command
     assert (found.exit_code, found.verdict) == (1, "2 of 4 runs fail")
 
 
-@pytest.mark.slow
 def test_sweep_has_the_digest_of_explore_and_saves_its_failure(cli, small):
     options = ("--seeds", "2:4", "--kinds", "slow", "--fail-late", "--no-shrink", "--json")
     late = {"expect.within": "1ms", "explore.min_faults": 0, "explore.max_faults": 0}
@@ -113,7 +110,6 @@ def test_sweep_has_the_digest_of_explore_and_saves_its_failure(cli, small):
     assert chainsim.open_run(found.table["run_dir"][0]).exit_code == 4
 
 
-@pytest.mark.slow
 def test_each_attack_file_from_a_worst_case_sweep_reproduces_its_reported_figure(small):
     only = {"kinds": ["byzantine"], "behaviours": ["delay-proposals"], "shrink": False}
     found = chainsim.sweep(small, seeds=1, worst="finality_p50", no_evidence=True, **only)
@@ -124,7 +120,6 @@ def test_each_attack_file_from_a_worst_case_sweep_reproduces_its_reported_figure
     assert again.summary.figures["finality_p50"] == attack.effect.value
 
 
-@pytest.mark.slow
 def test_functions_work_in_an_event_loop_off_the_main_thread():
     async def cell():
         return chainsim.run(SMALL).ok, chainsim.sweep(SMALL, seeds=1).report.runs
@@ -133,7 +128,6 @@ def test_functions_work_in_an_event_loop_off_the_main_thread():
         assert thread.submit(asyncio.run, cell()).result() == (True, 1)
 
 
-@pytest.mark.slow
 def test_script_without_a_main_guard_runs_once_with_workers(small):
     Path("script.py").write_text(
         "import chainsim\nprint('start', flush=True)\n"
@@ -149,7 +143,6 @@ def test_every_public_name_can_be_imported_from_the_package():
     assert all(hasattr(chainsim, name) for name in chainsim.__all__)
 
 
-@pytest.mark.slow
 def test_external_protocol_command_runs_only_if_the_caller_passes_it_explicitly():
     first = chainsim.run(SCENARIO, command=command(), out="runs")
     assert first.ok

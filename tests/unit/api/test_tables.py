@@ -25,7 +25,6 @@ TABLES = (
 )
 
 
-@pytest.mark.slow
 def test_tables_are_equal_when_fresh_stored_and_exported(cli):
     fresh = chainsim.run("euro-retail-bond", {"consensus.signatures": "fast"}, out="runs")
     stored = chainsim.open_run(fresh.folder)

@@ -93,7 +93,6 @@ class Subclass(Replica):
     """A user's variant of PBFT, which may keep other state."""
 
 
-@pytest.mark.slow
 def test_replica_subclass_gets_only_the_memory_bounds_of_the_generic_validator() -> None:
     simulation = build(load("quick", (f"consensus.protocol={__name__}:Subclass",)))
     simulation.run()
@@ -120,7 +119,6 @@ SMALL = (
 )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", LEAKS)
 def test_a_leak_is_found_within_a_short_run_and_named(name: str) -> None:
     (mutant,) = table(0, [(name, "memory", (LEAKS[name],))]).values()

@@ -58,7 +58,6 @@ def details(mutant: Mutant, monkeypatch: pytest.MonkeyPatch) -> dict[str, str]:
     return {check.name: check.detail for check in simulation.run().checks}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mutant", "pattern"),
     [

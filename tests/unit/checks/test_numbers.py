@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
 from chainsim.checks.results import Numbers
 
 
-@pytest.mark.slow
 @given(st.lists(st.integers(-2, 30) | st.just(1 << 70), max_size=60))
 def test_compact_number_set_behaves_like_a_builtin_set(added: list[int]) -> None:
     numbers, plain = Numbers(), set()

@@ -27,7 +27,6 @@ def remembered(simulation: Simulation) -> int:
     return sum(len(table) for table in tables if isinstance(table, dict | set))
 
 
-@pytest.mark.slow
 def test_pruning_halves_the_memory_of_checks_and_keeps_their_verdicts(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -72,7 +71,6 @@ at = "26100ms"
 """
 
 
-@pytest.mark.slow
 def test_a_validator_that_ends_below_the_pruned_height_raises_no_safety_alarm(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

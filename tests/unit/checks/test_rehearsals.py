@@ -33,7 +33,6 @@ LAPSES: dict[str, Edit] = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("expected", LAPSES)
 def test_broken_replica_invariant_is_reported_even_if_all_requests_become_final(
     expected: str, monkeypatch: pytest.MonkeyPatch
@@ -50,7 +49,6 @@ def test_broken_replica_invariant_is_reported_even_if_all_requests_become_final(
     assert any(expected in what for what in said)
 
 
-@pytest.mark.slow
 def test_invariant_probes_on_correct_code_report_nothing_and_leave_the_run_unchanged(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

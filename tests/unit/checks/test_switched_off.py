@@ -143,7 +143,6 @@ def without(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(build, "CheckSuite", fewer)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", sorted(ALONE))
 def test_a_mutant_survives_when_the_only_check_that_detects_it_is_disabled(
     name: str, monkeypatch: pytest.MonkeyPatch

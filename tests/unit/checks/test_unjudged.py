@@ -50,7 +50,6 @@ def test_checks_of_an_empty_run_are_not_judged() -> None:
     assert result.exit_code == 0
 
 
-@pytest.mark.slow
 def test_safety_is_not_judged_if_all_validators_are_byzantine() -> None:
     result, checks = run(ALL_LIE)
     assert not [name for name, check in checks.items() if check.kind == "safety" and check.judged]
@@ -59,7 +58,6 @@ def test_safety_is_not_judged_if_all_validators_are_byzantine() -> None:
     assert result.exit_code == 1
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["agreement", "exactly-once", "true-votes", "client-history"])
 def test_checks_of_a_run_with_traffic_are_judged(name: str) -> None:
     _, checks = run(EMPTY + TRAFFIC)

@@ -46,7 +46,6 @@ def test_a_sweep_runs_the_baseline_only_for_a_figure_that_compares(baselines):
     assert baselines == [1]
 
 
-@pytest.mark.slow
 def test_a_shared_baseline_gives_the_same_result_until_more_than_the_faults_change(baselines):
     later = scenario("faults[0].at=2500ms")
     build(scenario(), baseline="shared").run()
@@ -58,7 +57,6 @@ def test_a_shared_baseline_gives_the_same_result_until_more_than_the_faults_chan
     assert baselines == [1, 1, 2]
 
 
-@pytest.mark.slow
 def test_report_verification_and_costs_run_no_baseline(baselines, chainsim, tmp_path):
     file, out = tmp_path / "compared.toml", tmp_path / "runs"
     file.write_text(TEXT)

@@ -44,7 +44,6 @@ def reported() -> dict[str, dict[str, str]]:
     return found
 
 
-@pytest.mark.slow
 def test_folder_runs_every_file_and_seed_and_fails_if_one_does(chainsim, folder):
     done = chainsim("run", folder, "--seeds", "2", *JUNIT)
     assert done.returncode == 1
@@ -58,7 +57,6 @@ def test_folder_runs_every_file_and_seed_and_fails_if_one_does(chainsim, folder)
     }
 
 
-@pytest.mark.slow
 def test_each_seed_gives_the_digest_of_a_single_run(chainsim, small):
     runs = json.loads(chainsim("run", small, "--seeds", "2", "--json").stdout)["runs"]
     single = json.loads(chainsim("run", small, "--seed", "6", "--json").stdout)
@@ -80,7 +78,6 @@ def test_folder_without_scenarios_is_refused(chainsim):
     assert chainsim("run", ".").returncode == 2
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("error", "code", "second"), [(ValueError, 70, "error"), (KeyboardInterrupt, 130, "skipped")]
 )
@@ -95,7 +92,6 @@ def test_batch_continues_after_an_error_in_one_run_but_stops_on_ctrl_c(
     assert list(reported().values()) == [{"run": "error"}, {"run": second}]
 
 
-@pytest.mark.slow
 def test_checks_without_a_verdict_are_skipped(chainsim, small):
     checks = json.loads(chainsim("run", small, "--json", *JUNIT).stdout)["checks"]
     [cases] = reported().values()
@@ -104,7 +100,6 @@ def test_checks_without_a_verdict_are_skipped(chainsim, small):
         assert cases[f"check {check['name']}"] == ("passed" if check["judged"] else "skipped")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("wanted", "code"), [("recovers", 4), ("stalls", 0), ("ignore", 0)])
 def test_junit_report_contains_a_failure_only_if_the_run_fails(chainsim, small, wanted, code):
     done = chainsim("run", small, *LATE, "--set", f"expect.liveness={wanted}", *JUNIT)
@@ -114,7 +109,6 @@ def test_junit_report_contains_a_failure_only_if_the_run_fails(chainsim, small, 
     assert ("failure" in cases.values()) == bool(code)
 
 
-@pytest.mark.slow
 def test_strict_option_makes_vary_exit_1_if_any_variation_fails(chainsim, small):
     vary = ("run", small, "--vary", "expect.min_height=1,99")
     assert chainsim(*vary).returncode == 0
@@ -122,7 +116,6 @@ def test_strict_option_makes_vary_exit_1_if_any_variation_fails(chainsim, small)
     assert list(reported()[small].values()) == ["passed", "failure"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("options", "code", "liveness"),
     [
@@ -141,7 +134,6 @@ def test_junit_report_of_a_sweep_has_cases_for_safety_and_liveness(
     assert (cases["safety"], cases["liveness"]) == ("passed", liveness)
 
 
-@pytest.mark.slow
 def test_sweep_in_which_nothing_happens_passes_no_property(chainsim, small):
     done = chainsim(
         "explore", small, "--seeds", "2", "--kinds", "slow", "--set", "workload=[]", *JUNIT

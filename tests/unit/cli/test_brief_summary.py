@@ -13,7 +13,6 @@ from tests.unit.cli.conftest import Chainsim
 from tests.unit.cli.printed import brief
 
 
-@pytest.mark.slow
 def test_terminal_gets_the_short_summary_unless_verbose(
     chainsim: Chainsim, small: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:

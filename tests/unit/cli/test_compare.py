@@ -35,7 +35,6 @@ def runs(chainsim: Chainsim, originals: list[Path]) -> list[str]:
     return [shutil.copytree(run, f"runs/{run.name}") for run in originals]
 
 
-@pytest.mark.slow
 def test_compare_exits_0_for_identical_runs(chainsim: Chainsim, runs: list[str]) -> None:
     done = chainsim("compare", runs[0], runs[1])
     assert done.returncode == 0
@@ -43,7 +42,6 @@ def test_compare_exits_0_for_identical_runs(chainsim: Chainsim, runs: list[str])
     assert " milestones" in done.stdout
 
 
-@pytest.mark.slow
 def test_compare_lists_only_differing_values_and_exits_1(
     chainsim: Chainsim, runs: list[str]
 ) -> None:
@@ -56,7 +54,6 @@ def test_compare_lists_only_differing_values_and_exits_1(
     assert done.stdout.rstrip().endswith("values differ")
 
 
-@pytest.mark.slow
 def test_compare_json_matches_the_run_summaries(chainsim: Chainsim, runs: list[str]) -> None:
     done = chainsim("compare", *runs, "--json")
     assert done.returncode == 1
@@ -125,7 +122,6 @@ def test_compare_does_not_truncate_changes_at_80_columns(
     assert [change for change in changes if change not in shown] == []
 
 
-@pytest.mark.slow
 def test_compare_html_has_full_digests_and_marks_differing_rows(
     chainsim: Chainsim, runs: list[str]
 ) -> None:
@@ -173,7 +169,6 @@ def test_compare_needs_bokeh_only_for_html(
     assert "needs Bokeh" in done.stderr
 
 
-@pytest.mark.slow
 def test_compare_starts_with_user_impact_and_changed_settings(
     chainsim: Chainsim, runs: list[str]
 ) -> None:
@@ -199,7 +194,6 @@ def test_compare_starts_with_user_impact_and_changed_settings(
     assert "was the longest that a user waited" not in done.stdout
 
 
-@pytest.mark.slow
 def test_compare_html_draws_both_runs_in_each_chart(chainsim: Chainsim, runs: list[str]) -> None:
     labels = ("--label", "calm", "--label", "shaky <b>")
     asked = ("compare", runs[0], runs[2], *labels, "-o", "both.html")
@@ -257,7 +251,6 @@ def changed_market(*overrides: dict[str, object]) -> tuple[str, ...]:
     return ("compare", *(str(run.folder) for run in runs), "--label", "A", "--label", "B")
 
 
-@pytest.mark.slow
 def test_a_shorter_halt_helps_although_the_same_value_is_late(chainsim: Chainsim) -> None:
     halts = ({"faults[0].node": "city:north", "faults[0].for": length} for length in ("5h", "3h"))
     command = changed_market(*halts)
@@ -271,7 +264,6 @@ def test_a_shorter_halt_helps_although_the_same_value_is_late(chainsim: Chainsim
     assert {shift["figure"] for shift in effect["judgement"]["improved"]} == {"mean_delay"}
 
 
-@pytest.mark.slow
 def test_less_cash_is_worse_although_the_outage_then_adds_less(chainsim: Chainsim) -> None:
     command = changed_market({}, {"genesis.accounts[0].balance[0]": "500.00 EUR"})
     words = " ".join(chainsim(*command).stdout.split())

@@ -30,13 +30,11 @@ def test_help_names_every_command(chainsim: Chainsim) -> None:
     assert [name for name in COMMANDS if f" {name} " not in done.stdout] == ["goals"]
 
 
-@pytest.mark.slow
 def test_version_option_prints_the_version(process: Chainsim) -> None:
     done = process("--version")
     assert (done.returncode, done.stdout, done.stderr) == (0, "chainsim 0.10.0\n", "")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
@@ -107,7 +105,6 @@ def printed_to(stream: IO[str] | int, arguments: list[str]) -> subprocess.Comple
     )
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(not Path("/dev/full").exists(), reason="Linux has a disk that is always full")
 @pytest.mark.parametrize("arguments", [["--help"], ["validate", "quick"], ["seats", "quick"]])
 def test_full_disk_on_stdout_is_reported_once(arguments: list[str]) -> None:
@@ -131,7 +128,6 @@ def test_ctrl_c_exits_130(
     assert "Interrupted" in capsys.readouterr().err
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("arguments", [["schema"], ["--help"], ["seats", "quick"]])
 def test_closed_stdout_pipe_is_not_an_error(arguments: list[str]) -> None:
     reading, writing = os.pipe()
@@ -143,7 +139,6 @@ def test_closed_stdout_pipe_is_not_an_error(arguments: list[str]) -> None:
     assert (done.returncode, done.stderr) == (0, b"")
 
 
-@pytest.mark.slow
 def test_colour_follows_the_environment(process: Chainsim) -> None:
     escape = "\x1b["
     assert escape not in process("--help").stdout
@@ -151,7 +146,6 @@ def test_colour_follows_the_environment(process: Chainsim) -> None:
     assert "\x1b[3" not in process("--help", FORCE_COLOR="1", NO_COLOR="1").stdout
 
 
-@pytest.mark.slow
 def test_help_prints_on_an_ascii_only_stream(process: Chainsim) -> None:
     done = process("--help", PYTHONIOENCODING="ascii")
     assert (done.returncode, done.stderr) == (0, "")
@@ -210,7 +204,6 @@ def imported_by(folder: Path, *arguments: str) -> set[str]:
     return set(done.stderr.split())
 
 
-@pytest.mark.slow
 def test_command_leaves_no_modules_for_the_last_garbage_collection() -> None:
     program = (
         "import atexit, gc, chainsim.cli\n"
@@ -222,13 +215,11 @@ def test_command_leaves_no_modules_for_the_last_garbage_collection() -> None:
     assert done.stdout.endswith("True\n")
 
 
-@pytest.mark.slow
 def test_help_imports_no_command_and_no_simulator(tmp_path: Path) -> None:
     heavy = {"scenarios", "nodes", "consensus.protocol", "chainsim.simulation", "chainsim.api"}
     assert not imported_by(tmp_path, "--help") & {*heavy, *COMMANDS.values(), "pandas"}
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("children_without_coverage")
 def test_single_run_imports_neither_sweeps_nor_planning(tmp_path: Path, small: str) -> None:
     unused = {"chainsim.explore", "chainsim.planning", "chainsim.report", "multiprocessing"}

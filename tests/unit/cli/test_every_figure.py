@@ -47,7 +47,6 @@ def printed(*parts):
     return " ".join(console.file.getvalue().split())
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", METRICS)
 def test_a_figure_has_one_value_in_an_expectation_a_ranking_and_a_chart(name):
     run, metric = bounded_run(), METRICS[name]
@@ -72,7 +71,6 @@ def test_a_figure_has_one_value_in_an_expectation_a_ranking_and_a_chart(name):
         assert figure.value in panel.collections[1].get_array()
 
 
-@pytest.mark.slow
 def test_the_table_of_settings_shows_the_wait_for_cash_only_if_payments_queue():
     def table(*settings):
         starts = {"workload[1].steps[4].at": ["10h", "930m"]}

@@ -14,7 +14,7 @@ import pytest
 
 import chainsim as api
 from chainsim.cli.group import COMMANDS
-from chainsim.external import ChildFailure
+from chainsim.external import ChildFailure, commands
 from chainsim.report.observed import read_summary
 from chainsim.results.summary import Ending
 from chainsim.simulation.status import WorldKind
@@ -25,8 +25,6 @@ from scenarios.market.genesis import has_assets
 from tests.stored.releases import STORED
 from tests.unit.cli.conftest import Chainsim
 from tests.unit.cli.kinds_of_run import COMMAND, KINDS
-
-pytestmark = pytest.mark.slow
 
 LINES = {
     "replay": "replay RUN EXEC",
@@ -184,6 +182,13 @@ def folders(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Path]:
     return made
 
 
+@pytest.fixture(autouse=True)
+def _no_permission_from_earlier_tests() -> Iterator[None]:
+    commands.revoke()
+    yield
+    commands.revoke()
+
+
 def call(row: str, folder: Path, command: str | None) -> tuple[int, str]:
     """The exit code and the message that stand for a function's result or exception."""
     try:
@@ -201,6 +206,8 @@ def test_a_command_or_function_works_on_a_run_or_refuses_for_a_true_reason(
 ) -> None:
     folder = Path(shutil.copytree(folders[kind], "copy")).absolute()
     command = COMMAND if kind == "piped" else None
+    if command and row in ("deploy", "stress", "stress()", "cluster()"):  # these don't name it
+        commands.allow(command)
     if row in CALLS:
         code, message = call(row, folder, command)
     else:

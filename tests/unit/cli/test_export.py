@@ -100,7 +100,6 @@ def bean_check(journal: Path) -> subprocess.CompletedProcess[str]:
     return subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
 
 
-@pytest.mark.slow
 def test_bean_check_accepts_the_exported_journal_and_rejects_an_altered_amount(
     run: Path, chainsim: Chainsim
 ) -> None:
@@ -124,7 +123,6 @@ def test_bean_check_accepts_the_exported_journal_and_rejects_an_altered_amount(
         assert words in checked.stderr
 
 
-@pytest.mark.slow
 def test_journal_is_valid_for_unusual_account_and_asset_names(tmp_path: Path) -> None:
     """Beancount allows fewer characters, and includes sub-accounts in an account's balance."""
     parts = ("a", "A", "free", "Free", "reserved", "a.b", "a+b", "a_b-", "9")
@@ -151,7 +149,6 @@ def test_journal_is_valid_for_unusual_account_and_asset_names(tmp_path: Path) ->
     assert len(opened) == len({(account, part) for account, _, part in keys})
 
 
-@pytest.mark.slow
 def test_csv_export_writes_one_file_per_table(
     run: Path, chainsim: Chainsim, tmp_path: Path
 ) -> None:
@@ -214,7 +211,6 @@ def test_a_workbook_keeps_text_and_numbers(tmp_path: Path, monkeypatch: pytest.M
     ]
 
 
-@pytest.mark.slow
 def test_goaml_reports_are_filed_under_the_firm_that_keeps_the_account(
     run: Path, chainsim: Chainsim, tmp_path: Path
 ) -> None:
@@ -297,7 +293,6 @@ suspicious_indicators = ["ACTRC", "AFFRD"]
 """
 
 
-@pytest.mark.slow
 def test_goaml_settings_give_codes_and_firm_numbers(run: Path, chainsim: Chainsim) -> None:
     Path("fiu.toml").write_text(CODES, "utf-8")
     done = chainsim("export", run.name, "--format", "goaml", "--settings", "fiu.toml")
@@ -322,7 +317,6 @@ def test_goaml_reports_are_valid_against_the_xsd(run: Path, chainsim: Chainsim) 
     assert checked.stderr.count(" validates") == 3, checked.stderr
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("amount", "settings"),
     [
@@ -383,7 +377,6 @@ def everything(folder: Path) -> bytes:
     return found
 
 
-@pytest.mark.slow
 def test_goaml_reports_leak_neither_to_the_run_folder_nor_to_other_firms(
     run: Path, chainsim: Chainsim, tmp_path: Path
 ) -> None:

@@ -21,7 +21,6 @@ LATIN_1 = pytest.param(
 )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("out", [LATIN_1, "file:runs", "a?b#c%41"])
 def test_run_in_a_folder_with_an_unusual_name_can_be_exported(
     chainsim: Chainsim, small: str, out: str
@@ -34,7 +33,6 @@ def test_run_in_a_folder_with_an_unusual_name_can_be_exported(
     assert chainsim("export", str(folder), "--format", "csv", "-o", "tables").returncode == 0
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "out", "work"),
     [

@@ -14,8 +14,6 @@ from chainsim.simulation import empty_sample, scheduler
 from chainsim.simulation.status import BaselineProgress
 from scenarios import loader
 
-pytestmark = pytest.mark.slow
-
 LATE = """
 schema = 2
 name = "late"

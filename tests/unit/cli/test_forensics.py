@@ -20,7 +20,6 @@ def forked(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return Path(run_recorded(load("colluders-fork"), tmp_path_factory.mktemp("a"), "off").run_dir)
 
 
-@pytest.mark.slow
 def test_forensics_names_the_culprits_of_a_fork_with_valid_proofs(
     chainsim: Chainsim, forked: Path
 ) -> None:
@@ -37,14 +36,12 @@ def test_forensics_names_the_culprits_of_a_fork_with_valid_proofs(
         assert checked.stdout.startswith(f"Proven: {proof['node']}, {proof['kind']}")
 
 
-@pytest.mark.slow
 def test_forensics_uses_qbft_terms_for_a_qbft_run(chainsim: Chainsim, tmp_path: Path) -> None:
     scenario = load("colluders-fork", ["consensus.protocol=qbft"])
     done = chainsim("forensics", run_recorded(scenario, tmp_path, "off").run_dir)
     assert done.stdout.startswith("First fork at height 1: two batches, both of round 0. Forks: ")
 
 
-@pytest.mark.slow
 def test_forensics_accuses_no_validator_without_a_fork(chainsim: Chainsim, tmp_path: Path) -> None:
     summary = run_recorded(load("quick", ["workload[0].stop=2s"]), tmp_path, "off")
     done = chainsim("forensics", summary.run_dir)
@@ -54,7 +51,6 @@ def test_forensics_accuses_no_validator_without_a_fork(chainsim: Chainsim, tmp_p
     assert not Path(summary.run_dir, "forensics.json").exists()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("signatures", "level"), [("ed25519", "milestones"), ("fast", "off")])
 def test_forensics_names_the_culprits_even_if_a_code_change_breaks_the_replay(
     chainsim: Chainsim, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, signatures: str, level
@@ -72,7 +68,6 @@ def test_forensics_names_the_culprits_even_if_a_code_change_breaks_the_replay(
     assert [chainsim("verify", it["evidence"]).returncode for it in found["proofs"]] == [0, 0]
 
 
-@pytest.mark.slow
 def test_interrupted_run_stores_the_forks_up_to_its_end(chainsim: Chainsim, tmp_path: Path) -> None:
     def until_1500_ms(scenario, new_recorder) -> Played:
         simulation = build(scenario, new_recorder())
@@ -84,7 +79,6 @@ def test_interrupted_run_stores_the_forks_up_to_its_end(chainsim: Chainsim, tmp_
     assert 0 < len(found["forks"]) < 10
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("old", "new"), [('"culprit":"exchange-a"', '"culprit":"sbp"'), ('"forks":[', "")]
 )
@@ -98,7 +92,6 @@ def test_forged_or_damaged_stored_forks_are_replaced_by_a_replay(
     assert "guilty: exchange-a, exchange-b." in chainsim("forensics", str(stored.parent)).stdout
 
 
-@pytest.mark.slow
 def test_forensics_exits_5_if_the_replay_diverges_without_saved_proofs(
     chainsim: Chainsim, forked: Path, tmp_path: Path
 ) -> None:
@@ -112,7 +105,6 @@ def test_forensics_exits_5_if_the_replay_diverges_without_saved_proofs(
     assert "differs from its recording" in done.stderr
 
 
-@pytest.mark.slow
 def test_forensics_reports_saved_proofs_if_the_replay_diverges(
     chainsim: Chainsim, forked: Path, tmp_path: Path
 ) -> None:

@@ -70,7 +70,6 @@ def test_the_run_saves_a_valid_proof_against_each_culprit(bond: Run, chainsim: C
     assert bond.summary.highlights.culprits == ("exchange-a",)
 
 
-@pytest.mark.slow
 def test_the_report_leads_with_the_fork(bond: Run, chainsim: Chainsim) -> None:
     chainsim("report", str(bond.folder), "-o", "out.html")
     page = re.sub(r"(?s)<(script|style|pre).*?</\1>", "", Path("out.html").read_text("utf-8"))
@@ -89,7 +88,6 @@ def test_a_stored_fork_of_an_earlier_release_says_what_it_lacks(bond: Run) -> No
     assert "caught up" not in text
 
 
-@pytest.mark.slow
 def test_comparisons_and_variations_name_the_fork(bond: Run, chainsim: Chainsim) -> None:
     compared = chainsim("compare", str(bond.folder), str(bond.folder), COLUMNS="200").stdout
     assert "the ledger forked at block 5, and its figures were measured on branch A" in compared
@@ -97,7 +95,6 @@ def test_comparisons_and_variations_name_the_fork(bond: Run, chainsim: Chainsim)
     assert "the ledger forked in 1 of 1 runs" in varied.stdout
 
 
-@pytest.mark.slow
 def test_a_fork_that_a_snapshot_ended_is_not_told_as_two_ledgers() -> None:
     told = " ".join(repr(run(forked(forgetting(["v0", "v1"], [["v2"], ["v3"]]), stop_s=5))).split())
     assert "have since left all but one of its branches" in told

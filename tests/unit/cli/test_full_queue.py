@@ -53,7 +53,6 @@ def test_closing_line_story_and_rows_name_the_full_queue() -> None:
     assert phrase in story_of(summary).caveats
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("options", [(), ("--screen",)])
 def test_stress_test_counts_the_runs_with_a_full_queue(chainsim, tmp_path, options) -> None:
     file = tmp_path / "full-queue.toml"

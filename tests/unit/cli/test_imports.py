@@ -55,7 +55,6 @@ def final_balances(chainsim: Chainsim, text: str, *settings: str) -> list[list[s
     return list(csv.reader(Path("out/balances.csv").read_text("utf-8").splitlines()))[1:]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("file", ["out/balances.csv", "out/chain.xlsx"])
 def test_exported_balances_round_trip_with_frozen_and_emptied_accounts(
     chainsim: Chainsim, file: str
@@ -67,7 +66,6 @@ def test_exported_balances_round_trip_with_frozen_and_emptied_accounts(
     assert again == [row for row in first if row[3] != "0"]
 
 
-@pytest.mark.slow
 def test_imported_freeze_blocks_payments_until_its_authority_lifts_it(chainsim: Chainsim) -> None:
     Path("b.csv").write_text("account,asset,partition,amount\nbank-a/cash,PKR,frozen,12345\n")
     rows = final_balances(chainsim, ONE_DAY + THAW, "genesis.balances=b.csv")
@@ -75,7 +73,6 @@ def test_imported_freeze_blocks_payments_until_its_authority_lifts_it(chainsim: 
     assert held == [["free", "10000"], ["frozen", "2345"]]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("quote", ["Price\nCrédit,100,98.38", "Yield\nCrédit,100,8.38"])
 def test_auction_settles_for_a_new_dealer_and_a_non_competitive_bid(
     chainsim: Chainsim, quote: str
@@ -96,7 +93,6 @@ def test_command_prints_rows_totals_and_ignored_columns(chainsim: Chainsim, comm
     ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("start", "warns"), [("2026-01-05", True), ("2026-02-02", False)])
 def test_run_warns_only_of_holidays_within_it_and_prints_no_notes(
     chainsim: Chainsim, start: str, warns: bool
@@ -122,7 +118,6 @@ def test_amount_that_an_earlier_release_read_differently_gets_a_warning_on_stder
     assert 'release 0.2.0 read "100 EUR" as 1.00 EUR' in chainsim("validate", "s.toml").stderr
 
 
-@pytest.mark.slow
 def test_report_shows_a_dealer_s_name_as_text(chainsim: Chainsim) -> None:
     Path("b.csv").write_text("Dealer,Amount (m),Price\n=<b>Crédit</b>,100,98\n", encoding="utf-8")
     rows = final_balances(chainsim, MARKET + AUCTION, "workload[1].bids=b.csv")

@@ -31,7 +31,6 @@ def groups(text: str) -> dict[str, list[str]]:
     return names
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("width", [20, 33, 34, 80])
 def test_each_scenario_has_one_line_with_its_whole_name(chainsim: Chainsim, width: int) -> None:
     text = chainsim("list", COLUMNS=str(width)).stdout
@@ -41,7 +40,6 @@ def test_each_scenario_has_one_line_with_its_whole_name(chainsim: Chainsim, widt
         assert len(line) <= width or line.strip() in listed
 
 
-@pytest.mark.slow
 def test_five_uncut_starters_come_first_and_the_rest_have_a_subject(chainsim: Chainsim) -> None:
     text = chainsim("list", COLUMNS="80").stdout
     assert text.startswith("Start here\n  quick ")
@@ -51,13 +49,11 @@ def test_five_uncut_starters_come_first_and_the_rest_have_a_subject(chainsim: Ch
     assert "Other" not in listed
 
 
-@pytest.mark.slow
 def test_captions_replace_the_titles_that_80_columns_would_cut(chainsim: Chainsim) -> None:
     text = chainsim("list", COLUMNS="80").stdout
     assert [name for name, caption in CAPTIONS.items() if caption not in text] == []
 
 
-@pytest.mark.slow
 def test_a_tag_keeps_only_its_groups_and_a_wide_terminal_cuts_no_title(chainsim: Chainsim) -> None:
     text = chainsim("list", "--tag", "evidence", COLUMNS="140").stdout
     dishonest, controls = groups(text).values()

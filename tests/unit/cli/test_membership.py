@@ -46,7 +46,6 @@ def summary(tmp_path_factory: pytest.TempPathFactory) -> RunSummary:
     return run_recorded(load("add-and-remove-validator"), runs, "off")
 
 
-@pytest.mark.slow
 def test_summary_records_when_validators_joined_and_left(summary: RunSummary) -> None:
     assert {node.id: node.came_and_went for node in summary.nodes} == {
         "v0": "left after height 90",
@@ -59,7 +58,6 @@ def test_summary_records_when_validators_joined_and_left(summary: RunSummary) ->
     assert (joined.role, joined.city, joined.height) == ("exchange", "karachi", summary.height)
 
 
-@pytest.mark.slow
 def test_membership_changes_appear_in_summary_text_and_comparison(summary: RunSummary) -> None:
     stream = io.StringIO()
     print_summary(Console(file=stream, width=120, color_system=None), summary)

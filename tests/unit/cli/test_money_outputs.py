@@ -79,7 +79,6 @@ def lines_of(done):
     return [" ".join(line.split()) for line in done.stdout.splitlines()]
 
 
-@pytest.mark.slow
 def test_vary_table_and_junit_show_failed_and_late_money(chainsim):
     heading, calm, harmed, *_ = lines_of(chainsim(*VARY, "--junit", "out.xml"))
     assert heading.startswith("at verdict failed late")
@@ -95,7 +94,6 @@ def test_vary_table_shows_money_that_still_waits_at_the_end(chainsim):
     assert row.startswith("898m money open 950.25 EUR (1) 700 JPY (1)")
 
 
-@pytest.mark.slow
 def test_vary_csv_and_json_give_money_beside_the_verdict_of_the_checks(chainsim):
     rows = csv.DictReader(chainsim(*VARY, "--csv").stdout.splitlines())
     names = ("verdict", "money_harms", "late_EUR_minor", "failed_JPY_count")
@@ -107,14 +105,12 @@ def test_vary_csv_and_json_give_money_beside_the_verdict_of_the_checks(chainsim)
     assert [it["failed"]["value"] for it in money["totals"]] == [0, 700]
 
 
-@pytest.mark.slow
 def test_variation_has_the_columns_of_an_asset_that_only_some_runs_move():
     found = api.vary(MARKET, {"workload[1].steps[1].body.amount": ["1.00 EUR", "700 JPY"]})
     assert found.table["due_JPY_minor"] == [0, 700]
     assert "money settled late in 2" in found.verdict
 
 
-@pytest.mark.slow
 def test_python_tables_have_each_currency_in_major_units(outage):
     rows = outage.settlements.rows()
     assert {(it["outcome"], it["amount_major"], it["baseline_value_major"]) for it in rows} == {
@@ -133,7 +129,6 @@ def test_older_run_says_why_it_lacks_a_table(table):
         getattr(run, table)
 
 
-@pytest.mark.slow
 def test_compare_leads_with_money_and_folds_its_details(chainsim, outage):
     calm = api.run(MARKET, {"faults": []}, out="runs")
     command = ("compare", str(calm.folder), str(outage.folder), "--label", "A", "--label", "B")
@@ -145,7 +140,6 @@ def test_compare_leads_with_money_and_folds_its_details(chainsim, outage):
     assert "obligations.totals" in chainsim(*command, "--all").stdout
 
 
-@pytest.mark.slow
 def test_compare_finds_no_difference_in_what_an_older_run_did_not_record(chainsim, outage):
     file = Path(shutil.copytree(outage.folder, "old"), "summary.json")
     summary = json.loads(file.read_text()) | {"version": "0.5.0"}
@@ -159,7 +153,6 @@ def test_compare_finds_no_difference_in_what_an_older_run_did_not_record(chainsi
     assert [it.split()[1] for it in lines if it.startswith("≠")] == ["version"]
 
 
-@pytest.mark.slow
 def test_run_of_several_scenarios_keeps_what_the_closing_line_omits(chainsim, small, outage):
     shown = chainsim("run", "./close.toml", small, "--junit", "out.xml").stdout
     for text in (shown, Path("out.xml").read_text(), outage.verdict):
@@ -167,7 +160,6 @@ def test_run_of_several_scenarios_keeps_what_the_closing_line_omits(chainsim, sm
             assert phrase in text
 
 
-@pytest.mark.slow
 def test_small_dashboard_shows_both_failed_and_late_money(outage):
     app = App(live(outage.scenario), None)
     finish(app.run)

@@ -84,7 +84,6 @@ def market(tmp_path: Path) -> str:
     return "./yen.toml"
 
 
-@pytest.mark.slow
 def test_unmet_balance_reads_as_a_face_value_in_every_text(chainsim, market, tmp_path) -> None:
     summary = words(chainsim("run", market, "--junit", "junit.xml").stdout)
     assert f"balance a/bonds: {WANTED}, got {GOT}" in summary
@@ -126,7 +125,6 @@ def test_listed_bid_is_a_face_value_of_the_series_of_its_auction() -> None:
     assert unknown.endswith("amount=25,000,000 (in minor units)")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "name", ["sovereign-day", "cap-race", "euro-retail-bond", "stale-vault-attestation", "gridlock"]
 )
@@ -141,7 +139,6 @@ def test_no_output_of_a_shipped_scenario_has_a_raw_amount(chainsim, tmp_path, na
     assert not re.search(r"\d…", summary), "a table has cut a number"
 
 
-@pytest.mark.slow
 def test_dashboard_gives_each_abbreviated_amount_its_unit() -> None:
     app = App(live(load("stale-vault-attestation", ["consensus.signatures=fast"])), 1_000)
     finish(app.run)

@@ -20,7 +20,6 @@ def recorded(chainsim: Chainsim, *options: str) -> Path:
     return folder
 
 
-@pytest.mark.slow
 def test_report_is_reproducible_and_defaults_to_the_run_folder(
     chainsim: Chainsim, process: Chainsim
 ) -> None:
@@ -35,7 +34,6 @@ def test_report_is_reproducible_and_defaults_to_the_run_folder(
     assert str(Path.cwd()) not in Path("again.html").read_text("utf-8")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("level", ["off", "messages"])
 def test_report_works_at_every_trace_level(chainsim: Chainsim, level: str) -> None:
     recorded(chainsim, "--trace", level)
@@ -43,7 +41,6 @@ def test_report_works_at_every_trace_level(chainsim: Chainsim, level: str) -> No
     assert Path("x.html").exists()
 
 
-@pytest.mark.slow
 def test_report_exits_5_if_the_scenario_has_another_seed_than_the_run(chainsim: Chainsim) -> None:
     folder = recorded(chainsim)
     text = (folder / "scenario.toml").read_text("utf-8").replace("seed = 5", "seed = 6")
@@ -54,7 +51,6 @@ def test_report_exits_5_if_the_scenario_has_another_seed_than_the_run(chainsim: 
     assert not (folder / "report.html").exists()
 
 
-@pytest.mark.slow
 def test_report_uses_the_recording_if_the_replay_diverges(chainsim: Chainsim) -> None:
     """Simulates a run recorded by an earlier version."""
     folder = recorded(chainsim)
@@ -68,7 +64,6 @@ def test_report_uses_the_recording_if_the_replay_diverges(chainsim: Chainsim) ->
     assert "drawn from the recording" in (folder / "report.html").read_text("utf-8")
 
 
-@pytest.mark.slow
 def test_report_rejects_a_run_without_a_summary(chainsim: Chainsim) -> None:
     folder = recorded(chainsim)
     (folder / "summary.json").unlink()
@@ -89,7 +84,6 @@ def test_report_without_bokeh_gives_install_advice(
     assert '-m pip install ".[report]"' in done.stderr
 
 
-@pytest.mark.slow
 def test_report_rejects_an_unwritable_target_before_replaying(
     chainsim: Chainsim, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -101,7 +95,6 @@ def test_report_rejects_an_unwritable_target_before_replaying(
     assert "can't write no/such/folder.html" in done.stderr
 
 
-@pytest.mark.slow
 def test_report_rejects_a_damaged_summary(chainsim: Chainsim) -> None:
     folder = recorded(chainsim)
     summary = json.loads((folder / "summary.json").read_text("utf-8"))
@@ -112,7 +105,6 @@ def test_report_rejects_a_damaged_summary(chainsim: Chainsim) -> None:
     assert "can't be read" in done.stderr
 
 
-@pytest.mark.slow
 def test_perfetto_trace_is_written_without_bokeh(
     chainsim: Chainsim, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -31,7 +31,6 @@ def sweep(chainsim, tmp_path):
     return run
 
 
-@pytest.mark.slow
 def test_resumed_sweep_runs_all_seeds_again_if_the_external_program_changed(sweep, tmp_path):
     (tmp_path / "protocol.py").write_text(SCRIPT)
     assert [sweep()["resumed"], sweep()["resumed"]] == [0, 1]
@@ -51,7 +50,6 @@ def test_resumed_sweep_reruns_a_failed_seed_after_a_fix_in_an_indirectly_loaded_
     assert sweep()["failures"] == 0
 
 
-@pytest.mark.slow
 def test_sweep_starts_an_allowed_program_again_after_an_edit_of_its_module(tmp_path):
     (tmp_path / "main.py").write_text("import part")
     source = SCRIPT.replace('__name__ == "__main__"', "True")

@@ -84,6 +84,7 @@ def test_run_json_is_one_object_with_the_documented_fields(chainsim: Chainsim, s
     assert result["views"] == {f"v{index}": 0 for index in range(4)}
 
 
+@pytest.mark.always_quick
 def test_run_folder_contains_the_documented_files(
     chainsim: Chainsim, small: str, tmp_path: Path
 ) -> None:
@@ -107,7 +108,6 @@ def test_run_folder_contains_the_documented_files(
     assert (top, requests, negative) == (result["height"], 10, 0)
 
 
-@pytest.mark.slow
 def test_digest_is_independent_of_trace_level_and_hash_seed(
     chainsim: Chainsim, process: Chainsim, small: str
 ) -> None:
@@ -125,7 +125,6 @@ def test_digest_is_independent_of_trace_level_and_hash_seed(
     assert "everything holds" in plain.stdout
 
 
-@pytest.mark.slow
 def test_repeated_run_gets_a_numbered_folder_and_becomes_the_last_run(
     chainsim: Chainsim, small: str, tmp_path: Path
 ) -> None:
@@ -139,7 +138,6 @@ def test_repeated_run_gets_a_numbered_folder_and_becomes_the_last_run(
     assert chainsim("replay", f"{tmp_path}/{first}", "--verify").returncode == 0
 
 
-@pytest.mark.slow
 def test_out_option_sets_the_parent_of_the_run_folder(
     chainsim: Chainsim, small: str, tmp_path: Path
 ) -> None:
@@ -172,7 +170,6 @@ def test_failed_expectation_exits_1(chainsim: Chainsim, small: str, change: str,
     assert [line["ok"] for line in result["expectations"]].count(False) == 1
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("liveness", "code"), [("recovers", 4), ("stalls", 0), ("ignore", 0)])
 def test_stall_exits_4_unless_expected_or_ignored(
     chainsim: Chainsim, tmp_path: Path, liveness: str, code: int
@@ -217,7 +214,6 @@ def test_invalid_run_or_replay_arguments_exit_2_without_running(
     assert not (tmp_path / "runs").exists()
 
 
-@pytest.mark.slow
 def test_diverging_replay_exits_5_and_names_the_first_difference(
     chainsim: Chainsim, small: str, tmp_path: Path
 ) -> None:
@@ -234,7 +230,6 @@ def test_diverging_replay_exits_5_and_names_the_first_difference(
     assert json.loads(untraced.stdout)["equal"] is False
 
 
-@pytest.mark.slow
 def test_replay_verify_rejects_a_folder_without_summary_or_trace(
     chainsim: Chainsim, small: str, tmp_path: Path
 ) -> None:
@@ -249,7 +244,6 @@ def test_replay_verify_rejects_a_folder_without_summary_or_trace(
     assert "not valid TOML" in done.stderr
 
 
-@pytest.mark.slow
 def test_run_keeps_its_folder_and_exit_code_if_stdout_is_closed(small: str, tmp_path: Path) -> None:
     reading, writing = os.pipe()
     os.close(reading)
@@ -268,7 +262,6 @@ def test_run_keeps_its_folder_and_exit_code_if_stdout_is_closed(small: str, tmp_
     assert (run_folder.find("@last", tmp_path / "runs") / "summary.json").exists()
 
 
-@pytest.mark.slow
 def test_ctrl_c_saves_the_partial_run_and_exits_130(small: str, tmp_path: Path) -> None:
     long = ("workload[0].stop=900s", "duration=1000s")
     # Print progress at every callback instead of every few seconds.
@@ -293,7 +286,6 @@ def test_ctrl_c_saves_the_partial_run_and_exits_130(small: str, tmp_path: Path) 
     assert (tmp_path / result["run_dir"] / "chain.sqlite").exists()
 
 
-@pytest.mark.slow
 def test_summary_shows_failures_without_colour(chainsim: Chainsim, small: str) -> None:
     arguments = ("run", small, "--set", "expect.min_height=999")
     plain = chainsim(*arguments, NO_COLOR="1", FORCE_COLOR="1")

@@ -151,7 +151,6 @@ def test_failover_time_is_a_lower_bound_if_its_simulation_reaches_the_message_li
     assert "downtime per year  over " in chainsim("seats", small, "--set", VALIDATOR).stdout
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 def test_failover_takes_an_extra_timeout_if_two_successive_leaders_share_the_failed_city(
     chainsim: Chainsim, small: str, protocol: str

@@ -4,12 +4,9 @@ from __future__ import annotations
 
 from pathlib import Path
 
-import pytest
-
 from tests.unit.cli.conftest import SMALL, Chainsim
 
 
-@pytest.mark.slow
 def test_report_writes_chart_files_given_a_trace_and_a_matching_suffix(chainsim: Chainsim) -> None:
     Path("small.toml").write_text(SMALL)
     assert chainsim("run", "small.toml").returncode == 0

@@ -15,7 +15,6 @@ pytestmark = pytest.mark.usefixtures("shared_runs")
 NOTE = "its fast path did not reproduce the run without faults"
 
 
-@pytest.mark.slow
 def test_the_terminal_the_json_and_the_method_name_the_fallback(chainsim, tmp_path, monkeypatch):
     monkeypatch.setattr(Punctual, "equivalent_rows", lambda _sums: ())
     (tmp_path / "day.toml").write_text(DAY)

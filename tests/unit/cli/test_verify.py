@@ -62,7 +62,6 @@ def private(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return recorded_evidence("fast", tmp_path_factory.mktemp("private"))
 
 
-@pytest.mark.slow
 def test_ed25519_evidence_verifies_without_its_run(
     chainsim: Chainsim, public: Path, tmp_path: Path
 ) -> None:
@@ -101,7 +100,6 @@ def test_evidence_with_fast_signatures_verifies_only_with_its_run(
     assert named.returncode == 0, named.stderr
 
 
-@pytest.mark.slow
 def test_verify_rejects_evidence_from_another_chain(
     chainsim: Chainsim, public: Path, private: Path, tmp_path: Path
 ) -> None:
@@ -163,7 +161,6 @@ stop = "9s"
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("signatures", ["ed25519", "fast"])
 def test_evidence_of_a_later_epoch_is_checked_under_that_epochs_keys(
     signatures: str, chainsim: Chainsim, tmp_path: Path
@@ -184,7 +181,6 @@ def test_evidence_of_a_later_epoch_is_checked_under_that_epochs_keys(
         assert done.returncode == 0, done.stdout + done.stderr
 
 
-@pytest.mark.slow
 def test_evidence_with_any_flipped_byte_is_rejected(public: Path, tmp_path: Path) -> None:
     text = public.read_bytes()
     target = tmp_path / "flipped.json"

@@ -27,7 +27,7 @@ def run(tmp_path_factory):
     ("command", "format_", "name"),
     [
         ("report", "perfetto", "a.json"),
-        pytest.param("report", "pdf", "a.pdf", marks=pytest.mark.slow),
+        ("report", "pdf", "a.pdf"),
         pytest.param("export", "xlsx", "a.xlsx", marks=LEAKS_SCRATCH_FILES),
         ("export", "beancount", "a.txt"),
     ],
@@ -53,9 +53,7 @@ def test_csv_export_replaces_no_table_unless_all_are_written(chainsim, run):
     assert Path("tables/blocks.csv").read_text() == "earlier"
 
 
-@pytest.mark.parametrize(
-    ("name", "start"), [("a.json", b"{"), pytest.param("a.PDF", b"%PDF", marks=pytest.mark.slow)]
-)
+@pytest.mark.parametrize(("name", "start"), [("a.json", b"{"), ("a.PDF", b"%PDF")])
 def test_report_follows_the_extension_and_a_link_to_a_new_file(chainsim, run, name, start):
     Path(name).symlink_to("linked")
     assert chainsim("report", run, "-o", name).returncode == 0
@@ -77,13 +75,11 @@ def test_name_of_another_format_is_refused(chainsim, command):
     assert "choose another name" in done.stderr
 
 
-@pytest.mark.slow
 def test_csv_of_variations_escapes_formulas_but_not_numbers(chainsim, small):
     done = chainsim("run", small, "--vary", "title==1+1,-05", "--csv", "--jobs", "1")
     assert [row["title"] for row in csv.DictReader(done.stdout.splitlines())] == ["'=1+1", "-05"]
 
 
-@pytest.mark.slow
 def test_csv_of_variations_keeps_negative_quantities_but_not_what_follows_them(chainsim, small):
     kept, escaped = ["-400ms", "-1h30m", "-0.5%"], ["-1s+A1", "-1m1"]
     done = chainsim(
@@ -93,7 +89,6 @@ def test_csv_of_variations_keeps_negative_quantities_but_not_what_follows_them(c
     assert titles == kept + [f"'{text}" for text in escaped]
 
 
-@pytest.mark.slow
 def test_charts_ignore_and_keep_the_users_matplotlib_settings(chainsim, small, run, tmp_path):
     def drawn():
         chainsim(

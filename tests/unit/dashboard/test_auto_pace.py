@@ -15,7 +15,6 @@ from tests.unit.dashboard.support import EVER_NS, live, screen, unwatched
 TICKS_PER_S = 10
 
 
-@pytest.mark.slow
 def test_week_passes_in_three_minutes_with_the_same_digest(monkeypatch: pytest.MonkeyPatch) -> None:
     ticks = Counter[str]()
     monkeypatch.setattr(wall_clock, "now_ns", lambda: ticks.total() * 10**9 // TICKS_PER_S)

@@ -44,7 +44,6 @@ def press(app: App, *keys: str) -> None:
             app.tick(wall_clock.now_ns() + EVER_NS)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("protocol", NAMES)
 def test_the_dashboard_draws_and_quits_after_every_key(protocol: str, tmp_path: Path) -> None:
     app = started(protocol, tmp_path)
@@ -58,7 +57,6 @@ def test_the_dashboard_draws_and_quits_after_every_key(protocol: str, tmp_path: 
     assert app.leaving
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("protocol", NAMES)
 def test_every_fault_of_the_menus_runs_and_can_be_undone(protocol: str, tmp_path: Path) -> None:
     behaviours = behaviours_for(started(protocol, tmp_path).run.model.info.protocol)

@@ -40,7 +40,6 @@ def label_style(app: App, name: str) -> str:
     return next(one[0][1] for one in rows if one[0][0].strip() == name)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "scenario",
     [small(), outage(), outage(""), load("coupon-day-partition", ["consensus.signatures=fast"])],
@@ -59,7 +58,6 @@ def test_final_frame_shows_the_figures_of_the_summary(scenario: Scenario, tmp_pa
         assert f" {words}" in text.partition(f" {name.upper():<8}")[2].partition("\n")[0]
 
 
-@pytest.mark.slow
 def test_open_requests_count_with_their_wait_so_far_during_an_outage() -> None:
     app = App(live(outage()), 1_000)
     until(app.run, 11_000_000)
@@ -76,7 +74,6 @@ def test_newly_declared_figure_is_shown(monkeypatch: pytest.MonkeyPatch) -> None
     assert "NOVEL    answer 42" in screen(App(live(), 1_000), 200, 60)
 
 
-@pytest.mark.slow
 def test_figures_of_a_large_run_refresh_rarely_but_are_exact_when_paused(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -96,7 +93,6 @@ def test_figures_of_a_large_run_refresh_rarely_but_are_exact_when_paused(
     arrive(app.run)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("scenario", "style", "start"),
     [

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from pathlib import Path
 
-import pytest
-
 from chainsim.dashboard import scenario_file
 from chainsim.dashboard.app import App
 from chainsim.dashboard.screen import MAX_FRAMES, FrameHistory
@@ -31,7 +29,6 @@ def go(app: App, text: str) -> list[str]:
     return screen(app, 100, 30).splitlines()
 
 
-@pytest.mark.slow
 def test_rewinding_immediately_shows_the_nearest_cached_frame() -> None:
     app, shown = watched(500_000, 1_500_000, 3_000_000)
     first, *rest = go(app, "1.4")
@@ -42,14 +39,12 @@ def test_rewinding_immediately_shows_the_nearest_cached_frame() -> None:
     assert "as it was" not in screen(app, 100, 30)
 
 
-@pytest.mark.slow
 def test_rewinding_ignores_cached_frames_of_another_size() -> None:
     app, _ = watched(500_000, 3_000_000)
     go(app, "0.5")
     assert "as it was" not in screen(app, 120, 30)
 
 
-@pytest.mark.slow
 def test_injecting_or_undoing_a_fault_drops_outdated_frames() -> None:
     app, shown = watched(500_000, 1_500_000, 3_000_000)
     go(app, "0.5")
@@ -74,7 +69,6 @@ def test_frame_history_is_bounded_and_keeps_the_first_frame() -> None:
     assert found[0] == 0
 
 
-@pytest.mark.slow
 def test_saved_scenario_lists_live_faults_in_its_header(tmp_path: Path) -> None:
     app, _ = watched(500_000)
     assert "# No faults were injected live." in scenario_file.save(app.run, tmp_path).read_text(

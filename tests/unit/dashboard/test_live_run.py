@@ -25,7 +25,6 @@ TRIED = sorted({choice.label.partition(":")[0] for choice in LIVE_FAULTS} | {"eq
 """All live faults, and two Byzantine behaviours, since all behaviours share one code path."""
 
 
-@pytest.mark.slow
 def test_pausing_and_stepping_do_not_change_the_result() -> None:
     run = live()
     for at_us in (1, 999_999, 1_000_000, 1_000_001, 1_234_567, 2_500_000):
@@ -43,7 +42,6 @@ def test_pausing_and_stepping_do_not_change_the_result() -> None:
     assert result.checks == alone.checks
 
 
-@pytest.mark.slow
 def test_single_stepping_to_the_end_gives_the_same_digest() -> None:
     scenario = msgspec.structs.replace(small(), duration=700_000)
     run = live(scenario)
@@ -63,7 +61,6 @@ def test_timeline_shows_start_and_end_of_a_live_fault_immediately() -> None:
     assert (row.kind, row.live, row.until_us) == ("isolate", True, run.now_us + 1)
 
 
-@pytest.mark.slow
 def test_step_executes_one_event() -> None:
     run = live()
     until(run, 1_500_000)
@@ -73,7 +70,6 @@ def test_step_executes_one_event() -> None:
     assert 1 <= run.simulation.world.scheduler.events - before <= 2
 
 
-@pytest.mark.slow
 def test_stop_condition_pauses_the_run_right_after_the_matching_event() -> None:
     run = live()
     run.stop_when = lambda r: type(r) is Executed and r.sequence == 3
@@ -86,7 +82,6 @@ def test_stop_condition_pauses_the_run_right_after_the_matching_event() -> None:
     assert finish(run).digest == baseline().digest
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("label", TRIED)
 def test_saved_scenario_reproduces_the_digest_of_every_live_fault(label: str) -> None:
     run = live()
@@ -112,7 +107,6 @@ def test_saved_scenario_reproduces_the_digest_of_every_live_fault(label: str) ->
     assert result.digest != baseline().digest
 
 
-@pytest.mark.slow
 def test_simultaneous_live_faults_are_reproduced_by_the_saved_scenario() -> None:
     run = live()
     faults = FaultSwitch(run)
@@ -130,7 +124,6 @@ def test_simultaneous_live_faults_are_reproduced_by_the_saved_scenario() -> None
     assert result.digest == alone.digest
 
 
-@pytest.mark.slow
 def test_node_crashed_by_the_scenario_can_be_restarted_live() -> None:
     run = live()
     until(run, 1_500_000)
@@ -140,7 +133,6 @@ def test_node_crashed_by_the_scenario_can_be_restarted_live() -> None:
     assert finish(run).digest == unwatched(run.scenario).digest
 
 
-@pytest.mark.slow
 def test_node_that_lost_its_disk_cannot_be_restarted() -> None:
     run = live()
     until(run, 2_500_000)
@@ -154,7 +146,6 @@ def test_node_that_lost_its_disk_cannot_be_restarted() -> None:
         FaultSwitch(run).switch(CRASH, "v2")
 
 
-@pytest.mark.slow
 def test_reconnecting_a_node_ends_the_scenarios_partition() -> None:
     cut = '[[faults]]\nkind = "partition"\ngroups = [["v0", "v1"], ["v2", "v3"]]\n'
     run = live(small(cut, 'at = "2500ms"\nfor = "3s"'))
@@ -167,7 +158,6 @@ def test_reconnecting_a_node_ends_the_scenarios_partition() -> None:
     assert result.digest == alone.digest
 
 
-@pytest.mark.slow
 def test_rewinding_returns_to_the_exact_event_or_time() -> None:
     run = live()
     until(run, 2_000_000)
@@ -186,7 +176,6 @@ def test_rewinding_returns_to_the_exact_event_or_time() -> None:
     assert finish(run).digest == unwatched(run.scenario).digest
 
 
-@pytest.mark.slow
 def test_undoing_a_live_fault_restores_the_original_digest() -> None:
     run = live()
     faults = FaultSwitch(run)
@@ -200,7 +189,6 @@ def test_undoing_a_live_fault_restores_the_original_digest() -> None:
     assert finish(run).digest == baseline().digest
 
 
-@pytest.mark.slow
 def test_more_than_f_live_byzantine_nodes_drop_the_safety_expectation() -> None:
     run = live()
     faults = FaultSwitch(run)
@@ -217,7 +205,6 @@ def test_more_than_f_live_byzantine_nodes_drop_the_safety_expectation() -> None:
     assert (result.digest, result.exit_code) == (alone.digest, alone.exit_code)
 
 
-@pytest.mark.slow
 def test_honest_set_is_recomputed_when_a_live_fault_changes_the_primary() -> None:
     byzantine = (
         '[[faults]]\nkind = "byzantine"\nbehaviour = "silent"\nnode = "primary"\nat = "3800ms"'
@@ -240,7 +227,6 @@ def unwatched_honest(run: LiveRun) -> frozenset[str]:
     return live(run.scenario).simulation.context.honest
 
 
-@pytest.mark.slow
 def test_event_log_records_the_start_of_a_view_change() -> None:
     run = live()
     until(run, 2_200_000)
@@ -248,7 +234,6 @@ def test_event_log_records_the_start_of_a_view_change() -> None:
     assert any(record.event == "view-change-started" for record in started)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("first", "second"), [("silent", "equivocate"), ("crash", "amnesia")])
 def test_live_fault_is_ended_only_by_choosing_the_same_fault(first: str, second: str) -> None:
     run = live()

@@ -36,7 +36,6 @@ def assert_totals_match_the_whole_table(app: App) -> None:
     assert set(app.scene().market.money.totals) == set(condense(table).totals)
 
 
-@pytest.mark.slow
 def test_running_totals_equal_the_whole_table_also_after_a_rewind() -> None:
     app = App(live(), 1_000)
     for at_us in (500_000, 1_200_000, 1_900_000, 3_000_000, 1_400_000):
@@ -45,7 +44,6 @@ def test_running_totals_equal_the_whole_table_also_after_a_rewind() -> None:
         assert_totals_match_the_whole_table(app)
 
 
-@pytest.mark.slow
 def test_an_unfunded_last_payment_is_overdue_when_the_run_ends_before_the_close() -> None:
     app = App(live(load_text(DAY.replace('"1.00 EUR"', '"5000.00 EUR"'))), 1_000)
     finish(app.run)
@@ -54,7 +52,6 @@ def test_an_unfunded_last_payment_is_overdue_when_the_run_ends_before_the_close(
     assert not market.upcoming
 
 
-@pytest.mark.slow
 def test_finished_and_distant_payments_are_not_read() -> None:
     app = App(live(), 1_000)
     assert len(app.scene().market.steps) == LOOK_AHEAD
@@ -64,7 +61,6 @@ def test_finished_and_distant_payments_are_not_read() -> None:
     assert len(app.scene().market.steps) < 5
 
 
-@pytest.mark.slow
 def test_large_run_is_measured_over_several_frames(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(readings, "LARGE", 1)
     monkeypatch.setattr(readings, "STAGE_NS", -1)
@@ -78,7 +74,6 @@ def test_large_run_is_measured_over_several_frames(monkeypatch: pytest.MonkeyPat
     assert scenes[-1].reading.money.totals == at_once.reading.money.totals
 
 
-@pytest.mark.slow
 def test_activity_counts_the_recent_transactions_that_do_not_fit() -> None:
     app = App(live(), 1_000)
     press(app, "tab")
@@ -99,7 +94,6 @@ def test_fault_keys_act_on_the_selected_party(key: str, state: str) -> None:
     assert not any(party.absence for party in app.scene().market.parties.values())
 
 
-@pytest.mark.slow
 def test_crash_of_a_city_is_saved_with_the_same_digest_and_amounts(tmp_path: Path) -> None:
     app = karachi_down()
     assert label(screen(app, 80, 24), "MONEY") == (
@@ -116,7 +110,6 @@ def test_crash_of_a_city_is_saved_with_the_same_digest_and_amounts(tmp_path: Pat
     assert (shown.failed, shown.delayed) == (reported.failed, reported.delayed)
 
 
-@pytest.mark.slow
 def test_next_event_stops_at_the_opening_of_an_auction() -> None:
     app = App(live(load("sovereign-week")), 1_000)
     press(app, "n")

@@ -1,13 +1,10 @@
 """The dashboard's trade counts agree with the summary's."""
 
-import pytest
-
 from chainsim.dashboard.money import Money
 from chainsim.runs.build import build
 from scenarios.loader import load
 
 
-@pytest.mark.slow
 def test_trade_cancelled_by_a_legal_order_is_not_counted_as_open() -> None:
     simulation = build(load("orders-reach-everything", ["consensus.signatures=fast"]))
     money = Money(simulation.context.opening)

@@ -64,7 +64,6 @@ def press(app: App, *keys: str) -> None:
         arrive(app.run)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("more", ["", JOINS])
 def test_dashboard_lists_validators_and_full_observers(more: str) -> None:
     run = live(small(OBSERVERS, more))
@@ -94,7 +93,6 @@ def test_observer_does_not_affect_the_quorum_margin() -> None:
     assert table_row(text, "joiner") == ["observer, down"]
 
 
-@pytest.mark.slow
 def test_observer_adds_no_vote_to_its_side_of_a_partition() -> None:
     app = App(live(small(OBSERVERS, SPLIT)), 1_000)
     until(app.run, 3_500_000)
@@ -103,7 +101,6 @@ def test_observer_adds_no_vote_to_its_side_of_a_partition() -> None:
     assert [table_row(text, id_)[0] for id_ in ("v0", "v3")] == ["cut off", "cut off"]
 
 
-@pytest.mark.slow
 def test_crash_of_a_removed_validator_does_not_lower_the_margin() -> None:
     app = reconfiguring_app(16_000_000)
     press(app, "c", "down", "down", "down", "c")  # v0, which has left, and v3
@@ -118,7 +115,6 @@ def test_crash_of_a_removed_validator_does_not_lower_the_margin() -> None:
     assert label(screen(app, 80, 24), "QUORUM").startswith("3 of 4 validators take part")
 
 
-@pytest.mark.slow
 def test_seeking_shows_the_committee_of_the_target_time() -> None:
     app = reconfiguring_app(14_500_000)
     for at_us, members, primary in (
@@ -139,7 +135,6 @@ def test_seeking_shows_the_committee_of_the_target_time() -> None:
         assert label(text, "QUORUM").startswith(f"{members} of {members} validators take part")
 
 
-@pytest.mark.slow
 def test_current_committee_is_shown_while_all_nodes_are_down() -> None:
     app = reconfiguring_app(16_000_000)
     press(app, *("c", "down") * 5)
@@ -149,7 +144,6 @@ def test_current_committee_is_shown_while_all_nodes_are_down() -> None:
     assert label(text, "QUORUM").startswith("A quorum needs 3 validators, but 0 can vote")
 
 
-@pytest.mark.slow
 def test_dashboard_tracks_view_changes_separately_per_committee() -> None:
     again = '[[faults]]\nkind = "crash"\nnode = "v0"\nat = "3500ms"\nfor = "1s"'
     app = App(live(small(OBSERVERS, JOINS, again)), 1_000)
@@ -160,7 +154,6 @@ def test_dashboard_tracks_view_changes_separately_per_committee() -> None:
     assert label(screen(app, 120, 40), "NOW").startswith("v1 leads view 1. It took over at 4.")
 
 
-@pytest.mark.slow
 def test_run_can_be_rewound_after_a_former_observer_loses_fsyncs() -> None:
     app = five_member_app()
     press(app, "up", "f", "l")
@@ -171,7 +164,6 @@ def test_run_can_be_rewound_after_a_former_observer_loses_fsyncs() -> None:
     assert app.run.now_us == 3_700_000
 
 
-@pytest.mark.slow
 def test_byzantine_count_warning_covers_later_committees() -> None:
     app = five_member_app()
     press(app, "down", "b", "q", "up", "up", "f", "l")  # v1, and joiner of the second committee
@@ -180,7 +172,6 @@ def test_byzantine_count_warning_covers_later_committees() -> None:
     assert unwatched(app.run.scenario).digest == result.digest
 
 
-@pytest.mark.slow
 def test_byzantine_behaviour_is_refused_for_a_former_observer() -> None:
     app = five_member_app()
     press(app, "up", "b", "q")

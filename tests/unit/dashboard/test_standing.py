@@ -26,7 +26,6 @@ def at(text: str, hour: float) -> App:
     return app
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("hour", "state", "column"),
     [
@@ -64,7 +63,6 @@ def test_payment_is_due_at_the_end_of_the_extension_while_the_day_is_extended() 
     assert "is extended" not in shown
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("end", "state"), [("16:45", "open"), ("17:45", "failed")])
 def test_finished_run_shows_the_states_of_its_summary(end, state) -> None:
     app = at(EXTENDED.replace("23:59", end).replace(', for = "2h"', ""), 16.6)
@@ -76,7 +74,6 @@ def test_finished_run_shows_the_states_of_its_summary(end, state) -> None:
     assert f"whole run: 1 {state} (100.00 EUR)" in shown
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("count", [1, 5, 14, 20])
 def test_small_screen_lists_overdue_payments_before_larger_waiting_ones(count: int) -> None:
     steps = PAYMENT.format("16:31", 1) * (count - 1) + PAYMENT.format("17:10", 150) * 5

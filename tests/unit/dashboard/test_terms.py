@@ -28,7 +28,6 @@ def test_names_that_contain_terms_of_pbft_are_not_translated(protocol: str) -> N
     assert "the market and the consensus view" in screen(app, 200, 60)
 
 
-@pytest.mark.slow
 def test_no_panel_uses_terms_of_pbft_during_a_change_of_leader(protocol: str) -> None:
     text = TEXT.replace("[consensus]", f'[consensus]\nprotocol = "{protocol}"')
     app = App(live(load_text(text.replace('"v0"', '"primary"'))), 1_000)

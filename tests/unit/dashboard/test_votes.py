@@ -21,7 +21,6 @@ def paused(name: str, at_us: int, *settings: str) -> App:
     return app
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "protocol"),
     [("coalition-forks", "pbft"), ("equivocating-primary", "pbft"), ("primary-crash", "qbft")],

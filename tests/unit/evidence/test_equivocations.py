@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
 from msgspec.structs import replace
 
 from chainsim.checks import CheckContext
@@ -71,7 +70,6 @@ culprits = ["v0"]
 """
 
 
-@pytest.mark.slow
 def test_equivocating_leader_is_convicted_even_if_no_replica_sees_both_proposals() -> None:
     """With seven validators neither half prepares a batch; they only notice a time-out."""
     simulation = build(load_text(SEVEN.format("equivocate"), "two-stories"))
@@ -86,7 +84,6 @@ def test_equivocating_leader_is_convicted_even_if_no_replica_sees_both_proposals
     assert evidence_file(proof, origin_of(simulation)) is not None
 
 
-@pytest.mark.slow
 def test_leader_with_one_consistent_bad_proposal_is_not_convicted() -> None:
     result = build(load_text(SEVEN.format("bad-block-time"), "two-stories")).run()
     assert not result.measures.evidence

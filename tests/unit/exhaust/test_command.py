@@ -18,7 +18,6 @@ def exhaust(*arguments: object) -> Result:
     return CliRunner().invoke(cli, ["exhaust", *map(str, arguments)])
 
 
-@pytest.mark.slow
 def test_finished_search_prints_its_bound_and_reports_complete(tmp_path: Path) -> None:
     done = exhaust(EXAMPLE, "--out", tmp_path)
     assert done.exit_code == 0
@@ -28,7 +27,6 @@ def test_finished_search_prints_its_bound_and_reports_complete(tmp_path: Path) -
     assert not list(tmp_path.iterdir())
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("early_limits")
 def test_search_stopped_by_the_memory_limit_reports_not_complete(tmp_path: Path) -> None:
     done = exhaust(EXAMPLE, "--plain", "--memory", "1MB", "--out", tmp_path)
@@ -56,7 +54,6 @@ def test_violation_is_printed_and_saved_as_a_replayable_schedule(tmp_path: Path)
     assert "No property is violated any more" in fixed.output
 
 
-@pytest.mark.slow
 def test_json_output_reports_coverage_and_violations(tmp_path: Path) -> None:
     done = exhaust(EXAMPLE, "--json", "--out", tmp_path)
     found = json.loads(done.output)

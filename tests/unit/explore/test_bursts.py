@@ -31,7 +31,6 @@ def hour_of(at_us: int) -> int:
     return (at_us + MINUTE_US) // HOUR_US
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("strategy", ["swarm", "twins", "byzzfuzz", "pct"])
 def test_byzantine_validators_and_link_faults_of_a_seed_stay_around_one_burst(strategy) -> None:
     base, hours = load_text(DAYS), set()
@@ -49,7 +48,6 @@ def test_byzantine_validators_and_link_faults_of_a_seed_stay_around_one_burst(st
     assert hours == {9, 33}
 
 
-@pytest.mark.slow
 def test_faults_before_limits_the_choice_of_a_burst() -> None:
     base, model = load_text(DAYS), replace(MODEL, faults_before=20 * HOUR_US)
     faults = [it for seed in range(6) for it in drawn(base, "twins", model, seed).faults]

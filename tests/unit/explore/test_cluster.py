@@ -125,7 +125,6 @@ def base(tmp_path: Path) -> Path:
     return tmp_path
 
 
-@pytest.mark.slow
 def test_a_cluster_sweep_equals_a_local_one_despite_a_killed_worker(
     chainsim: Chainsim, base: Path
 ) -> None:
@@ -179,7 +178,6 @@ def _plain(group: dict[str, object]) -> dict[str, object]:
     return {name: value for name, value in group.items() if name != "run_dir"}
 
 
-@pytest.mark.slow
 def test_a_late_worker_with_other_code_gets_no_seeds(tmp_path: Path) -> None:
     other = tmp_path / "other"
     for package in PACKAGES:
@@ -230,7 +228,6 @@ def test_a_late_worker_takes_over_and_losing_all_workers_suggests_resume(
     assert f"{found.lost}. Finished seeds are kept: repeat the command with --resume." in told
 
 
-@pytest.mark.slow
 def test_a_killed_scheduler_exits_70_without_a_traceback(base: Path) -> None:
     with cluster(base, workers=1) as (address, _, scheduler):
         asked = ("explore", "./base.toml", "--seeds", "9999", "--executor", f"dask:{address}")
@@ -259,7 +256,6 @@ class Base(Paxos):
 ENDLESS = "def on_submit(self, token):\n        while True: pass"
 
 
-@pytest.mark.slow
 def test_a_worker_runs_the_current_code_of_a_node_or_is_refused(
     chainsim: Chainsim, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -294,7 +290,6 @@ def test_a_worker_runs_the_current_code_of_a_node_or_is_refused(
         assert (group["check"], group["category"]) == ("child-failure", "hang")
 
 
-@pytest.mark.slow
 def test_a_cluster_of_multithreaded_workers_is_refused(chainsim: Chainsim, base: Path) -> None:
     with cluster(base, threads="2", workers=1) as (address, *_):
         done = chainsim(*ASKED, "--executor", f"dask:{address}")
@@ -326,7 +321,6 @@ def test_a_missing_dask_package_gives_an_install_hint(monkeypatch: pytest.Monkey
         pass
 
 
-@pytest.mark.slow
 def test_a_stress_test_on_two_workers_gives_the_rows_of_a_local_one(chainsim, tmp_path):
     (tmp_path / "market.toml").write_text(MARKET)
     asked = ("stress", "market.toml", "--targets", "city:north,birch", "--csv")

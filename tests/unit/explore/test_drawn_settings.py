@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 
-import pytest
 from msgspec.structs import asdict
 
 from chainsim.explore.generate.delays import STEPS_PER_TIMEOUT
@@ -22,7 +21,6 @@ def settings(scenario):
     return {f"{table}.{name}": it for table in TABLES for name, it in tables[table].items()}
 
 
-@pytest.mark.slow
 def test_each_setting_is_either_randomised_in_sweeps_or_documented_as_fixed():
     base = load("explore-base", ["consensus.protocol=qbft", "explore.small_limits=1.0"])
     own, varied = settings(base), set()

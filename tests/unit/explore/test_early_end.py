@@ -42,7 +42,6 @@ def seeds_of(base: Scenario, model: FaultModel = EARLY, count: int = 3) -> list[
     return [drawn(base, "swarm", model, seed) for seed in range(count)]
 
 
-@pytest.mark.slow
 def test_seeds_end_within_days_of_their_last_fault_except_one_in_eleven() -> None:
     base = load_text(MONTHS)
     *short, complete = seeds_of(base, count=COMPLETE_EVERY)
@@ -52,7 +51,6 @@ def test_seeds_end_within_days_of_their_last_fault_except_one_in_eleven() -> Non
         assert last_us < scenario.duration < 20 * DAY_US
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("workload", WORKLOADS)
 def test_workload_is_cut_and_the_saved_scenario_equals_the_drawn_one(workload: str) -> None:
     text = f"{MONTHS}[[workload]]\n{WORKLOADS[workload]}\n[expect]\nmin_height = 40\n"
@@ -74,7 +72,6 @@ def test_seed_outlasts_the_scenarios_own_faults(timing: str, days: range) -> Non
     assert all(it.duration // DAY_US in days for it in seeds_of(base))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["weekly-bills-egypt", "overseas-investors"])
 def test_shortened_market_passes_all_checks_and_its_saved_file_gives_the_same_run(name) -> None:
     base = load(name, ["consensus.signatures=fast"])

@@ -21,7 +21,6 @@ def test_further_mutant_numbers_do_not_collide_with_the_main_table() -> None:
     assert all(mutant.number == number for number, mutant in further.MUTANTS.items())
 
 
-@pytest.mark.slow
 def test_every_further_mutant_applies_and_reverts_cleanly(clean: Outcome) -> None:
     job = a_job()
     for number in further.MUTANTS:
@@ -54,7 +53,6 @@ for = "1s"
 """
 
 
-@pytest.mark.slow
 def test_accepting_a_proof_of_the_wrong_checkpoint_violates_the_specification() -> None:
     (number,) = [n for n, m in further.MUTANTS.items() if "proof may be of another" in m.name]
     faults = MADE_UP.replace("150ms", "750ms").replace("chance = 1.0", "chance = 0.0")
@@ -66,7 +64,6 @@ def test_accepting_a_proof_of_the_wrong_checkpoint_violates_the_specification() 
     assert run_scenario(scenario, further=(SPECIFICATION,)).found == ()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "faults", "seed", "check"),
     [

@@ -30,7 +30,6 @@ def asked(base: str, *more: str) -> tuple[str, ...]:
     return ("explore", base, "--seeds", "1", "--kinds", "slow", *more)
 
 
-@pytest.mark.slow
 def test_a_specification_only_failure_is_saved_replayed_and_shrunk(
     chainsim: Chainsim, base: str
 ) -> None:
@@ -59,7 +58,6 @@ def test_a_specification_only_failure_is_saved_replayed_and_shrunk(
         assert json.loads(likely.stdout)["check"] == SPECIFICATION
 
 
-@pytest.mark.slow
 def test_a_sweep_without_the_specification_says_so_in_its_output(
     chainsim: Chainsim, base: str
 ) -> None:
@@ -72,7 +70,6 @@ def test_a_sweep_without_the_specification_says_so_in_its_output(
     assert "the specification is of PBFT" in " ".join(refused.stderr.split())
 
 
-@pytest.mark.slow
 def test_a_resumed_sweep_keeps_its_original_spec_setting(chainsim: Chainsim, base: str) -> None:
     def sweep(*more: str) -> tuple[int, bool]:
         (found,) = json.loads(chainsim(*asked(base, "--json", *more)).stdout)["sweeps"]

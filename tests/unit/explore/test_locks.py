@@ -30,7 +30,6 @@ def split(seed, **model):
     return replace(scenario, faults=tuple(faults))
 
 
-@pytest.mark.slow
 def test_validators_stop_for_good_only_while_an_honest_quorum_remains():
     scenarios = [split(seed) for seed in range(40)]
     assert any(it.kind == "crash" and not it.for_ for each in scenarios for it in each.faults)
@@ -61,6 +60,5 @@ def lone_locks(seed):
     return alone
 
 
-@pytest.mark.slow
 def test_two_validators_lock_alone_in_different_rounds_of_one_height():
     assert any(len(nodes) > 1 for seed in range(12) for nodes in lone_locks(seed).values())

@@ -28,7 +28,6 @@ from tests.unit.explore.support import QUICK, a_job, shipped_base
 HOSTILE = '[[faults]]\nkind = "byzantine"\nnodes = ["v0"]\nbehaviour = "stale-replay"\n'
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("strategy", ["random", "swarm"])
 def test_memoised_and_plain_runs_have_equal_outcomes(strategy: str) -> None:
     for base, model, seeds in (
@@ -141,7 +140,6 @@ def test_a_byzantine_validators_wrong_state_roots_never_enter_the_memo(
     assert first, "it was the first to execute a block at least once"
 
 
-@pytest.mark.slow
 def test_sweep_memoises_execution_with_and_without_a_mutant(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

@@ -21,7 +21,6 @@ def test_the_mutant_table_is_complete_and_explains_inapplicable_rows() -> None:
     assert all(mutant.note for mutant in MUTANTS.values() if mutant.apply is None)
 
 
-@pytest.mark.slow
 def test_every_mutant_applies_and_reverts_cleanly(clean: Outcome) -> None:
     job = a_job()
     for number in APPLICABLE:
@@ -31,7 +30,6 @@ def test_every_mutant_applies_and_reverts_cleanly(clean: Outcome) -> None:
     assert run_seed(job.base, job.strategy, job.model, 1) == clean
 
 
-@pytest.mark.slow
 def test_violations_found_before_an_exception_are_reported_with_it() -> None:
     """Without watermarks, the specification is violated long before an assertion fails."""
     with planted(Planted("tests.mutants", 17)):

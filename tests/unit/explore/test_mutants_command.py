@@ -28,7 +28,6 @@ def test_mutants_json_has_a_row_per_mutant_and_a_cell_per_strategy(chainsim: Cha
         assert row["shrunk"] == ""
 
 
-@pytest.mark.slow
 def test_an_inapplicable_mutant_is_listed_with_its_reason(chainsim: Chainsim) -> None:
     done = chainsim("mutants", "--module", "tests.unit.explore.unplantable", "--json")
     assert done.returncode == 0, done.stderr
@@ -37,7 +36,6 @@ def test_an_inapplicable_mutant_is_listed_with_its_reason(chainsim: Chainsim) ->
     assert row["note"] == "nothing to break yet"
 
 
-@pytest.mark.slow
 def test_a_surviving_mutant_exits_1(chainsim: Chainsim) -> None:
     asked = ("mutants", "--only", "30", "--seeds", "1", "--strategy", "random")
     done = chainsim(*asked, COLUMNS="200")
@@ -84,7 +82,6 @@ def test_a_full_campaign_resumes_and_its_saved_table_prints_identically(
     assert fresh.stderr.count("23 fsync skipped: swarm ") == 1
 
 
-@pytest.mark.slow
 def test_a_mutant_survives_if_its_detecting_checks_are_disabled(chainsim: Chainsim) -> None:
     asked = ("mutants", "--only", "21", "--seeds", "40")
     assert chainsim(*asked, "--save", "table.json").returncode == 0
@@ -96,7 +93,6 @@ def test_a_mutant_survives_if_its_detecting_checks_are_disabled(chainsim: Chains
     assert other.returncode == 0
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "says"),
     [

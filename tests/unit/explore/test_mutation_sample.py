@@ -97,7 +97,6 @@ def test_mutant_in_shared_code_alternates_pbft_and_qbft_seeds_until_time_runs_ou
     ]
 
 
-@pytest.mark.slow
 def test_hang_is_stopped_and_not_counted_as_found():
     def hang() -> measure.Result:
         signal.setitimer(signal.ITIMER_PROF, 0.01)

@@ -20,7 +20,6 @@ from scenarios.market.genesis_spec import GenesisSpec
 BASE = load("explore-money")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("feature", "module", "guard"),
     [
@@ -40,7 +39,6 @@ def test_guard_that_a_settlement_has_lost_is_found_and_saved_as_a_script(feature
     assert run_on_ledger(saved).found == ()
 
 
-@pytest.mark.slow
 def test_market_without_a_ministry_or_a_licensor_is_obstructed_without_an_alarm():
     market = replace(BASE.workload[0], features=("queues",))
     base = replace(BASE, genesis=GenesisSpec(include="cash"), workload=(market,))
@@ -56,7 +54,6 @@ def test_small_markets_have_other_weekends_cash_accounts_and_sometimes_no_cap():
     assert any(account.cash_account for it in drawn for account in it.accounts)
 
 
-@pytest.mark.slow
 def test_script_of_a_market_under_schema_3_keeps_its_genesis():
     base = replace(BASE, workload=(replace(BASE.workload[0], features=("trades",)),))
     for seed in range(8):

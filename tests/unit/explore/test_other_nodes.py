@@ -6,7 +6,6 @@ from collections import Counter
 from functools import cache
 from typing import get_args
 
-import pytest
 from msgspec.structs import replace
 
 from chainsim.explore.generate.faults.other_nodes import (
@@ -41,7 +40,6 @@ def sample() -> list[Scenario]:
     return [shipped_draw("swarm", seed) for seed in range(150)]
 
 
-@pytest.mark.slow
 def test_every_kind_of_node_is_hit_by_faults_in_a_tenth_of_the_seeds() -> None:
     assert {kind for kind, _ in NAMES} == set(get_args(Kind)), "a kind of node has no generator"
     assert sorted(NAMES.values()) == sorted(NODE_KINDS)
@@ -51,7 +49,6 @@ def test_every_kind_of_node_is_hit_by_faults_in_a_tenth_of_the_seeds() -> None:
     assert all(seen[f"fault-on:{kind}"] >= 15 for kind in NODE_KINDS)
 
 
-@pytest.mark.slow
 def test_node_kinds_in_coverage_names_match_the_nodes_that_the_simulator_builds() -> None:
     scenario = next(it for it in sample() if len(node_kinds_hit(it)) == len(NODE_KINDS))
     simulation = build(scenario)
@@ -61,7 +58,6 @@ def test_node_kinds_in_coverage_names_match_the_nodes_that_the_simulator_builds(
         assert node_kinds_hit(alone) == (f"fault-on:{name}",)
 
 
-@pytest.mark.slow
 def test_some_seeds_remove_and_revoke_one_validator() -> None:
     def leaving(scenario: Scenario, kind: str) -> set[tuple[str, ...]]:
         return {fault.selectors() for fault in scenario.faults if fault.kind == kind}
@@ -69,7 +65,6 @@ def test_some_seeds_remove_and_revoke_one_validator() -> None:
     assert any(leaving(it, "remove-validator") & leaving(it, "revoke-licence") for it in sample())
 
 
-@pytest.mark.slow
 def test_sweep_of_an_opaque_protocol_injects_client_faults_and_adds_no_observer() -> None:
     base = load("explore-base", ("consensus.protocol=tests.simulation.raft:Raft",))
     scenarios = draws(base, 20)

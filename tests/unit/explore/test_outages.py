@@ -18,7 +18,6 @@ from tests.cases import sized
 from tests.unit.explore.support import shipped_base, shipped_draw
 
 
-@pytest.mark.slow
 def test_some_seeds_combine_power_cuts_torn_writes_and_frequent_compaction() -> None:
     drawn = [shipped_draw("random", seed) for seed in range(300)]
     with_outages = [s for s in drawn if s.disk.rewrite_after == OFTEN]
@@ -29,7 +28,6 @@ def test_some_seeds_combine_power_cuts_torn_writes_and_frequent_compaction() -> 
         assert kinds.count("power-loss") >= 2
 
 
-@pytest.mark.slow
 def test_fault_model_without_power_loss_generates_no_power_outages() -> None:
     base = shipped_base()
     model = FaultModel(kinds=("torn-write", "crash"))

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
-
 from chainsim.explore.mutants import Planted, load, planted
 from chainsim.explore.sweep.outcome import BROKEN, Outcome
 from chainsim.explore.sweep.strategies import run_seed
@@ -24,7 +22,6 @@ def test_qbft_mutant_numbers_do_not_collide_with_other_tables() -> None:
     assert not set(qbft.MUTANTS) & {*MUTANTS, *further.MUTANTS}
 
 
-@pytest.mark.slow
 def test_every_qbft_mutant_applies_and_reverts_cleanly() -> None:
     clean = played()
     for number in qbft.MUTANTS:

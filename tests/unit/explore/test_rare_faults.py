@@ -44,7 +44,6 @@ def others(scenario: Scenario) -> list[Fault]:
     return [fault for fault in scenario.faults if fault.kind not in RARE]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("strategy", DRAWING)
 def test_adding_rare_faults_leaves_the_other_faults_of_a_seed_unchanged(
     strategy: str, monkeypatch: pytest.MonkeyPatch
@@ -61,7 +60,6 @@ def test_adding_rare_faults_leaves_the_other_faults_of_a_seed_unchanged(
         assert not any(party.id == INTRUDER for party in without.genesis.parties)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("strategy", DRAWING)
 def test_rare_faults_are_temporary_valid_and_within_the_budget(strategy: str) -> None:
     with chance(1_000_000):
@@ -74,7 +72,6 @@ def test_rare_faults_are_temporary_valid_and_within_the_budget(strategy: str) ->
     assert load_text(resolved_toml(scenario)) == scenario
 
 
-@pytest.mark.slow
 def test_only_a_minority_of_seeds_has_rare_faults() -> None:
     with_some = sum(
         len(others(s)) < len(s.faults) for s in (shipped_draw("random", i) for i in range(300))
@@ -89,7 +86,6 @@ def test_fault_model_with_only_rare_kinds_generates_them_in_every_seed() -> None
         assert kinds == {"skew", "flood"}
 
 
-@pytest.mark.slow
 def test_rare_fault_kinds_outside_the_fault_model_are_never_generated() -> None:
     with chance(1_000_000):
         for seed in range(20):
@@ -98,7 +94,6 @@ def test_rare_fault_kinds_outside_the_fault_model_are_never_generated() -> None:
             )
 
 
-@pytest.mark.slow
 def test_no_client_attack_is_generated_if_the_scenario_has_no_dealer() -> None:
     bare = msgspec.structs.replace(
         BASE, genesis=msgspec.structs.replace(BASE.genesis, include="none", parties=(), accounts=())
@@ -118,7 +113,6 @@ def test_shrinking_removes_the_attacker_once_no_fault_names_it() -> None:
     assert next(iter(fewer_validators(scenario))).genesis == scenario.genesis
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("loss", [0, 1])
 @pytest.mark.parametrize("bug", [320, 321])
 def test_a_spurious_view_change_for_a_locked_out_client_is_detected(bug: int, loss: int) -> None:

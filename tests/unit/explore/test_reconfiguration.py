@@ -30,7 +30,6 @@ def reconfigured(seed: int) -> Scenario:
     return STRATEGIES["random"].draw(shipped_base(), ONLY, seed)
 
 
-@pytest.mark.slow
 def test_generated_reconfigurations_pass_scenario_validation() -> None:
     together = 0
     for seed in SEEDS:
@@ -45,7 +44,6 @@ def test_generated_reconfigurations_pass_scenario_validation() -> None:
     assert together > len(SEEDS) // 2
 
 
-@pytest.mark.slow
 def test_the_byzantine_budget_holds_in_the_smallest_validator_set() -> None:
     spent = 0
     for seed in SEEDS:
@@ -58,7 +56,6 @@ def test_the_byzantine_budget_holds_in_the_smallest_validator_set() -> None:
     assert spent, "the budget never matters"
 
 
-@pytest.mark.slow
 def test_a_removed_validator_has_no_other_membership_change() -> None:
     for seed in SEEDS:
         changes = [
@@ -68,7 +65,6 @@ def test_a_removed_validator_has_no_other_membership_change() -> None:
             assert [fault.CHANGE for fault in changes if fault.about == gone] == ["remove"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("kind", CHANGES)
 def test_each_kind_of_reconfiguration_starts_a_new_epoch(kind: str) -> None:
     model = FaultModel(kinds=(kind,), sizes=(5,), byzantine=0, min_faults=1, max_faults=1)
@@ -78,7 +74,6 @@ def test_each_kind_of_reconfiguration_starts_a_new_epoch(kind: str) -> None:
     assert any("epoch-entered" in outcome.coverage for outcome in outcomes)
 
 
-@pytest.mark.slow
 def test_committees_shrink_to_four_and_no_further() -> None:
     """Among seeds in which nothing else goes wrong: of six, two leave, and one is refused."""
     model = FaultModel(kinds=LEAVING, sizes=(6,), byzantine=0, min_faults=0, max_faults=0)

@@ -46,13 +46,11 @@ def compacts(fault: Fault) -> bool:
     return after("checkpoint-stable")(fault) and getattr(fault.when, "sequence", None) is not None
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("event", ["checkpoint-stable", "state-transferred", "epoch-entered"])
 def test_crashes_are_generated_directly_after_each_rare_event(event: str) -> None:
     assert len(having(after(event))) >= 3
 
 
-@pytest.mark.slow
 def test_some_generated_membership_changes_are_within_one_timeout_of_each_other() -> None:
     gaps = []
     for scenario in having(after("epoch-entered")):
@@ -72,13 +70,11 @@ def isolates_for_long(fault: Fault) -> bool:
     return fault.kind == "isolate" and (fault.for_ or 0) >= 1_500_000
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("wanted", [replays, damages_the_log, isolates_for_long, compacts])
 def test_sweeps_generate_the_faults_that_expose_the_recovery_mutants(wanted: Wanted) -> None:
     assert having(wanted)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("behaviour", ["bogus-state", "false-proofs"])
 def test_plain_sweeps_forge_both_the_content_and_the_shape_of_answers(behaviour: str) -> None:
     faults = (fault for scenario in scenarios() for fault in scenario.faults)
@@ -86,7 +82,6 @@ def test_plain_sweeps_forge_both_the_content_and_the_shape_of_answers(behaviour:
     assert {fault.changes for fault in forgers} == {(), ("shape",)}
 
 
-@pytest.mark.slow
 def test_some_laggards_keep_a_single_source_beyond_their_deadline() -> None:
     deadline_us = intervals_per_step(4) * scenarios()[0].consensus.status_interval
     assert having(lambda fault: len(getattr(fault, "bridge", ())) == 1 and fault.for_ > deadline_us)

@@ -1,12 +1,9 @@
 """``--resume`` says why it runs seeds again."""
 
-import pytest
-
 from tests.unit.cli.kinds_of_run import Selfish
 from tests.unit.external.support import cli
 
 
-@pytest.mark.slow
 def test_resuming_after_a_failure_says_that_failures_run_again(tmp_path, capsys):
     protocol = f"consensus.protocol={Selfish.__module__}:Selfish"
     sweep = ("explore", "explore-protocol", "--set", protocol, "--strategy", "protocol")

@@ -37,7 +37,6 @@ def uncut() -> Sweep:
     return sweep(a_job(mutant=COMMIT_BUG), 0, SEEDS, Here())
 
 
-@pytest.mark.slow
 def test_a_sweep_has_the_same_result_with_one_or_two_jobs() -> None:
     job = a_job(mutant=COMMIT_BUG)
     alone = uncut()
@@ -47,20 +46,17 @@ def test_a_sweep_has_the_same_result_with_one_or_two_jobs() -> None:
     assert alone.failures, "the planted bug reached the workers"
 
 
-@pytest.mark.slow
 def test_chunks_that_finish_out_of_order_are_merged_in_seed_order() -> None:
     job = a_job()
     assert facts(sweep(job, 3, 9, Backwards(), jobs=3)) == facts(sweep(job, 3, 9, Here()))
 
 
-@pytest.mark.slow
 def test_a_thread_pool_gives_the_same_sweep_as_the_inline_executor() -> None:
     job = a_job()
     with ThreadPoolExecutor(1) as executor:
         assert facts(sweep(job, 3, 6, executor)) == facts(sweep(job, 3, 6, Here()))
 
 
-@pytest.mark.slow
 def test_a_resumed_sweep_equals_an_uninterrupted_one(tmp_path: Path) -> None:
     job = a_job(mutant=COMMIT_BUG)
     whole = uncut()
@@ -103,7 +99,6 @@ class Breaking(Here):
         return future
 
 
-@pytest.mark.slow
 def test_a_sweep_whose_workers_die_exits_70_and_can_be_resumed(tmp_path: Path) -> None:
     job = a_job()
     journal = Journal(folder_of(tmp_path, job), job, resume=False)
@@ -138,7 +133,6 @@ def test_the_journal_of_another_sweep_is_refused(tmp_path: Path) -> None:
         Journal(tmp_path, a_job("random"), resume=True)
 
 
-@pytest.mark.slow
 def test_stop_on_failure_ends_at_the_same_seed_with_any_number_of_jobs() -> None:
     job = a_job(mutant=COMMIT_BUG, stop_on_failure=True)
     alone = sweep(job, 0, 1000, Here())
@@ -152,7 +146,6 @@ def test_a_zero_time_limit_runs_no_seeds() -> None:
     assert (found.runs, found.failures) == (0, 0)
 
 
-@pytest.mark.slow
 def test_chunks_lie_on_fixed_boundaries_so_that_a_longer_sweep_shares_them() -> None:
     seeds: list[tuple[int, int]] = []
 
@@ -165,7 +158,6 @@ def test_chunks_lie_on_fixed_boundaries_so_that_a_longer_sweep_shares_them() -> 
     assert seeds == [(3, 1), (4, 4), (8, 1)]
 
 
-@pytest.mark.slow
 def test_a_seeds_outcome_has_the_digest_of_its_recorded_run(tmp_path: Path) -> None:
     from chainsim.explore.sweep.strategies import STRATEGIES
 
@@ -191,7 +183,6 @@ def test_an_exception_in_a_run_is_reported_with_its_location_and_exits_70() -> N
     assert report(a_job(), 0, {}, found).exit_code == 70
 
 
-@pytest.mark.slow
 def test_a_sweep_lists_the_events_that_never_occurred() -> None:
     from chainsim.explore.generate.model import FaultModel
 
@@ -202,7 +193,6 @@ def test_a_sweep_lists_the_events_that_never_occurred() -> None:
     assert done.exit_code == 0
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("collector")
 def test_running_a_chunk_restores_the_garbage_collector() -> None:
     import gc

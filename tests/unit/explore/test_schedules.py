@@ -34,7 +34,6 @@ SEEDS = range(60)
 SCHEDULES = ("twins", "byzzfuzz", "pct")
 
 
-@pytest.mark.slow
 def test_no_source_file_but_the_registry_compares_the_name_of_a_strategy() -> None:
     compared = re.compile(r"strategy (==|!=|(not )?in \()|match \S*strategy")
     root = Path(chainsim.__file__).parent
@@ -47,7 +46,6 @@ def test_no_source_file_but_the_registry_compares_the_name_of_a_strategy() -> No
 # twins
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("n", [4, 7])
 def test_twins_assigns_every_process_to_one_of_two_partitions_per_view(n: int) -> None:
     model = FaultModel(sizes=(n,))
@@ -104,7 +102,6 @@ def test_twins_rejects_a_network_that_tolerates_no_byzantine_validator() -> None
 # byzzfuzz
 
 
-@pytest.mark.slow
 def test_byzzfuzz_generates_few_faults_and_confines_each_to_one_round() -> None:
     base = shipped_base()
     fields, network, known = set(), 0, mutable_fields(declaration_of(DEFAULT))
@@ -132,7 +129,6 @@ def test_byzzfuzz_generates_few_faults_and_confines_each_to_one_round() -> None:
 # pct
 
 
-@pytest.mark.slow
 def test_pct_strategy_ranks_all_validators_and_has_few_priority_change_points() -> None:
     base = shipped_base()
     points = set()
@@ -146,7 +142,6 @@ def test_pct_strategy_ranks_all_validators_and_has_few_priority_change_points() 
     assert points == set(range(DEPTH))
 
 
-@pytest.mark.slow
 def test_priorities_and_change_points_each_change_the_run_digest() -> None:
     base = quick_base()
     fields = {"order": ("v2", "v0", "v3", "v1"), "step": 20_000, "at": 1, "for_": 2_000_000}
@@ -158,7 +153,6 @@ def test_priorities_and_change_points_each_change_the_run_digest() -> None:
     assert len({plain, *changed}) == 3
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("strategy", SCHEDULES)
 def test_schedule_strategies_find_no_violation_in_correct_code(strategy: str) -> None:
     base = shipped_base()

@@ -28,7 +28,6 @@ def _few_validators_go_ahead_too(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(world, "MIN_LOOK_AHEAD_NODES", 1)
 
 
-@pytest.mark.slow
 def test_cpu_lookahead_changes_nothing_in_a_short_busy_run_with_crashes() -> None:
     """The crashes are staggered, so that some fall into a CPU's work on a queue of votes."""
     text = BUSY.format(seed=1, n=7, verify="5ms")
@@ -41,7 +40,6 @@ def test_cpu_lookahead_changes_nothing_in_a_short_busy_run_with_crashes() -> Non
     assert short == came_to(scenario, plain=True)[0]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("strategy", ["random", "swarm"])
 def test_fast_and_plain_paths_agree_under_random_faults(strategy: str) -> None:
     found = [compared(strategy, seed) for seed in range(sized(4, 8))]
@@ -50,7 +48,6 @@ def test_fast_and_plain_paths_agree_under_random_faults(strategy: str) -> None:
     assert not came_to(drawn_foreseen(strategy, 0), plain=True)[1]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("n", "verify"),
     sized(
@@ -75,7 +72,6 @@ by = "-40ms"
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("ahead_from", [1, 16])
 def test_fast_and_plain_paths_agree_when_a_clock_is_set_back(
     ahead_from: int, monkeypatch: pytest.MonkeyPatch
@@ -106,7 +102,6 @@ faults = [
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("ahead_from", [1, 16])
 def test_relayed_copies_take_the_fast_path_and_change_nothing(
     ahead_from: int, monkeypatch: pytest.MonkeyPatch
@@ -125,7 +120,6 @@ def test_relayed_copies_take_the_fast_path_and_change_nothing(
     assert counted.count(0) > len(counted) // 3
 
 
-@pytest.mark.slow
 def test_an_event_triggered_fault_disables_cpu_lookahead() -> None:
     text = BUSY.format(seed=1, n=4, verify="150us") + (
         '[[faults]]\nkind = "crash"\nnodes = ["v1"]\nfor = "1s"\n'
@@ -136,7 +130,6 @@ def test_an_event_triggered_fault_disables_cpu_lookahead() -> None:
     assert not went_ahead(simulation)
 
 
-@pytest.mark.slow
 def test_message_level_tracing_disables_cpu_lookahead() -> None:
     scenario = load_text(BUSY.format(seed=1, n=4, verify="150us"), "busy")
     recorder = Recorder("messages")
@@ -146,7 +139,6 @@ def test_message_level_tracing_disables_cpu_lookahead() -> None:
     assert result.digest == came_to(scenario, plain=False)[0][0]
 
 
-@pytest.mark.slow
 def test_most_votes_take_the_fast_path_and_are_processed_in_batches(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -179,7 +171,6 @@ def test_an_applied_mutant_disables_the_fast_paths() -> None:
     assert not build(scenario).world.plain
 
 
-@pytest.mark.slow
 def test_cpu_lookahead_is_off_below_the_validator_threshold(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

@@ -36,7 +36,6 @@ def states(scenario: Scenario) -> list[State]:
     return collected.reached
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("protocol", "name"), [("raft", "explore-protocol"), ("qbft", "explore-base")]
 )
@@ -50,7 +49,6 @@ def test_schedules_are_valid_and_within_the_fault_budget(protocol: str, name: st
     assert load_text(resolved_toml(scenario)).faults == scenario.faults
 
 
-@pytest.mark.slow
 def test_fault_model_without_crashes_gets_only_stages() -> None:
     model = FaultModel(kinds=("partition",))
     kinds = {it.kind for seed in range(8) for it in schedule(base("pbft"), model, seed).faults}
@@ -62,7 +60,6 @@ def test_stage_search_refuses_a_base_scenario_that_has_its_own_faults() -> None:
         schedule(load("primary-crash"), FaultModel(), 1)
 
 
-@pytest.mark.slow
 def test_abstract_states_of_the_raft_figure_8_scenario_count_elections_without_a_decision() -> None:
     first, second, *_ = states(load(str(ROOT / "docs/examples/figure-8.toml")))
     assert (first.elections, second.elections) == (0, 1)
@@ -71,7 +68,6 @@ def test_abstract_states_of_the_raft_figure_8_scenario_count_elections_without_a
     assert (first.risk, second.risk) == (2, 3)
 
 
-@pytest.mark.slow
 def test_continued_schedule_repeats_the_kept_stages_and_then_differs() -> None:
     own = base("raft")
     parent = schedule(own, model_of(own), 2)
@@ -81,7 +77,6 @@ def test_continued_schedule_repeats_the_kept_stages_and_then_differs() -> None:
     assert before[3:] != after[3:]
 
 
-@pytest.mark.slow
 def test_search_continues_from_the_riskiest_of_the_rarest_states(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -96,7 +91,6 @@ def test_search_continues_from_the_riskiest_of_the_rarest_states(
     assert stages[0][kept : kept + 1] != stages[1][kept : kept + 1]
 
 
-@pytest.mark.slow
 def test_default_sweep_finds_the_raft_figure_8_bug_and_saves_its_scenario(tmp_path: Path) -> None:
     own = base("raft")
     with planted(BUGS[0], tmp_path):

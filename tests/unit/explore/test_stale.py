@@ -37,18 +37,15 @@ def held(*faults, until='"commit"', transport="datagram", for_="4s"):
     return min(arrivals_us), commits_us
 
 
-@pytest.mark.slow
 def test_held_message_arrives_just_after_its_receiver_has_voted_in_a_later_view():
     arrival_us, commits_us = held(LEADER_CRASH)
     assert 0 < arrival_us - commits_us[0] < 1_000
 
 
-@pytest.mark.slow
 def test_held_message_arrives_when_the_fault_ends_if_the_view_stays():
     assert held() == (4_000_000, [])
 
 
-@pytest.mark.slow
 def test_held_message_waits_over_tcp_too():
     assert held(transport="tcp", for_="500ms")[0] >= 500_000
 
@@ -59,7 +56,6 @@ def test_hold_without_a_known_type_is_refused(until, error):
         held(until=until)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 def test_saved_scenario_repeats_a_run_with_drawn_holds(protocol):
     own = job(protocol)
@@ -69,7 +65,6 @@ def test_saved_scenario_repeats_a_run_with_drawn_holds(protocol):
     assert (again.found, again.deliveries) == ((), outcome.deliveries)
 
 
-@pytest.mark.slow
 def test_leaders_stall_only_if_the_fault_model_allows_it():
     def stalls(**model):
         own = job("pbft", **model)

@@ -30,7 +30,6 @@ from tests.unit.explore.support import quick_base, shipped_base, shipped_draw
 SEEDS = range(20)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("strategy", sorted(WITH_NETWORK))
 def test_generated_scenario_is_deterministic_and_round_trips_through_toml(strategy: str) -> None:
     base = shipped_base()
@@ -43,7 +42,6 @@ def test_generated_scenario_is_deterministic_and_round_trips_through_toml(strate
     assert len({draw(base, model, seed).faults for seed in range(8)}) > 1
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("strategy", sorted(WITH_NETWORK))
 def test_every_generated_scenario_stays_within_the_fault_budget(strategy: str) -> None:
     for seed in range(sized(50, 300)):
@@ -59,7 +57,6 @@ def test_every_generated_scenario_stays_within_the_fault_budget(strategy: str) -
                 assert fault.length_us() or fault.until, f"seed {seed}: {fault} never ends"
 
 
-@pytest.mark.slow
 def test_a_byzantine_validator_of_the_base_uses_up_the_budget() -> None:
     base = quick_base()
     crash = FAULTS["crash"](node="v2", mode="amnesia", at=1000, for_=1000)  # type: ignore[call-arg]
@@ -70,7 +67,6 @@ def test_a_byzantine_validator_of_the_base_uses_up_the_budget() -> None:
         assert scenario.faults[0] == crash
 
 
-@pytest.mark.slow
 def test_the_random_strategy_reaches_every_fault_kind_behaviour_and_size() -> None:
     seen: set[str] = set()
     sizes: set[int] = set()
@@ -95,7 +91,6 @@ def test_every_fault_kind_has_one_generator_or_a_stated_reason_for_having_none()
     assert kinds == {*DRAWERS, "byzantine", "priorities", "stage"}
 
 
-@pytest.mark.slow
 def test_view_aligned_faults_drop_messages_in_successive_views() -> None:
     base = shipped_base()
     only = msgspec.structs.replace(
@@ -112,7 +107,6 @@ def test_view_aligned_faults_drop_messages_in_successive_views() -> None:
     assert all(fault.view is None for fault in faults)  # type: ignore[attr-defined]
 
 
-@pytest.mark.slow
 def test_an_equivocators_target_groups_sometimes_overlap() -> None:
     base = shipped_base()
     model = FaultModel(sizes=(4, 7), behaviours=("equivocate",), byzantine=1_000_000)
@@ -129,7 +123,6 @@ def test_an_equivocators_target_groups_sometimes_overlap() -> None:
     assert apart > 10
 
 
-@pytest.mark.slow
 def test_swarm_uses_fewer_fault_kinds_per_run_than_random(monkeypatch) -> None:
     monkeypatch.setattr(timed, "draw_other_nodes", lambda _draw, _base, drawn: drawn)
     base = shipped_base()
@@ -149,7 +142,6 @@ def test_swarm_uses_fewer_fault_kinds_per_run_than_random(monkeypatch) -> None:
         assert kinds <= {*drawn_kinds(model_of(base)), *RARE, "crash"}
 
 
-@pytest.mark.slow
 def test_restricted_fault_model_generates_only_its_fault_kinds_and_cluster_sizes() -> None:
     model = FaultModel(kinds=("partition",), sizes=(6,))
     for seed in SEEDS:

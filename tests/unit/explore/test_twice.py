@@ -37,7 +37,6 @@ def elsewhere(job: Job) -> Sweep:
         return sweep(job, 0, SEEDS, executor, jobs=room)
 
 
-@pytest.mark.slow
 def test_determinism_check_detects_dependence_on_set_order() -> None:
     found = elsewhere(suspect(2))
     (group,) = found.findings.groups
@@ -46,14 +45,12 @@ def test_determinism_check_detects_dependence_on_set_order() -> None:
     assert report(suspect(2), 0, {}, found).exit_code == 70
 
 
-@pytest.mark.slow
 def test_determinism_check_detects_state_that_leaks_between_runs() -> None:
     assert sweep(suspect(3), 0, MORE_SEEDS, Twice(Here(), Here())).failures
     assert sweep(suspect(1), 0, SEEDS, Twice(Here(), Here())).failures == 0
     assert sweep(suspect(3), 0, MORE_SEEDS, Here()).failures == 0, "once is not enough"
 
 
-@pytest.mark.slow
 def test_sweep_with_the_determinism_check_reports_the_same_violations_as_without() -> None:
     job = a_job(mutant=COMMIT_BUG)
     once = sweep(job, 0, SEEDS, Here())
@@ -64,7 +61,6 @@ def test_sweep_with_the_determinism_check_reports_the_same_violations_as_without
     assert facts(twice) == facts(sweep(first, 0, SEEDS, Here()))
 
 
-@pytest.mark.slow
 def test_a_digest_mismatch_is_added_to_a_chunks_failures() -> None:
     job = a_job(mutant=COMMIT_BUG, digests=True)
     chunk = run_chunk(job, 0, MORE_SEEDS)
@@ -91,7 +87,6 @@ class Broken(Here):
         return future
 
 
-@pytest.mark.slow
 def test_future_of_a_chunk_run_on_two_executors_cancels_both_and_propagates_errors() -> None:
     pair: Future[Chunk] = Twice(Waiting(), Waiting()).submit(run_chunk, a_job(), 0, 1)
     assert pair.cancel()
@@ -106,7 +101,6 @@ def test_sweep_with_the_determinism_check_uses_a_separate_journal() -> None:
     assert job_digest(job) != job_digest(replace(job, digests=True))
 
 
-@pytest.mark.slow
 def test_explore_twice_passes_correct_code_with_an_unchanged_digest(
     chainsim: Chainsim, tmp_path: Any
 ) -> None:

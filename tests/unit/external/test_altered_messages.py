@@ -49,7 +49,6 @@ def votes(packets: list[Packet], sender: str, kind: str, to: str) -> list[list[A
     return [json.loads(it.data)["signed"][0] for it in chosen]
 
 
-@pytest.mark.slow
 def test_configured_change_alters_one_field_of_one_packet_type_for_chosen_receivers(
     tmp_path: Path,
 ) -> None:
@@ -61,7 +60,6 @@ def test_configured_change_alters_one_field_of_one_packet_type_for_chosen_receiv
     assert votes(packets, "n4", "precommit", "n2") == votes(packets, "n4", "precommit", "n3")
 
 
-@pytest.mark.slow
 def test_leader_that_alters_its_proposal_also_votes_for_it(tmp_path: Path) -> None:
     fields = 'node = "n1"\ntypes = ["packet:propose"]\nchanges = ["value=another"]'
     _, packets = run(example(tmp_path), fields)
@@ -71,7 +69,6 @@ def test_leader_that_alters_its_proposal_also_votes_for_it(tmp_path: Path) -> No
     assert proposed[0] == proposed[1] == voted[1]
 
 
-@pytest.mark.slow
 def test_random_changes_never_forge_the_vote_of_another_validator(tmp_path: Path) -> None:
     protocol, falsified = example(tmp_path), 0
     for seed in range(4):
@@ -84,7 +81,6 @@ def test_random_changes_never_forge_the_vote_of_another_validator(tmp_path: Path
     assert falsified > 4
 
 
-@pytest.mark.slow
 def test_random_changes_propose_a_valid_token_that_no_node_was_given(
     tmp_path: Path, monkeypatch
 ) -> None:
@@ -106,13 +102,11 @@ def test_random_changes_propose_a_valid_token_that_no_node_was_given(
     assert any(map(proposes_rival, range(12)))
 
 
-@pytest.mark.slow
 def test_a_protocol_that_sees_only_tokens_is_not_blamed_for_a_fast_clock(tmp_path: Path) -> None:
     fault = 'faults=[{kind="skew",node="n1",by="1m",at="0s",for="1s"}]'
     assert not run_scenario(load_text(SCENARIO, overrides=[example(tmp_path), fault])).found
 
 
-@pytest.mark.slow
 def test_attacker_can_only_replay_packets_if_the_protocol_declares_no_mutable_fields(
     tmp_path: Path,
 ) -> None:
@@ -125,7 +119,6 @@ def test_attacker_can_only_replay_packets_if_the_protocol_declares_no_mutable_fi
     assert set(heard) == set(true)
 
 
-@pytest.mark.slow
 def test_echo_attack_repeats_each_vote_of_a_peer_under_the_attackers_name(tmp_path: Path) -> None:
     fields = 'node = "n4"\nreceivers = ["n2"]\ntypes = ["packet:precommit"]\nchanges = ["echo"]'
     _, packets = run(example(tmp_path), fields)
@@ -134,7 +127,6 @@ def test_echo_attack_repeats_each_vote_of_a_peer_under_the_attackers_name(tmp_pa
     assert votes(packets, "n4", "precommit", "n2").count(last) == 1 + 3
 
 
-@pytest.mark.slow
 def test_far_round_attack_affects_only_a_protocol_that_lets_one_signer_skip_rounds(
     tmp_path: Path,
 ) -> None:
@@ -146,7 +138,6 @@ def test_far_round_attack_affects_only_a_protocol_that_lets_one_signer_skip_roun
         assert any(it.sender == "n2" and it.view > 900 for it in packets) == jumps
 
 
-@pytest.mark.slow
 def test_declaring_a_mutable_field_that_the_packet_lacks_is_reported_as_misuse(
     tmp_path: Path,
 ) -> None:
@@ -159,7 +150,6 @@ def with_range(low: int, high: int) -> tuple[str, str]:
     return '"links": "datagram"', f'"links": "datagram", "ranges": {{"round": [{low}, {high}]}}'
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("change", "undeclared", "declared"),
     [("min", -1, -7), ("max", 2**31 - 1, 99), ("previous", 0, -1), ("far", 1003, 99)],
@@ -197,14 +187,12 @@ def test_unknown_change_is_refused_with_the_nearest_one(tmp_path: Path) -> None:
         run(example(tmp_path), 'node = "n4"\nchanges = ["round=nxt"]')
 
 
-@pytest.mark.slow
 def test_byzzfuzz_alters_messages_of_an_external_protocol(tmp_path: Path) -> None:
     base = load("explore-protocol", overrides=[example(tmp_path)])
     faults = [it for n in range(10) for it in drawn(base, "byzzfuzz", model_of(base), n).faults]
     assert {"alter-messages", "stage"} <= {getattr(it, "behaviour", it.kind) for it in faults}
 
 
-@pytest.mark.slow
 def test_false_certificate_breaks_a_claim_and_is_marked_where_it_arrives(tmp_path: Path) -> None:
     counts_copies = ("{})[it.signer] = it", "{})[it.signer + '+' * n] = it")
     numbered = (

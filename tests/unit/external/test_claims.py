@@ -32,14 +32,12 @@ def run(tmp_path: Path) -> Iterator[Run]:
     commands.revoke()
 
 
-@pytest.mark.slow
 def test_claim_made_before_its_write_is_synced_is_violated_after_a_crash(run: Run) -> None:
     [found] = run("timer").found
     assert (found.check, found.category) == ("claims", "promised")
     assert 'node v0: claimed "promised" = 0, but at 0.1 s v0 claimed 1.' in found.detail
 
 
-@pytest.mark.slow
 def test_claim_made_after_its_write_is_synced_passes_and_does_not_change_the_digest(
     run: Run,
 ) -> None:
@@ -48,7 +46,6 @@ def test_claim_made_after_its_write_is_synced_passes_and_does_not_change_the_dig
     assert with_claims.digest == without.digest
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("extra", "remedy"),
     [

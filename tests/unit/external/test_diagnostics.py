@@ -43,7 +43,6 @@ def _in_empty_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterato
     commands.revoke()
 
 
-@pytest.mark.slow
 def test_deciding_only_no_ops_is_neither_a_deadlock_nor_a_leader_change() -> None:
     result = build(scenario("no-ops"), Recorder()).run()
     finding = next(it for it in result.checks if it.name == "liveness").findings[0]
@@ -54,7 +53,6 @@ def test_deciding_only_no_ops_is_neither_a_deadlock_nor_a_leader_change() -> Non
     assert last.from_us <= 300_000
 
 
-@pytest.mark.slow
 def test_overdue_request_finding_says_when_the_wait_began_and_that_recovery_was_due() -> None:
     crash = 'faults = [{ kind = "crash", node = "a", at = "1s" }]'
     result = build(scenario(more=crash), Recorder()).run()
@@ -64,7 +62,6 @@ def test_overdue_request_finding_says_when_the_wait_began_and_that_recovery_was_
     assert "a was down. A stable quorum had time to recover" in finding.what
 
 
-@pytest.mark.slow
 def test_latency_of_an_external_protocol_includes_two_fsyncs() -> None:
     sparse = 'workload=[{kind="transfers",rate="2/s",start="1s",stop="9s"}]'
     overrides = [setting(command()), sparse, 'disk.fsync="50ms"']
@@ -75,7 +72,6 @@ def test_latency_of_an_external_protocol_includes_two_fsyncs() -> None:
     assert trips_us + 100_000 <= min(latencies) < 150_000 < max(latencies) <= trips_us + 205_000
 
 
-@pytest.mark.slow
 def test_trace_and_report_show_the_data_of_packets() -> None:
     Path("s.toml").write_text(SCENARIO)
     assert cli("run", "s.toml", "--exec", command(), "--trace", "messages") == 0
@@ -88,7 +84,6 @@ def test_trace_and_report_show_the_data_of_packets() -> None:
     assert any("token" in it for it in data)
 
 
-@pytest.mark.slow
 def test_dashboard_detail_lists_received_packets() -> None:
     simulation = build(scenario(), Recorder())
     simulation.world.run(50_000)
@@ -101,13 +96,11 @@ def test_long_packet_is_shown_as_bounded_text() -> None:
     assert shown(packet)["data"] == '"' + "é" * (MAX_SHOWN - 1) + "…"
 
 
-@pytest.mark.slow
 def test_default_sizes_for_crash_faults_are_often_even() -> None:
     sizes = model_of(load("explore-base", [setting(command())])).sizes
     assert 1 / 3 <= sum(n % 2 == 0 for n in sizes) / len(sizes) <= 2 / 3
 
 
-@pytest.mark.slow
 def test_failure_is_saved_in_the_grace_after_the_time_limit(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -125,7 +118,6 @@ def test_failure_is_saved_in_the_grace_after_the_time_limit(
     assert list(Path("runs").glob("piped-*/summary.json"))
 
 
-@pytest.mark.slow
 def test_first_shrinking_step_removes_ineffective_faults_and_steps_after_the_violation() -> None:
     steps: list[shrinker.Step] = []
 
@@ -140,7 +132,6 @@ def test_first_shrinking_step_removes_ineffective_faults_and_steps_after_the_vio
     assert run_scenario(small.described()).digest == small.outcome.digest
 
 
-@pytest.mark.slow
 def test_partly_shrunk_scenario_file_names_its_failure_and_the_command_to_continue(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
@@ -161,7 +152,6 @@ def test_partly_shrunk_scenario_file_names_its_failure_and_the_command_to_contin
     assert "Afewtransfers" not in text
 
 
-@pytest.mark.slow
 def test_cpu_time_of_a_seed_includes_the_child(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(wall_clock, "cpu_ns", lambda: 0)  # chainsim's own time
     base = load_text(SCENARIO, overrides=[setting(command(""))])

@@ -6,8 +6,6 @@ import shlex
 import sys
 from pathlib import Path
 
-import pytest
-
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.external import commands, setting
 from chainsim.trace.records import MessageMoved
@@ -35,7 +33,6 @@ for event in map(json.loads, sys.stdin):
 """
 
 
-@pytest.mark.slow
 def test_packets_keep_their_order_when_a_decision_triggers_a_new_submission(
     tmp_path: Path,
 ) -> None:

@@ -2,8 +2,6 @@
 
 from dataclasses import dataclass
 
-import pytest
-
 import chainsim
 from chainsim.results.story.facts import story_of
 from chainsim.runs.vote_times import timeout_warning
@@ -67,7 +65,6 @@ def scenario(name):
     return load_text(TEXT % f"{__name__}:{name}")
 
 
-@pytest.mark.slow
 def test_the_rounds_of_a_protocol_without_leaders_are_no_elections():
     run = chainsim.run(scenario("Leaderless"))
     last, stall = run.summary.service.periods[-1], run.summary.first_violation.stall
@@ -78,7 +75,6 @@ def test_the_rounds_of_a_protocol_without_leaders_are_no_elections():
     assert "(index 1)" in str(stall.observations)
 
 
-@pytest.mark.slow
 def test_failed_elections_of_a_node_are_counted_but_not_blamed_on_a_guessed_timeout():
     reason = chainsim.run(scenario("LedOnce")).summary.service.periods[-1].reason
     assert (reason.elections > 10, reason.outlasted_us) == (True, 0)

@@ -63,7 +63,6 @@ def test_with_the_mempool_feature_each_request_is_decided_once(tmp_path: Path) -
     assert checks["exactly-once"].detail == "5 requests took effect once; 0 repeats did nothing"
 
 
-@pytest.mark.slow
 def test_stall_finding_suggests_the_mempool_feature_if_it_is_disabled(tmp_path: Path) -> None:
     [liveness] = (it for it in run(tmp_path, "leader").checks if not it.ok)
     stall = liveness.findings[0].stall

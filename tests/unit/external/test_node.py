@@ -42,7 +42,6 @@ def test_a_restart_creates_a_new_node_with_the_stored_values() -> None:
     assert after.voted == before.voted != {}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "changes",
     ["value=another parent=repeated", "colour=another echo", "parent=another votes=mixed"],
@@ -66,7 +65,6 @@ def test_nested_fields_are_forged_but_no_literal_or_length_of_a_tuple() -> None:
     assert (second.block.height, second.step, second.block.parent) == (3, 1, (1, b"p"))
 
 
-@pytest.mark.slow
 def test_a_certificate_of_repeated_votes_is_found() -> None:
     c = cluster(protocol=CountsRepeats)
     c.byzantine("r0", "alter-messages", changes=["votes=own-repeated"])
@@ -83,7 +81,7 @@ def test_a_certificate_of_repeated_votes_is_found() -> None:
         ("Loops", "hang", r"(?s)used 0.5 s of CPU time.*in cast"),
         ("SharesState", "misuse", "changed SharesState.everyone, which all nodes share"),
         ("Unseeded", "nondeterminism", "use self.random"),
-        pytest.param("OrdersBySet", "nondeterminism", "use sorted", marks=pytest.mark.slow),
+        ("OrdersBySet", "nondeterminism", "use sorted"),
     ],
 )
 def test_a_faulty_handler_is_reported(
@@ -106,7 +104,6 @@ def test_a_run_leaves_the_callers_cpu_timer_running() -> None:
     assert left_s > 900
 
 
-@pytest.mark.slow
 def test_a_long_stop_in_the_debugger_is_no_endless_handler_and_happens_once(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -45,7 +45,6 @@ def stating(invariant: Callable[[Any], object], monkeypatch: pytest.MonkeyPatch)
     return cluster(protocol=StartsOnce)
 
 
-@pytest.mark.slow
 def test_a_violation_is_reported_once_with_the_authors_message() -> None:
     c = cluster(protocol=StartsOnce)
     c.run_for("1s")
@@ -56,7 +55,6 @@ def test_a_violation_is_reported_once_with_the_authors_message() -> None:
         c.check("invariant")
 
 
-@pytest.mark.slow
 def test_a_class_without_an_invariant_does_not_list_the_check() -> None:
     c = cluster(protocol=Counting)
     c.run_for("1s")
@@ -79,7 +77,6 @@ def bare_assertion(_nodes: object) -> None:
     raise AssertionError
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("invariant", "message"),
     [(lambda nodes: len(nodes) < 4, "returned False"), (bare_assertion, "raise AssertionError")],
@@ -93,7 +90,6 @@ def test_a_violation_needs_no_message(
         c.check()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("invariant", "message"),
     [
@@ -117,7 +113,6 @@ def test_an_invariant_that_is_an_instance_method_is_refused(method: object) -> N
         greeting_of(type("Wrong", (Counting,), {"invariant": method}))
 
 
-@pytest.mark.slow
 def test_a_sweep_finds_shrinks_and_replays_a_violation(chainsim: Chainsim) -> None:
     Path("idle.toml").write_text(
         'name = "idle"\nduration = "3s"\nvalidators = 4\nexpect.liveness = "ignore"\n'

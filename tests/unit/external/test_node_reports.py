@@ -51,7 +51,6 @@ def failure(protocol: type[Node]) -> str:
     return " ".join(str(raised.value).split())
 
 
-@pytest.mark.slow
 def test_stall_states_a_view_only_if_the_protocol_reported_it() -> None:
     text = failure(Stalls)
     assert "at height 0" in text
@@ -59,7 +58,6 @@ def test_stall_states_a_view_only_if_the_protocol_reported_it() -> None:
     assert "at height 0 in view 12" in failure(Led)
 
 
-@pytest.mark.slow
 def test_fork_states_no_unreported_term() -> None:
     c = cluster(n=4, protocol=Forks)
     c.submit("a")

@@ -33,7 +33,6 @@ def forks(result: RunResult) -> list[str]:
     ]
 
 
-@pytest.mark.slow
 def test_naming_packet_kinds_splits_the_message_counts_and_keeps_the_digest() -> None:
     plain, named = run(""), run("", "kinds")
     sent = named.messages.sent
@@ -42,7 +41,6 @@ def test_naming_packet_kinds_splits_the_message_counts_and_keeps_the_digest() ->
     assert named.digest == plain.digest
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("kind", "shown"), [("order", "order"), ("request", "packet:request")])
 def test_fault_with_a_packet_kind_drops_only_packets_of_that_kind(kind: str, shown: str) -> None:
     fault = f'kind = "mangle", type = "packet:{kind}", drop = true, at = "0s", for = "1s"'
@@ -59,7 +57,6 @@ def test_no_op_decisions_with_different_digests_are_reported_as_a_fork() -> None
     assert all(r"a no-op with digest odd\x1b" in it and "with digest even" in it for it in found)
 
 
-@pytest.mark.slow
 def test_fork_finding_names_the_index_the_tokens_and_the_nodes() -> None:
     token = "token [0-9a-f]{16}"
     pattern = (

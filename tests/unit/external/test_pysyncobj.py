@@ -75,7 +75,7 @@ def test_folder_without_the_library_is_refused_with_the_remedy(tmp_path: Path) -
     assert f"pip install --target {tmp_path}" in ended.stderr
 
 
-@pytest.mark.slow
+@pytest.mark.needs_installed("PySyncObj")
 @pytest.mark.parametrize(
     ("name", "release", "options", "violated"),
     [

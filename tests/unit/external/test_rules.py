@@ -216,7 +216,6 @@ def test_a_run_forgets_large_messages_after_their_delivery(monkeypatch):
     assert kept.steps[0][0] > 300_000
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("effect", "text"),
     [

@@ -39,7 +39,6 @@ def checks(outcome: Outcome) -> set[str]:
     return {found.check for found in outcome.found}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("bug", ["", "twice", "drop", "snapshot"])
 def test_repeated_lost_and_snapshotted_tokens_pass_all_checks(bug: str) -> None:
     outcome = run_scenario(scenario(bug, RESTART))
@@ -47,12 +46,10 @@ def test_repeated_lost_and_snapshotted_tokens_pass_all_checks(bug: str) -> None:
     assert outcome.height >= 5
 
 
-@pytest.mark.slow
 def test_restart_after_missing_sync_violates_agreement() -> None:
     assert "agreement" in checks(run_scenario(scenario("no-sync", RESTART)))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("is_torn", [False, True])
 def test_crash_keeps_a_prefix_of_unsynced_writes_only_if_the_disk_tears(
     is_torn: bool, monkeypatch: pytest.MonkeyPatch
@@ -78,31 +75,26 @@ def test_crash_keeps_a_prefix_of_unsynced_writes_only_if_the_disk_tears(
     assert bool(kept) == is_torn
 
 
-@pytest.mark.slow
 def test_lost_leader_that_is_never_replaced_violates_liveness() -> None:
     crash = 'faults = [{ kind = "crash", node = "primary", at = "300ms" }]'
     assert checks(run_scenario(scenario(more=crash))) == {"liveness"}
 
 
-@pytest.mark.slow
 def test_token_that_was_never_submitted_violates_validity() -> None:
     assert checks(run_scenario(scenario("invent"))) == {"validity"}
 
 
-@pytest.mark.slow
 def test_twins_of_the_sequencer_violate_agreement() -> None:
     groups = 'groups = [["b"], ["c", "d"]]'
     twins = f'faults = [{{ kind = "byzantine", node = "a", behaviour = "twins", {groups} }}]'
     assert "agreement" in checks(run_scenario(scenario("byzantine", twins)))
 
 
-@pytest.mark.slow
 def test_run_in_a_reused_child_has_the_same_digest() -> None:
     loaded = scenario(more=RESTART)
     assert run_scenario(loaded).digest == run_scenario(loaded).digest != ""
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("bug", "kind", "text"),
     [
@@ -143,7 +135,6 @@ def test_timers_that_stop_virtual_time_are_a_livelock(monkeypatch: pytest.Monkey
     assert run_scenario(scenario("spin")).worst.category == "livelock"
 
 
-@pytest.mark.slow
 def test_child_and_grandchild_end_when_chainsim_is_killed(tmp_path: Path) -> None:
     os.mkfifo(tmp_path / "fifo")
     fifo = os.open(tmp_path / "fifo", os.O_RDONLY | os.O_NONBLOCK)
@@ -158,7 +149,6 @@ def test_child_and_grandchild_end_when_chainsim_is_killed(tmp_path: Path) -> Non
     os.close(fifo)
 
 
-@pytest.mark.slow
 def test_stored_run_starts_its_external_command_only_if_exec_is_given(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -181,21 +171,18 @@ def test_stored_run_starts_its_external_command_only_if_exec_is_given(
     assert cli("replay", "@last", "--verify", "--exec", command()) == 0
 
 
-@pytest.mark.slow
 def test_test_cluster_runs_an_external_protocol() -> None:
     network = cluster(protocol=f"exec:{command()}", scenario=SCENARIO)
     network.run_for("3s")
     assert network.check("agreement", "validity").height >= 5
 
 
-@pytest.mark.slow
 def test_worker_may_start_the_command_that_its_parent_allows() -> None:
     loaded = scenario()
     with Workers(1) as workers:
         assert workers.submit(run_scenario, loaded).result().digest == run_scenario(loaded).digest
 
 
-@pytest.mark.slow
 def test_digest_on_ordered_links_depends_on_neither_trace_level_nor_dashboard(
     tmp_path: Path,
 ) -> None:
@@ -213,7 +200,6 @@ def test_digest_on_ordered_links_depends_on_neither_trace_level_nor_dashboard(
     assert digests == {finish(app.run).digest}
 
 
-@pytest.mark.slow
 def test_dashboard_shows_the_elected_leader_and_no_votes() -> None:
     app = App(live(scenario()), 1_000)
     until(app.run, 1_000_000)
@@ -222,7 +208,6 @@ def test_dashboard_shows_the_elected_leader_and_no_votes() -> None:
     assert "this protocol shows no votes" in frame
 
 
-@pytest.mark.slow
 def test_schedules_of_a_crash_tolerant_command_have_no_byzantine_or_mangle_faults() -> None:
     @settings(max_examples=20, deadline=None, database=None)
     @given(st.data())

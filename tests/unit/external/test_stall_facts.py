@@ -131,7 +131,6 @@ def printed(summary: RunSummary) -> str:
     return " ".join(output.getvalue().split())
 
 
-@pytest.mark.slow
 def test_a_single_stalled_node_is_named_with_its_last_message_and_lost_timer(run: Run) -> None:
     summary = run("no-timer")
     facts = facts_of(summary)
@@ -144,7 +143,6 @@ def test_a_single_stalled_node_is_named_with_its_last_message_and_lost_timer(run
     assert "at v1, v2 it keeps firing (100 ms, not growing); at v3 it was not set again" in text
 
 
-@pytest.mark.slow
 def test_a_stopped_chain_shows_unanswered_messages_timers_and_split_votes(run: Run) -> None:
     facts = facts_of(run("deaf", 'faults=[{kind="torn-write", node="v1", at="1s"}]'))
     assert [(fault.kind, fault.from_us) for fault in facts.faults] == [("torn-write", 10**6)]
@@ -157,14 +155,12 @@ def test_a_stopped_chain_shows_unanswered_messages_timers_and_split_votes(run: R
     assert facts.conflicts == (Conflict("vote/2", (("true", ("v1",)), ("false", ("v2", "v3")))),)
 
 
-@pytest.mark.slow
 def test_a_last_message_that_was_dropped_is_reported_as_such(run: Run) -> None:
     drop = 'faults=[{kind="mangle", from="v0", drop=true, at="250ms", for="200ms"}]'
     [log] = facts_of(run("deaf", drop)).stopped
     assert [len(last.missed) for last in log.last] == [1]
 
 
-@pytest.mark.slow
 def test_a_starved_request_is_traced_while_others_are_decided(run: Run) -> None:
     text = printed(run("starve"))
     assert "The request was submitted to v0, v1, v2, v3, and appeared in no message." in text
@@ -175,7 +171,6 @@ def test_a_fault_that_removes_the_quorum_is_named_as_the_cause(run: Run) -> None
     assert (stall.cause, stall.setting, stall.facts) == ("validators-down", "faults[0]", None)
 
 
-@pytest.mark.slow
 def test_a_sweep_prints_the_facts_of_its_first_stall(tmp_path: Path) -> None:
     (tmp_path / "child.py").write_text(CHILD, "utf-8")
     (tmp_path / "facts.toml").write_text(SCENARIO, "utf-8")
@@ -191,7 +186,6 @@ def test_a_sweep_prints_the_facts_of_its_first_stall(tmp_path: Path) -> None:
     assert b"waited" not in done.stderr
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("until_ms", "category"), [(700, "deadlock"), (60_000, "livelock")])
 def test_only_terms_that_still_change_are_a_livelock(
     run: Run, until_ms: int, category: str
@@ -203,7 +197,6 @@ def test_only_terms_that_still_change_are_a_livelock(
         assert (last.state, last.reason.kind, last.from_us) == ("stalled", "unexplained", 10**6)
 
 
-@pytest.mark.slow
 def test_every_lost_message_is_listed_and_nobody_is_said_to_catch_up(run: Run) -> None:
     text = printed(run("idle:0", SPLIT % "0s", child=IDLE_CHILD))
     assert all(f"that of v{n} never reached v{(n + 1) % 4}" in text for n in range(4))
@@ -212,13 +205,11 @@ def test_every_lost_message_is_listed_and_nobody_is_said_to_catch_up(run: Run) -
     assert text.count("suspect") == 2  # in the table of checks, and as the first violation
 
 
-@pytest.mark.slow
 def test_timers_that_were_last_set_at_different_times_are_not_merged(run: Run) -> None:
     text = printed(run("idle:0", child=IDLE_CHILD))
     assert "v2 it was last set at 0 s, and has fired; at v3 it was last set at 260 ms" in text
 
 
-@pytest.mark.slow
 def test_a_chain_of_empty_blocks_is_not_said_to_stand_or_to_serve_others(run: Run) -> None:
     summary = run("empty:0", "faults=[]", child=IDLE_CHILD)
     assert "other requests had been decided until 70" in stall_of(summary).activity
@@ -227,7 +218,6 @@ def test_a_chain_of_empty_blocks_is_not_said_to_stand_or_to_serve_others(run: Ru
     assert "No response" not in printed(summary)
 
 
-@pytest.mark.slow
 def test_byzantine_acts_are_listed_by_kind_with_their_receivers(run: Run) -> None:
     fault = 'faults=[{kind="byzantine", behaviour="alter-messages", node="v3", until="2s"}]'
     summary = run("idle:0", fault, child=IDLE_CHILD)
@@ -236,7 +226,6 @@ def test_byzantine_acts_are_listed_by_kind_with_their_receivers(run: Run) -> Non
     assert "none. A fault at another time makes v3 count as Byzantine." in printed(summary)
 
 
-@pytest.mark.slow
 def test_the_facts_say_when_early_steps_were_not_kept(
     run: Run, monkeypatch: pytest.MonkeyPatch
 ) -> None:

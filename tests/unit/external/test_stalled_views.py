@@ -41,7 +41,6 @@ def test_leader_repeats_its_proposal_until_it_is_replaced(protocol):
     assert sum(message == proposal for _, message in sent) < 8
 
 
-@pytest.mark.slow
 @commands.temporary_permissions()
 def test_stall_is_endless_only_if_each_copy_restarts_the_time_out(tmp_path):
     assert not stalled(example(tmp_path), "chance=1.0")[0].found

@@ -39,7 +39,6 @@ def liveness(bug: str, more: str) -> tuple[CheckResult, int]:
     return raft.check(result, "liveness"), nodes["a"].executed - nodes["d"].executed
 
 
-@pytest.mark.slow
 def test_catching_up_is_reported_as_not_judged_if_the_cluster_is_idle() -> None:
     verdict, lag = liveness("no-poll", ISOLATED)
     statement = f"catching up is not judged for d ({lag} blocks behind): no block was decided"
@@ -48,14 +47,12 @@ def test_catching_up_is_reported_as_not_judged_if_the_cluster_is_idle() -> None:
     assert any(statement in note for note in verdict.notes)
 
 
-@pytest.mark.slow
 def test_liveness_is_fully_judged_if_the_isolated_follower_catches_up() -> None:
     verdict, lag = liveness("", ISOLATED)
     assert (verdict.ok, verdict.judged, lag) == (True, True, 0)
     assert "not judged" not in " ".join((verdict.detail, *verdict.notes))
 
 
-@pytest.mark.slow
 def test_sweep_does_not_mention_pbft(capsys: pytest.CaptureFixture[str]) -> None:
     cli(
         "explore", "explore-base", "--exec", command(), "--seeds", "1", "--jobs", "1", "--no-shrink"
@@ -97,7 +94,6 @@ def test_report_timeline_ends_with_each_validator_in_its_final_term() -> None:
     assert [timeline.history.views[it][-1][1] for it in names] == [nodes[it].view for it in names]
 
 
-@pytest.mark.slow
 def test_report_under_the_crash_model_makes_no_claim_of_pbft() -> None:
     Path("s.toml").write_text(SCENARIO)
     assert cli("run", "s.toml", "--exec", command()) == 0

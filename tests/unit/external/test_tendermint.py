@@ -35,7 +35,6 @@ def sweep(strategy: str, seeds: int) -> Iterator[Outcome]:
     return (run_scenario(drawn(base, strategy, model_of(base), seed)) for seed in range(seeds))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("strategy", ["twins", "swarm"])
 def test_sweep_of_correct_tendermint_finds_nothing(strategy: str) -> None:
     outcomes = list(sweep(strategy, sized(2, 4)))
@@ -43,7 +42,6 @@ def test_sweep_of_correct_tendermint_finds_nothing(strategy: str) -> None:
     assert any(it.height for it in outcomes)
 
 
-@pytest.mark.slow
 def test_restarted_first_leader_that_announces_its_term_again_causes_no_view_change() -> None:
     restart = 'faults=[{ kind = "restart", node = "v0", at = "1s", downtime = "10ms" }]'
     result = build(load("explore-twins", overrides=[setting(command()), restart])).run()
@@ -72,7 +70,6 @@ TRANSFER = (
 )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("expected", ["", ', expect_code = "OK"'])
 def test_request_that_is_decided_twice_has_one_result(expected: str) -> None:
     text = DECIDED_TWICE.format(transfer=TRANSFER, expected=expected)

@@ -72,7 +72,6 @@ def timeline(capsys: pytest.CaptureFixture[str], folder: str, *options: str) -> 
     return capsys.readouterr().out
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("width", [80, 200])
 def test_saved_fork_timeline_shows_the_forked_index_and_sanitised_stderr_without_exec(
     fork: str, width: int, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
@@ -89,7 +88,6 @@ def test_saved_fork_timeline_shows_the_forked_index_and_sanitised_stderr_without
     assert "index=1 " not in flat
 
 
-@pytest.mark.slow
 def test_filters_select_node_index_and_period(
     fork: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -104,7 +102,6 @@ def test_filters_select_node_index_and_period(
     assert 'unknown validator "e"; choose from a, b, c, d' in capsys.readouterr().err
 
 
-@pytest.mark.slow
 def test_idle_polls_are_folded(capsys: pytest.CaptureFixture[str]) -> None:
     late = 'workload=[{kind="transfers",rate="10/s",start="2s",stop="2100ms"}]'
     folder = record(scenario("invent", overrides=(late,)))
@@ -119,7 +116,6 @@ def test_damaged_timeline_is_refused(fork: str, capsys: pytest.CaptureFixture[st
     assert "is unreadable" in capsys.readouterr().err
 
 
-@pytest.mark.slow
 def test_timeline_over_its_limit_keeps_the_violation_and_says_that_it_is_cut(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -141,7 +137,6 @@ def test_timeline_of_a_crashed_external_process_ends_with_its_last_event(
     )
 
 
-@pytest.mark.slow
 def test_twins_have_a_lane_each_in_timeline_and_report(capsys: pytest.CaptureFixture[str]) -> None:
     loaded = scenario("byzantine", overrides=(SHORT, TWINS, 'duration="1s"'))
     folder = record(loaded)
@@ -174,7 +169,6 @@ def test_timeline_shows_both_the_original_and_the_altered_version_of_a_message(
     assert [it.event.text for it in steps if it.event.peer == "b"] == ['{"wanted":9}']
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["raft", "pbft"])
 def test_timeline_of_a_built_in_protocol_links_each_received_message_to_its_send(
     protocol: str, capsys: pytest.CaptureFixture[str]
@@ -191,14 +185,12 @@ def test_timeline_of_a_built_in_protocol_links_each_received_message_to_its_send
         assert 5_000 <= step.at_us - cause.at_us < 50_000
 
 
-@pytest.mark.slow
 def test_notes_added_by_the_protocol_appear_in_the_timeline_without_breaking_the_replay(
     fork: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert "note: submitted" in timeline(capsys, fork, "--exec", command("skip", "note"))
 
 
-@pytest.mark.slow
 def test_run_of_a_release_whose_digest_included_notes_still_verifies() -> None:
     loaded = replace(scenario("", "note"), skip_idle=False)
 
@@ -212,7 +204,6 @@ def test_run_of_a_release_whose_digest_included_notes_still_verifies() -> None:
     assert cli("replay", old.run_dir, "--verify", "--exec", command("", "note")) == 0
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("noise", "warning"),
     [("random-note", "notes are not deterministic"), ("random-effect", "is not deterministic")],
@@ -227,7 +218,6 @@ def test_nondeterminism_is_reported_beside_a_violation(noise: str, warning: str)
     assert warning in found.detail
 
 
-@pytest.mark.slow
 def test_nondeterministic_debug_notes_do_not_fail_the_run() -> None:
     assert run_scenario(scenario("", "random-note")).found == ()
 

@@ -79,12 +79,10 @@ def test_idle_time_before_a_byzantine_protocols_next_turn_is_no_time_out(run):
     assert states(run("validators=4", turn_us=500_000, model="byzantine")) == set()
 
 
-@pytest.mark.slow
 def test_leaders_that_rotate_without_deciding_are_a_stall(run):
     assert states(run(turn_us=100_000, last=1)) == {"stalled"}
 
 
-@pytest.mark.slow
 def test_a_stopped_chain_is_not_blamed_on_its_last_full_blocks(run):
     summary = run("workload[0].rate=200/s", "workload[0].stop=440ms", last=2)
     [liveness] = [it for it in summary.checks if it.name == "liveness"]

@@ -40,7 +40,6 @@ def folder(tmp_path: Path) -> Path:
     return tmp_path
 
 
-@pytest.mark.slow
 def test_replay_diverges_if_a_replica_depends_on_the_hash_seed(folder: Path) -> None:
     assert digest(folder, "1", FLAKY) != digest(folder, "2", FLAKY)
     again = chainsim(folder, "3", "replay", "@last", "--verify")

@@ -43,7 +43,6 @@ def a_fork() -> int:
     return next(seed for seed in range(40) if forks.judged(seed).forked)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("wrong", ["innocents", "escaped", "refused"])
 def test_wrong_forensics_result_fails_the_forensics_goal(
     wrong: str, monkeypatch: pytest.MonkeyPatch
@@ -181,7 +180,6 @@ def test_exhaustive_measurement_searches_one_and_two_views_of_four_validators(
     assert all("depth" not in result for result in found.values())
 
 
-@pytest.mark.slow
 def test_exhaustive_search_of_view_0_with_one_equivocator_finds_no_violation() -> None:
     found = measure.exhaustive("view 0, one equivocator", "60s")
     assert (found["complete"], found["violations"]) == (True, 0)

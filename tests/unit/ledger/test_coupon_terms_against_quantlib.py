@@ -140,7 +140,6 @@ def check_quote(series: Series, reference: Reference, index: int, stream: Stream
         assert abs(bonds.yield_of(series, day, ours, skipped) - yield_pct) < Decimal("1e-30")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seeds", [range(sized(80, 1_000))], ids=str)
 def test_random_bonds_have_the_dates_coupons_and_prices_of_quantlib(seeds: range) -> None:
     for seed in seeds:

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
-
 from nodes.ledger.state import State
 from nodes.ledger.transactions import body_of
 from tests.unit.ledger.coupon_steps import declare, funded, on
@@ -56,7 +54,6 @@ def test_state_rebuilt_from_entries_executes_identically() -> None:
     assert [receipt.code for receipt in outcomes[0][0].receipts] == ["OK"] * 3
 
 
-@pytest.mark.slow
 def test_removing_any_entry_changes_the_state_root() -> None:
     state = busy().ledger._state
     assert State.of(state.values.items()).root == state.root

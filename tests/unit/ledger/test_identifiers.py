@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import string
 
-import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from stdnum import isin as isin_oracle
@@ -19,13 +18,11 @@ bodies = st.text(ALPHABET, min_size=9, max_size=9)
 digits = st.text(string.digits, min_size=2, max_size=2)
 
 
-@pytest.mark.slow
 @given(stems, digits)
 def test_lei_validation_agrees_with_stdnum(stem: str, check: str) -> None:
     assert valid_lei(stem + check) == lei_oracle.is_valid(stem + check)
 
 
-@pytest.mark.slow
 @given(stems)
 def test_a_lei_with_computed_digits_is_valid(stem: str) -> None:
     number = int("".join(str(int(c, 36)) for c in stem + "00"))
@@ -34,13 +31,11 @@ def test_a_lei_with_computed_digits_is_valid(stem: str) -> None:
     assert lei_oracle.is_valid(good)
 
 
-@pytest.mark.slow
 @given(countries, bodies, st.sampled_from(string.digits))
 def test_isin_validation_agrees_with_stdnum(country: str, body: str, check: str) -> None:
     assert valid_isin(country + body + check) == isin_oracle.is_valid(country + body + check)
 
 
-@pytest.mark.slow
 @given(countries, bodies)
 def test_an_isin_with_the_right_digit_is_valid(country: str, body: str) -> None:
     good = country + body + isin_oracle.calc_check_digit(country + body)

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from itertools import product
 
-import pytest
-
 from nodes.ledger.market_records import Lot
 from nodes.ledger.netting import resolve
 from scenarios.rng import Stream
@@ -26,7 +24,6 @@ def feasible_sets(lots: list[Lot], free: dict[tuple[str, str], int]) -> list[set
     return found
 
 
-@pytest.mark.slow
 def test_netting_of_random_queues_settles_the_largest_feasible_set_of_payments() -> None:
     stream, partial = Stream(1, "queues"), 0
     for _ in range(1_000):

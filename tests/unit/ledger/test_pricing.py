@@ -73,7 +73,6 @@ def quantlib_bond(series: Series) -> ql.FixedRateBond:
     return ql.FixedRateBond(0, 100.0, dates, [series.coupon_e4 / 1e6], day_count)
 
 
-@pytest.mark.slow
 @settings(max_examples=EXAMPLES)
 @given(bond_terms(), st.integers(1, 300_000))
 def test_bond_prices_and_yields_match_quantlib(terms: tuple[Series, date], yield_e4: int) -> None:
@@ -172,7 +171,6 @@ def test_a_bond_runs_at_most_fifty_years(years: int, is_valid: bool) -> None:
     assert (term_problems(series) == []) is is_valid
 
 
-@pytest.mark.slow
 @settings(max_examples=EXAMPLES)
 @given(sukuk_terms(), st.integers(1, 300_000))
 def test_sukuk_prices_and_yields_match_quantlib(terms: tuple[Series, date], yield_e4: int) -> None:
@@ -218,7 +216,6 @@ def test_sukuk_prices_and_yields_match_quantlib(terms: tuple[Series, date], yiel
     assert float(back) == pytest.approx(oracle_yield * 100, abs=EXACT)
 
 
-@pytest.mark.slow
 @settings(max_examples=EXAMPLES)
 @given(days, st.integers(1, 52).map(lambda weeks: 7 * weeks), st.data(), st.integers(1, 300_000))
 def test_bill_prices_and_yields_match_quantlib(
@@ -240,7 +237,6 @@ def test_bill_prices_and_yields_match_quantlib(
     assert bills.accrued_e4(series, settlement) == 0
 
 
-@pytest.mark.slow
 @settings(max_examples=EXAMPLES)
 @given(bond_terms(), st.lists(st.integers(0, 20 * 366), max_size=40))
 def test_payment_and_record_dates_match_quantlib(

@@ -197,7 +197,6 @@ def compare(seed: int) -> None:
     check_quote(series, stream)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "seeds",
     [range(100), *sized([], [range(100, 1_000)])],
@@ -208,7 +207,6 @@ def test_random_terms_give_the_cash_flows_and_prices_of_quantlib(seeds: range) -
         compare(seed)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("weekend", [(4, 5), (4,), (4, 6)], ids=str)
 def test_other_weekends_give_the_business_days_and_coupon_dates_of_quantlib(weekend) -> None:
     closed, calendar = ClosedDays(HOLIDAYS, weekend), quantlib_calendar(weekend)
@@ -221,7 +219,6 @@ def test_other_weekends_give_the_business_days_and_coupon_dates_of_quantlib(week
         check_cash_flows(series, closed)
 
 
-@pytest.mark.slow
 def test_bids_at_negative_yields_get_the_prices_of_quantlib_for_200_bills_and_bonds() -> None:
     for seed in range(200):
         stream = Stream(seed, "negative yields")

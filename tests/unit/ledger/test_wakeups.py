@@ -151,7 +151,6 @@ def reinstall(desk: Market) -> None:
         desk.ledger.install(old.height, desk.time_us, *old.trees)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_selective_retries_settle_the_same_items_as_retrying_the_whole_queue(
     monkeypatch: pytest.MonkeyPatch, seed: int
@@ -174,7 +173,6 @@ def could_settle(books: Books) -> list[str]:
     return ready
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_audit_reports_every_queued_item_that_could_have_settled_but_did_not(
     monkeypatch: pytest.MonkeyPatch, seed: int
@@ -233,7 +231,6 @@ def test_unrelated_blocks_and_day_openings_do_not_retry_queued_items(work: Count
     assert (totals[0]["shortfall"], totals[0]["_put_to_sleep"]) == (3, 3)
 
 
-@pytest.mark.slow
 def test_work_per_new_payment_stays_bounded_in_a_gridlocked_queue(
     work: Counter[str],
 ) -> None:
@@ -245,7 +242,6 @@ def test_work_per_new_payment_stays_bounded_in_a_gridlocked_queue(
     assert max(work["drop"], work["_strike"]) < 20 * payments
 
 
-@pytest.mark.slow
 def test_netting_only_the_candidate_payments_equals_netting_the_whole_queue() -> None:
     stream, nettings = Stream(1, "lines"), 0
     for _ in range(40):

@@ -190,7 +190,6 @@ culprits = ["v2"]
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("behaviour", "more"),
     [("conflicting-votes", ""), ("random-mutation", "chance = 0.5")],

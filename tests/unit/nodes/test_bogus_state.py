@@ -44,7 +44,6 @@ def lagging(bench: TransferBench) -> None:
     bench.heal()
 
 
-@pytest.mark.slow
 def test_rule_22_state_transfer_rejects_a_forged_piece_and_uses_honest_sources() -> None:
     bench = TransferBench(limits=Limits(piece_bytes=32))  # many pieces, many forgeries
     make_byzantine(bench, "r1", BogusState)
@@ -57,7 +56,6 @@ def test_rule_22_state_transfer_rejects_a_forged_piece_and_uses_honest_sources()
     assert refused[0].cause.startswith("r1 ")
 
 
-@pytest.mark.slow
 def test_rule_22_forged_pieces_corrupt_the_state_if_hashes_are_not_checked(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -97,7 +95,6 @@ def test_bogus_state_attack_alters_every_non_empty_state_piece() -> None:
             assert (answer.piece == message.piece) == (piece is None)
 
 
-@pytest.mark.slow
 def test_rule_10_forged_checkpoints_neither_stall_replicas_nor_start_a_transfer() -> None:
     bench = TransferBench()
     make_byzantine(bench, "r1", BogusCheckpoint)

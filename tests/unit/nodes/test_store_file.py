@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
 from msgspec.structs import replace
 
 from chainsim.runs.build import build
@@ -16,7 +15,6 @@ def _chain(seed: int) -> list[Block]:
     return list(build(load("quick", ["consensus.signatures=fast"], seed)).run().chain)[:6]
 
 
-@pytest.mark.slow
 def test_rule_11_only_ancestors_of_the_stable_checkpoint_block_are_kept() -> None:
     """A validator that diverged and then installed the quorum's state has blocks of both chains."""
     own, others = _chain(1), _chain(2)

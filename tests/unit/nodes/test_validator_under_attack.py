@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
-
 from consensus.effects import Broadcast, Effect, Send, SetTimer
 from consensus.events import Receive, Submit, TimerFired
 from consensus.messages import (
@@ -59,7 +57,6 @@ def test_request_below_the_window_gets_a_window_passed_reply() -> None:
     assert answers == {1: True, 65: False}
 
 
-@pytest.mark.slow
 def test_table_of_forwarded_requests_stays_bounded() -> None:
     """The client signs two operations per number: the backup gets one, the other is ordered."""
     world = World()

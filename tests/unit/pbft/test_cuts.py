@@ -14,7 +14,6 @@ from tests.cases import sized
 from tests.unit.pbft.cutting_bench import effects_of, hosts, play
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("victim", "n", "step"),
     [("r0", 4, 1), ("r1", 4, 1), ("r1", 7, 19), *sized([], [("r2", 4, 1), ("r2", 7, 23)])],

@@ -30,7 +30,6 @@ def votes_after_the_fault(c: Cluster) -> list[Signed]:
     return [r for r in c.records if isinstance(r, Signed) and r.node == "r1" and r.at_us >= down]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "fault",
     [

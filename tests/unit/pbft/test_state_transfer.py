@@ -49,7 +49,6 @@ def end_leases(bench: TransferBench) -> None:
         bench[name].replica.core.catch_up.leases._held.clear()
 
 
-@pytest.mark.slow
 def test_rule_22_a_laggard_fetches_the_state_instead_of_executing(bench: TransferBench) -> None:
     behind(bench)
     bench.run_for(5 * SECOND)
@@ -74,7 +73,6 @@ def test_rule_22_small_lag_is_closed_with_blocks_instead_of_a_state_transfer(
     assert bench.sent["fetch-state"] == 0
 
 
-@pytest.mark.slow
 def test_rule_22_replica_votes_again_after_a_state_transfer(bench: TransferBench) -> None:
     behind(bench)
     bench.run_for(5 * SECOND)
@@ -84,7 +82,6 @@ def test_rule_22_replica_votes_again_after_a_state_transfer(bench: TransferBench
     assert len(bench["r3"].reached("prepared")) == 10
 
 
-@pytest.mark.slow
 def test_rule_22_state_transfer_includes_the_reply_table(bench: TransferBench) -> None:
     behind(bench)
     bench.run_for(5 * SECOND)
@@ -94,7 +91,6 @@ def test_rule_22_state_transfer_includes_the_reply_table(bench: TransferBench) -
     assert not len(bench["r3"].validator.mempool)
 
 
-@pytest.mark.slow
 def test_rule_22_state_transfer_drops_already_executed_requests_from_the_pool(
     bench: TransferBench,
 ) -> None:
@@ -108,7 +104,6 @@ def test_rule_22_state_transfer_drops_already_executed_requests_from_the_pool(
     assert bench["r3"].validator.mempool.oldest() == {"c0": 1000}
 
 
-@pytest.mark.slow
 def test_rule_22_replica_does_not_vote_during_a_state_transfer(bench: TransferBench) -> None:
     behind(bench)
     host = bench["r3"]
@@ -134,7 +129,6 @@ def test_rule_22_replica_does_not_vote_during_a_state_transfer(bench: TransferBe
     assert host.replica.view == 0
 
 
-@pytest.mark.slow
 def test_rule_22_weak_quorum_starts_a_transfer_but_installing_needs_a_quorum(
     bench: TransferBench,
 ) -> None:
@@ -170,7 +164,6 @@ def test_rule_22_mismatched_checkpoints_start_no_state_transfer(bench: TransferB
     assert not host.replica.core.transferring
 
 
-@pytest.mark.slow
 def test_rule_22_state_pieces_are_fetched_from_all_peers() -> None:
     bench = TransferBench(limits=Limits(piece_bytes=32))
     behind(bench)
@@ -188,7 +181,6 @@ def test_rule_22_state_pieces_are_fetched_from_all_peers() -> None:
     assert min(asked.values()) >= 2
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("path", ["", "header", "state/", "replies/"])
 def test_rule_22_a_wrong_piece_is_refused_and_another_source_asked(
     bench: TransferBench, path: str
@@ -221,7 +213,6 @@ def test_rule_22_a_wrong_piece_is_refused_and_another_source_asked(
     assert byzantine[0] in refused.cause
 
 
-@pytest.mark.slow
 def test_rule_22_wrong_piece_is_blamed_on_its_sender_only_if_validly_signed(
     bench: TransferBench,
 ) -> None:
@@ -241,7 +232,6 @@ def test_rule_22_wrong_piece_is_blamed_on_its_sender_only_if_validly_signed(
     assert list(transfer.sources.refused) == [victim]
 
 
-@pytest.mark.slow
 def test_rule_22_unasked_pieces_are_dropped_unread(bench: TransferBench) -> None:
     behind(bench)
     host = bench["r3"]
@@ -256,7 +246,6 @@ def test_rule_22_unasked_pieces_are_dropped_unread(bench: TransferBench) -> None
     assert not transfer.sources.refused
 
 
-@pytest.mark.slow
 def test_rule_22_state_transfer_completes_despite_a_silent_source(bench: TransferBench) -> None:
     behind(bench)
     bench.rule = lambda source, _to, m: not (isinstance(m, State) and source == "r1")
@@ -264,7 +253,6 @@ def test_rule_22_state_transfer_completes_despite_a_silent_source(bench: Transfe
     assert bench["r3"].roots == bench["r0"].roots
 
 
-@pytest.mark.slow
 def test_rule_22_state_transfer_completes_with_one_responsive_source(bench: TransferBench) -> None:
     behind(bench)
     bench.rule = lambda source, _to, m: not (isinstance(m, State) and source in ("r1", "r2"))
@@ -272,7 +260,6 @@ def test_rule_22_state_transfer_completes_with_one_responsive_source(bench: Tran
     assert bench["r3"].roots == bench["r0"].roots
 
 
-@pytest.mark.slow
 def test_rule_22_transfer_switches_to_a_newer_state_if_peers_pruned_the_target(
     bench: TransferBench,
 ) -> None:
@@ -297,7 +284,6 @@ def test_rule_22_transfer_switches_to_a_newer_state_if_peers_pruned_the_target(
     assert [i.header.height for i in host.installed] == [100]
 
 
-@pytest.mark.slow
 def test_rule_22_transfer_abandons_a_state_that_only_one_slow_source_serves() -> None:
     """r1 alone still has the old state, and sends a piece of it now and then."""
     bench = TransferBench(limits=Limits(piece_bytes=32))
@@ -327,7 +313,6 @@ def test_rule_22_transfer_abandons_a_state_that_only_one_slow_source_serves() ->
     assert [i.header.height for i in host.installed] == [100]
 
 
-@pytest.mark.slow
 def test_rule_22_pieces_in_flight_are_bounded(bench: TransferBench) -> None:
     behind(bench)
     host = bench["r3"]
@@ -384,7 +369,6 @@ def test_rule_22_request_for_a_pruned_state_gets_an_empty_piece(bench: TransferB
     assert answer.piece == b""
 
 
-@pytest.mark.slow
 def test_rule_22_peer_without_the_state_is_not_asked_again() -> None:
     bench = TransferBench(limits=Limits(piece_bytes=32))
     behind(bench)
@@ -406,7 +390,6 @@ def test_rule_22_peer_without_the_state_is_not_asked_again() -> None:
     assert max(asked["r1"], asked["r2"]) <= 2  # what was under way already
 
 
-@pytest.mark.slow
 def test_rule_22_blocks_are_not_sent_to_a_peer_that_needs_a_state_transfer(
     bench: TransferBench,
 ) -> None:
@@ -419,7 +402,6 @@ def test_rule_22_blocks_are_not_sent_to_a_peer_that_needs_a_state_transfer(
     assert "certified-batch" not in kinds
 
 
-@pytest.mark.slow
 def test_rule_23_transferred_state_is_stored_with_its_proof_in_one_record_and_survives_a_crash(
     bench: TransferBench,
 ) -> None:
@@ -437,7 +419,6 @@ def test_rule_23_transferred_state_is_stored_with_its_proof_in_one_record_and_su
     assert host.replica.stable == 80
 
 
-@pytest.mark.slow
 def test_rule_22_installed_state_survives_losing_later_vote_log_writes(
     bench: TransferBench,
 ) -> None:
@@ -452,7 +433,6 @@ def test_rule_22_installed_state_survives_losing_later_vote_log_writes(
     assert host.replica.status() == (0, True, 80, 80)
 
 
-@pytest.mark.slow
 def test_rule_25_replica_that_lost_its_block_file_fetches_the_state_and_keeps_voting(
     bench: TransferBench,
 ) -> None:
@@ -471,7 +451,6 @@ def test_rule_25_replica_that_lost_its_block_file_fetches_the_state_and_keeps_vo
     assert host.height == 84
 
 
-@pytest.mark.slow
 def test_rule_22_replica_a_thousand_blocks_behind_catches_up_without_executing_any() -> None:
     bench = TransferBench(checkpoint_interval=100, window=200, block_max_txs=1)
     bench.crash("r3")
@@ -502,7 +481,6 @@ def test_rule_22_replica_a_thousand_blocks_behind_catches_up_without_executing_a
     assert bench.sent["state"] < 20
 
 
-@pytest.mark.slow
 def test_rule_22_compaction_keeps_the_block_file_bounded_and_bootable(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -536,7 +514,6 @@ def voted_by(bench: TransferBench, name: str) -> list[Message]:
     return voted
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("idle", [True, False])
 def test_rule_11_diverged_replica_installs_the_quorums_state_and_never_votes_again(
     bench: TransferBench, idle: bool

@@ -60,7 +60,6 @@ def views(bench: Bench) -> set[int]:
 # -- forwarding (rules 18 and 21) ------------------------------------------------------
 
 
-@pytest.mark.slow
 def test_rule_21_requests_pending_at_one_backup_are_forwarded_to_the_next_primary() -> None:
     """The client sends each request to one replica; only the crashed primary is replaced."""
     bench = Bench(4)
@@ -193,7 +192,6 @@ def test_rule_20_back_off_is_reset_once_the_pending_requests_execute() -> None:
     assert {len(host.blocks) for host in bench.hosts.values() if host.up} == {height + 1}
 
 
-@pytest.mark.slow
 def test_rule_20_time_outs_keep_doubling_while_one_client_starves() -> None:
     """Even though other clients are served meanwhile."""
     bench = Bench(4, checkpoint_interval=2, window=4)
@@ -212,7 +210,6 @@ def test_rule_20_time_outs_keep_doubling_while_one_client_starves() -> None:
     assert bench["r2"].replica.core.timeouts.doublings >= 3
 
 
-@pytest.mark.slow
 def test_rule_20_time_outs_stay_long_enough_on_a_slow_network() -> None:
     """Every message takes 3 s and a request over 9 s; view changes stop once time-outs adapt."""
     bench = SlowBench(4)

@@ -88,7 +88,6 @@ def play(after: int) -> Cutting:
     return bench
 
 
-@pytest.mark.slow
 def test_rule_23_replica_crashed_at_any_point_of_a_transfer_recovers_consistently() -> None:
     plenty = 1_000_000
     whole = play(plenty)

@@ -471,7 +471,6 @@ def test_rule_33_two_conflicting_view_changes_from_one_validator_are_reported(be
     assert [(r.kind, r.culprit) for r in bench["r3"].reports] == [("conflicting-view-change", "r1")]
 
 
-@pytest.mark.slow
 def test_rule_17_status_masks_work_for_more_than_64_validators() -> None:
     """MessagePack's integers end at 64 bits."""
     bench = Bench(70)

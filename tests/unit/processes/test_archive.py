@@ -99,7 +99,6 @@ def edit(path: Path, old: str, new: str) -> None:
 EVERY_BLOCK = list(range(1, PAYMENTS + 1))
 
 
-@pytest.mark.slow
 def test_export_of_one_killed_validator_is_complete_without_keys_or_traces(root, capsys) -> None:
     shutil.rmtree((path := root / "v1") / "trace")
     for key in path.glob("*.key"):
@@ -109,7 +108,6 @@ def test_export_of_one_killed_validator_is_complete_without_keys_or_traces(root,
     assert paid(path) == PAYMENTS
 
 
-@pytest.mark.slow
 def test_export_names_a_gap_and_still_gives_the_right_balances(root, capsys) -> None:
     shutil.rmtree((path := root / "v1") / "trace")
     data = bytearray((path / ARCHIVE).read_bytes())
@@ -121,7 +119,6 @@ def test_export_names_a_gap_and_still_gives_the_right_balances(root, capsys) -> 
     assert export(path, capsys, "beancount")[0] == 2
 
 
-@pytest.mark.slow
 async def test_a_late_validator_fills_its_archive_despite_a_peer_with_forged_blocks(
     network, autojump_clock, monkeypatch
 ) -> None:
@@ -144,7 +141,6 @@ async def test_a_late_validator_fills_its_archive_despite_a_peer_with_forged_blo
     assert not any(service.outdated for service in network.services.values())
 
 
-@pytest.mark.slow
 async def test_validator_fills_an_archive_gap_that_spans_a_key_rotation(
     network, autojump_clock
 ) -> None:
@@ -167,7 +163,6 @@ async def test_validator_fills_an_archive_gap_that_spans_a_key_rotation(
     assert every_block[-1] in heights(path) != every_block
 
 
-@pytest.mark.slow
 async def test_missing_block_archive_is_rebuilt_from_the_trace_files(
     network, autojump_clock
 ) -> None:
@@ -177,7 +172,6 @@ async def test_missing_block_archive_is_rebuilt_from_the_trace_files(
     assert archived(path) == EVERY_BLOCK
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("owners", "kept", "restarts"),
     [("v*", 0.9, True), ("v*", 0, True), ("*", 0.3, True), ("*", 0.6, False)],
@@ -200,7 +194,6 @@ async def test_collect_after_a_power_cut_gives_the_chain_and_raises_no_false_ala
     assert ("agreement" in judged, "durability" in judged) == (True, False)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("peers_greet", [True, False], ids=["greeting", "certificates"])
 async def test_validator_restored_from_an_old_backup_stops_and_needs_a_new_key(
     network, autojump_clock, played, logged, monkeypatch, peers_greet: bool
@@ -224,7 +217,6 @@ async def test_validator_restored_from_an_old_backup_stops_and_needs_a_new_key(
     assert renew(folder)[1]
 
 
-@pytest.mark.slow
 async def test_differing_settings_are_logged_with_both_values(
     network, autojump_clock, logged
 ) -> None:

@@ -63,7 +63,6 @@ def rewrite(network, name: str, change) -> None:
     journal.close()
 
 
-@pytest.mark.slow
 async def test_collect_passes_after_killed_validators_and_a_timed_out_submit(
     network, autojump_clock
 ) -> None:
@@ -80,7 +79,6 @@ async def test_collect_passes_after_killed_validators_and_a_timed_out_submit(
     assert {(node.up, node.executed) for node in result.end.nodes.values()} == {(True, 5)}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("wait_s", [0.5, 60])
 async def test_collect_fails_liveness_if_a_request_has_no_result(
     network, autojump_clock, wait_s: float
@@ -90,7 +88,6 @@ async def test_collect_fails_liveness_if_a_request_has_no_result(
     assert judged(network.root).exit_code == 4
 
 
-@pytest.mark.slow
 async def test_collect_raises_no_alarm_while_a_payment_is_under_way(
     network, autojump_clock
 ) -> None:
@@ -102,7 +99,6 @@ async def test_collect_raises_no_alarm_while_a_payment_is_under_way(
     assert (result.exit_code, result.measures.transactions.final) == (0, 1)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "by_s"),
     [
@@ -123,7 +119,6 @@ async def test_collect_accepts_skew_within_the_clock_error_and_refuses_more(
         judged(network.root, error_ms=100)
 
 
-@pytest.mark.slow
 async def test_collect_passes_when_a_clock_is_set_back(network, autojump_clock) -> None:
     await network.start()
     network.set_clock("v2", -3600)
@@ -131,7 +126,6 @@ async def test_collect_passes_when_a_clock_is_set_back(network, autojump_clock) 
     assert broken(judged(network.root)) == []
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("kind", "field", "check"),
     [(Executed, "header_hash", "agreement"), (Signed, "digest", "true-votes")],
@@ -151,7 +145,6 @@ async def test_collect_fails_safety_on_an_altered_block_hash_or_vote(
     assert (check in broken(result), result.exit_code) == (True, 3)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("old", "refusal"),
     [
@@ -172,7 +165,6 @@ def test_collect_refuses_outdated_node_folders_only_if_too_few_of_them_contain_a
         assert broken(judged(*paths)) == []
 
 
-@pytest.mark.slow
 def test_collect_names_missing_folders_without_failing_a_check(copies: Path) -> None:
     paths = [copies / "old" / name for name in ("v2", "v3", "dealer-b")]
     found = Collection(paths, 0)
@@ -180,7 +172,6 @@ def test_collect_names_missing_folders_without_failing_a_check(copies: Path) -> 
     assert broken(judged(*paths)) == []
 
 
-@pytest.mark.slow
 def test_trace_file_with_a_torn_tail_is_read_and_a_damaged_one_is_refused(
     copies: Path, tmp_path: Path
 ) -> None:
@@ -197,7 +188,6 @@ def test_trace_file_with_a_torn_tail_is_read_and_a_damaged_one_is_refused(
         judged(*paths)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("pattern", ["trace/*/*", "**/*.[jl]o*"], ids=["journals", "and the count"])
 async def test_collect_treats_a_validator_with_a_deleted_trace_as_absent(
     network, autojump_clock, pattern
@@ -225,7 +215,6 @@ def cut_before(folder: Path, kind: type, journal: int = -1) -> None:
         shorter.flush()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("names", ["v3", "v2 v3", "v0 v1"])
 def test_too_few_validator_traces_leave_availability_unknown(
     copies: Path, tmp_path: Path, names: str
@@ -240,13 +229,11 @@ def test_too_few_validator_traces_leave_availability_unknown(
     assert "✗" not in text
 
 
-@pytest.mark.slow
 def test_traces_of_a_quorum_give_the_same_availability_as_all_traces(copies: Path) -> None:
     result = judged(*(copies / "new" / name for name in ACTORS[1:]))
     assert result.market["availability_ppm"] == judged(copies / "new").market["availability_ppm"]
 
 
-@pytest.mark.slow
 async def test_outdated_copies_of_validator_folders_are_not_reported_as_an_outage(
     network, autojump_clock, tmp_path
 ):
@@ -259,7 +246,6 @@ async def test_outdated_copies_of_validator_folders_are_not_reported_as_an_outag
     assert sum(it.length_us for it in service.outages()) < 100_000
 
 
-@pytest.mark.slow
 async def test_an_outage_that_some_traces_prove_is_reported(network, autojump_clock) -> None:
     await network.start()
     await network.stop("v2", "v3")
@@ -269,7 +255,6 @@ async def test_an_outage_that_some_traces_prove_is_reported(network, autojump_cl
     assert (outage.length_us // 10**6, outage.explanation) == (12, "no quorum: v2, v3 are down")
 
 
-@pytest.mark.slow
 async def test_a_stopped_validator_keeps_its_height_and_only_a_killed_one_is_down(
     network, autojump_clock, tmp_path
 ) -> None:
@@ -282,7 +267,6 @@ async def test_a_stopped_validator_keeps_its_height_and_only_a_killed_one_is_dow
     assert re.search(r"v2 [a-z ]*1 0 ○ stopped v3 [a-z ]*✗ down", text), text
 
 
-@pytest.mark.slow
 async def test_reused_reference_counts_as_a_repeat_or_as_refused_if_the_body_differs(
     network, autojump_clock, tmp_path
 ) -> None:
@@ -302,7 +286,6 @@ async def test_reused_reference_counts_as_a_repeat_or_as_refused_if_the_body_dif
     assert codes == ["OK", "REPEAT", "REPEAT", "E_DUP"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("journal", [0, -1])
 @pytest.mark.parametrize("lost", [Final, Submitted])
 def test_truncated_client_trace_file_causes_no_violation(
@@ -318,7 +301,6 @@ def test_truncated_client_trace_file_causes_no_violation(
     assert "elsewhere" not in text
 
 
-@pytest.mark.slow
 async def test_retransmission_after_a_truncated_trace_is_not_reported_as_clock_skew(
     network, autojump_clock
 ) -> None:

@@ -22,7 +22,6 @@ from consensus.messages import Request
 from tests.unit.processes.network import VALIDATORS
 
 
-@pytest.mark.slow
 async def test_validators_that_are_killed_in_turn_catch_up(network, autojump_clock) -> None:
     await network.start()
     for height, victim in enumerate(("v0", "v1"), 1):
@@ -33,7 +32,6 @@ async def test_validators_that_are_killed_in_turn_catch_up(network, autojump_clo
     assert await network.heights() == [2] * 4
 
 
-@pytest.mark.slow
 async def test_a_client_persists_a_request_before_recording_or_sending_it(
     network, autojump_clock
 ) -> None:
@@ -43,7 +41,6 @@ async def test_a_client_persists_a_request_before_recording_or_sending_it(
     assert kinds.index(Persisted) < kinds.index(Submitted) < kinds.index(Signed)
 
 
-@pytest.mark.slow
 async def test_vote_is_written_to_the_trace_file_before_it_is_sent(
     network, autojump_clock, monkeypatch
 ) -> None:
@@ -75,7 +72,6 @@ async def test_backpressure_blocks_only_the_peer_with_too_many_unhandled_bytes(
             await idle.take("v2", payload)  # other peers aren't blocked
 
 
-@pytest.mark.slow
 async def test_slow_superblock_updates_do_not_delay_a_payment(
     network, autojump_clock, monkeypatch
 ) -> None:
@@ -88,7 +84,6 @@ async def test_slow_superblock_updates_do_not_delay_a_payment(
     assert (await network.pay()).latency_us < 500_000
 
 
-@pytest.mark.slow
 async def test_a_full_disk_silences_a_validator_until_space_is_freed(
     network, autojump_clock, monkeypatch, logged
 ) -> None:
@@ -113,7 +108,6 @@ async def test_a_full_disk_silences_a_validator_until_space_is_freed(
     assert await network.heights() == [1] * 3, "its files are whole"
 
 
-@pytest.mark.slow
 async def test_a_validator_stops_on_a_full_disk_and_boots_again(
     network, autojump_clock, monkeypatch, logged
 ) -> None:
@@ -130,7 +124,6 @@ async def test_a_validator_stops_on_a_full_disk_and_boots_again(
     assert await network.heights() == [1] * 4
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["v0", "v2"], ids=["primary", "backup"])
 async def test_payments_continue_when_a_validator_clock_is_set_back(
     network, autojump_clock, logged, name: str
@@ -155,7 +148,6 @@ async def rotate(network, name: str) -> None:
     await trio.sleep(3)
 
 
-@pytest.mark.slow
 async def test_an_offline_member_rejoins_after_all_other_keys_rotated(
     network, autojump_clock
 ) -> None:
@@ -172,7 +164,6 @@ async def test_an_offline_member_rejoins_after_all_other_keys_rotated(
     assert network.services["v3"].validator.committee.epoch == 3
 
 
-@pytest.mark.slow
 async def test_a_validator_cannot_connect_with_a_rotated_out_key(network, autojump_clock) -> None:
     file = network.root / "v3/node.key"
     old = file.read_text()
@@ -184,7 +175,6 @@ async def test_a_validator_cannot_connect_with_a_rotated_out_key(network, autoju
     assert not network.services["v3"].endpoint.connected
 
 
-@pytest.mark.slow
 async def test_a_validator_that_lost_its_disk_votes_again_with_a_new_key(
     network, autojump_clock
 ) -> None:
@@ -199,7 +189,6 @@ async def test_a_validator_that_lost_its_disk_votes_again_with_a_new_key(
     assert (await network.pay()).code == "OK", "it votes again"
 
 
-@pytest.mark.slow
 async def test_repeating_a_timed_out_submit_pays_only_once(network, autojump_clock) -> None:
     assert (await network.pay(wait_s=2)).number is None, "nothing is signed while nobody listens"
     await network.start("v0", "v1")
@@ -214,7 +203,6 @@ async def test_repeating_a_timed_out_submit_pays_only_once(network, autojump_clo
     assert await network.heights() == [1] * 3
 
 
-@pytest.mark.slow
 async def test_a_client_that_lost_its_data_does_not_reuse_a_request_number(
     network, autojump_clock
 ) -> None:
@@ -224,7 +212,6 @@ async def test_a_client_that_lost_its_data_does_not_reuse_a_request_number(
     assert (await network.pay()).height == 2
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("loses_its_disk", [False, True])
 async def test_an_open_request_blocks_new_ones_until_it_is_abandoned(
     network, autojump_clock, loses_its_disk: bool
@@ -246,7 +233,6 @@ async def test_an_open_request_blocks_new_ones_until_it_is_abandoned(
     assert await network.submit("dealer-a", None) == paid, "the last result can be had again"
 
 
-@pytest.mark.slow
 async def test_a_party_is_admitted_by_its_key_in_the_ledger(network, autojump_clock) -> None:
     await network.start()
     old = network.folders["dealer-a"]

@@ -161,7 +161,6 @@ async def get(service, path: str) -> str:
     return (await here.receive_some()).decode()
 
 
-@pytest.mark.slow
 async def test_health_and_metrics_report_the_loss_of_a_quorum(network, autojump_clock) -> None:
     await network.start()
     await network.pay()
@@ -188,7 +187,6 @@ async def test_health_and_metrics_report_the_loss_of_a_quorum(network, autojump_
     assert values["messages_sent_total", "pre-prepare"] == 3
 
 
-@pytest.mark.slow
 def test_calibrate_measures_a_slow_disk_and_prints_a_loadable_scenario(
     chainsim, monkeypatch
 ) -> None:
@@ -232,7 +230,6 @@ def test_submit_reports_the_payment_status_even_if_the_disk_fails(
     assert (exit_code, told[1] in output) == (told[0], True)
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(not Path("/dev/full").exists(), reason="Linux has a disk that is always full")
 @pytest.mark.parametrize(("code", "expected"), [("OK", 0), ("E_FUNDS", 1)])
 def test_submit_exits_with_the_payment_status_if_its_output_is_full(

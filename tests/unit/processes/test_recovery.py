@@ -40,7 +40,6 @@ def payment(rupees: int, reference: str) -> list[Order]:
     return [Order(operation_of("TRANSFER", body), reference)]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 async def test_recovered_network_has_each_payment_once_and_passes_the_checks(
     tmp_path, nursery, autojump_clock, monkeypatch, protocol
@@ -86,7 +85,6 @@ async def test_recovered_network_has_each_payment_once_and_passes_the_checks(
     assert [it for it in found.play(found.scenario, Recorder).result.checks if not it.ok] == []
 
 
-@pytest.mark.slow
 async def test_recovery_from_a_stale_copy_is_refused_or_reports_the_lost_payment(
     network, autojump_clock
 ) -> None:
@@ -109,7 +107,6 @@ async def test_recovery_from_a_stale_copy_is_refused_or_reports_the_lost_payment
     assert "got OK in block 2, which is LOST" in acknowledged
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("sample", SAMPLES)
 def test_deployment_of_an_earlier_release_can_be_recovered(tmp_path, sample) -> None:
     unpack(Path(__file__).parents[2] / f"stored/f4a4dff/deployment-{sample}.tar.xz", tmp_path)
@@ -137,7 +134,6 @@ def test_recovery_refuses_surviving_validators_with_conflicting_chains() -> None
     assert Salvage(stranger, one).chain.height == 0 < Salvage(spec, one).chain.height
 
 
-@pytest.mark.slow
 def test_a_simulated_run_is_recovered_with_the_balances_of_its_postings(tmp_path) -> None:
     crashes = ", ".join(f'{{ kind = "crash", node = "{name}", at = "2s" }}' for name in LOST)
     workload = 'workload = [{ kind = "transfers", rate = "10/s", stop = "3s" }]'
@@ -213,18 +209,15 @@ def _record(block):
     return SimpleNamespace(at_us=block.header.time_us, node="v0", sequence=block.header.height)
 
 
-@pytest.mark.slow
 def test_money_checks_pass_on_a_ledger_that_starts_from_a_recovered_state() -> None:
     assert inherited_findings(2, 3) == []
 
 
-@pytest.mark.slow
 def test_recovered_ledger_and_its_audit_inherit_debts_and_pledges() -> None:
     credit = ("genesis.rules_version=7", 'workload[0].features=["credit"]', "workload[0].cycles=3")
     assert inherited_findings(1, 8, *credit) == []
 
 
-@pytest.mark.slow
 def test_urgent_payments_keep_their_turn_in_a_recovered_state() -> None:
     queues = ("genesis.rules_version=7", 'workload[0].features=["queues"]', "workload[0].cycles=3")
     assert inherited_findings(3, 8, *queues) == []

@@ -33,7 +33,6 @@ def ready(network: Network, sender: str, *paths: Path) -> bytes:
     return RequestFile.read(network.folders[sender], paths).operation()
 
 
-@pytest.mark.slow
 async def test_signed_request_file_stays_valid_after_other_requests_and_takes_effect_once(
     network, autojump_clock
 ) -> None:
@@ -49,7 +48,6 @@ async def test_signed_request_file_stays_valid_after_other_requests_and_takes_ef
     assert codes == ["OK", "E_DUP"]
 
 
-@pytest.mark.slow
 async def test_the_ledger_refuses_changed_and_expired_approvals(network, autojump_clock) -> None:
     signed = decode(ready(network, "sbp", written(network, "sbp", "CASH_BURN", BURN, "dealer-a")))
     autojump_clock.jump(VALID_US / 1e6 - 60)
@@ -73,7 +71,6 @@ async def test_an_edited_file_is_refused_before_sending(network, autojump_clock)
         ready(network, "sbp", path)
 
 
-@pytest.mark.slow
 async def test_separately_signed_copies_of_a_request_file_combine_to_upgrade_the_rules(
     tmp_path, nursery, autojump_clock, monkeypatch
 ) -> None:
@@ -89,7 +86,6 @@ async def test_separately_signed_copies_of_a_request_file_combine_to_upgrade_the
     assert (await network.submit("v0", ready(network, "v0", path, copy))).code == "OK"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("by_file", [False, True])
 async def test_a_party_rotates_its_key_in_its_own_folder(network, autojump_clock, by_file) -> None:
     await network.start()
@@ -103,7 +99,6 @@ async def test_a_party_rotates_its_key_in_its_own_folder(network, autojump_clock
     assert (await network.pay()).code == "OK"
 
 
-@pytest.mark.slow
 async def test_two_validators_added_after_deployment_find_each_other_and_vote(
     network, autojump_clock, monkeypatch
 ) -> None:

@@ -26,7 +26,6 @@ def paying(rupees: int, source: str = "dealer-a", target: str = "dealer-d") -> t
     return "TRANSFER", "--body", body, "--reference", f"r{rupees}", "--timeout", "3s"
 
 
-@pytest.mark.slow
 async def test_submit_tells_a_party_about_a_recovery_and_about_its_request_that_was_dropped(
     network, nursery, autojump_clock, monkeypatch, submit
 ) -> None:
@@ -57,7 +56,6 @@ async def test_submit_tells_a_party_about_a_recovery_and_about_its_request_that_
     assert (await submit(party, *paying(1)))[0] == 0
 
 
-@pytest.mark.slow
 async def test_a_party_of_an_unrelated_network_is_told_that_the_genesis_differs(
     network, nursery, autojump_clock, monkeypatch, submit
 ) -> None:
@@ -67,7 +65,6 @@ async def test_a_party_of_an_unrelated_network_is_told_that_the_genesis_differs(
     assert "this folder and v0, v1, v2, v3 belong to different networks" in text
 
 
-@pytest.mark.slow
 async def test_each_result_of_a_file_is_printed_before_the_next_is_recorded(
     network, autojump_clock, monkeypatch, submit, tmp_path
 ) -> None:
@@ -85,7 +82,6 @@ async def test_each_result_of_a_file_is_printed_before_the_next_is_recorded(
     assert writes == [*(("OK:", n) for n in range(1, 6)), ("5 t", 5)]
 
 
-@pytest.mark.slow
 async def test_receipt_comes_from_the_local_folder_if_no_validator_answers(
     network, autojump_clock, submit
 ) -> None:
@@ -111,7 +107,6 @@ def test_an_amount_without_a_unit_is_refused_with_the_right_notation(written, sh
         operation_of("TRANSFER", f'source = "a/cash", target = "b/cash", amount = {written}')
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("sample", "upgraded"),
     [("pbft", False), *sized([], [("qbft", False)]), ("snapshot", True)],
@@ -184,7 +179,6 @@ accounts = [{ id = "dealer-a/cash", balance = ["2 USDC"] }]
 """
 
 
-@pytest.mark.slow
 async def test_a_tokens_amounts_are_read_and_shown_with_its_decimals(
     tmp_path, nursery, autojump_clock, monkeypatch, submit
 ) -> None:
@@ -206,7 +200,6 @@ async def test_a_tokens_amounts_are_read_and_shown_with_its_decimals(
         order_of(Folder(party), "TRANSFER", body.replace("625", "6250001"))
 
 
-@pytest.mark.slow
 async def test_refusal_under_old_rules_names_the_upgrade(
     tmp_path, nursery, autojump_clock, monkeypatch, submit
 ) -> None:

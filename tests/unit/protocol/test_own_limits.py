@@ -114,7 +114,6 @@ def test_impossible_resilience_is_refused(resilience):
         Declaration(resilience=resilience)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("down", "is_excused"), [([5, 6], True), ([0], False)])
 def test_protocol_is_blamed_only_within_its_resilience(down, is_excused):
     ids = [node.id for node in base(FiveF, "validators=7").validators]
@@ -138,7 +137,6 @@ def test_scenario_beyond_the_declared_budget_is_refused():
     assert "7 validators tolerate 1" in problems(own)[0].message
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "protocol", [Subclass, Wrapper, factory, Declares, Undeclared, Hashes, Declines]
 )
@@ -156,7 +154,6 @@ def test_sweep_says_that_opaque_messages_were_not_forged():
     assert "Byzantine validators" in reported(base(FiveF, "explore.sizes=[5]")).attacks_not_made
 
 
-@pytest.mark.slow
 @commands.temporary_permissions()
 def test_sweep_names_the_packets_without_mutable_fields():
     command = commands.setting(shlex.join([sys.executable, "-S", tendermint.__file__]))

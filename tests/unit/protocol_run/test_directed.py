@@ -68,7 +68,6 @@ def test_a_vote_for_an_id_has_the_colour_of_the_proposal_that_caused_it():
         assert (colours["Prepare"], colours["Vote"], colours["Status"]) == (decided, decided, 0)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("flawed", "step"),
     [
@@ -86,7 +85,6 @@ def test_a_directed_run_finds_a_fork_that_repeats_from_its_file(flawed, step):
     assert repeats(fork)
 
 
-@pytest.mark.slow
 def test_trials_leave_no_mark_and_a_correct_protocol_raises_no_alarm():
     runs = studied(base(simplex.Simplex))
     for run in map(runs.directed, range(sized(8, 2000))):
@@ -95,7 +93,6 @@ def test_trials_leave_no_mark_and_a_correct_protocol_raises_no_alarm():
         assert repeats(run)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("kinds", "expected"),
     [(("isolate",), set()), (("isolate", "restart"), {spec.Reboot})],
@@ -119,7 +116,6 @@ def test_a_node_that_cannot_be_copied_gets_directed_runs_without_trials():
     assert not runs._habits.allows_trials
 
 
-@pytest.mark.slow
 @commands.temporary_permissions()
 def test_the_goal_keeps_a_decision_secret_behind_the_pipe():
     command = shlex.join([sys.executable, "-S", tendermint.__file__])

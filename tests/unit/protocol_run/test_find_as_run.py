@@ -107,7 +107,6 @@ def test_a_timeline_shows_a_lie_a_twin_and_what_a_slow_sync_released(monkeypatch
     assert "round=2" in deceived.event.text
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("stored", [PAXOS_FORK, LIE_AND_TWIN], ids=["fork", "lie and twin"])
 def test_perfetto_rebuilds_the_messages_of_a_find_without_a_trace(stored, tmp_path):
     folder = shutil.copytree(stored, tmp_path / "find")
@@ -162,7 +161,6 @@ def test_when_keeps_the_decisions_before_a_moment_and_draws_the_later_ones_again
     assert len({tuple(decisions) for decisions in (original, *reruns)}) == 4
 
 
-@pytest.mark.slow
 def test_when_has_the_time_of_a_fork_and_only_there_every_rerun_fails():
     scenario = load(str(PAXOS_FORK / "scenario.toml"))
     original = _OriginalRun(scenario, "")

@@ -217,7 +217,6 @@ def test_a_run_is_spent_by_work_that_breaks_no_limit_of_a_node(monkeypatch, limi
         assert kernel.is_spent
 
 
-@pytest.mark.slow
 def test_an_endless_handler_is_ended(monkeypatch):
     def loop(self):
         while True:

@@ -32,7 +32,6 @@ def job(scenario, tmp_path, strategy="swarm", **options):
     return job_for(scenario, plan, fixed_size=False)
 
 
-@pytest.mark.slow
 def test_a_correct_protocol_raises_no_alarm_and_each_kind_of_step_replays():
     kinds = set()
     for seed in range(sized(40, 30_000)):
@@ -45,7 +44,6 @@ def test_a_correct_protocol_raises_no_alarm_and_each_kind_of_step_replays():
     assert kinds >= {spec.Deliver, spec.Timer, spec.Submit, spec.Reboot, spec.Lie, spec.Sync}
 
 
-@pytest.mark.slow
 @commands.temporary_permissions()
 def test_the_pipe_finds_a_forgotten_lock_and_replays_it():
     command = shlex.join([sys.executable, "-S", tendermint.__file__, "volatile-lock"])
@@ -55,7 +53,6 @@ def test_the_pipe_finds_a_forgotten_lock_and_replays_it():
     assert run_scenario(scenario_of(found.kernel)).worst.category == "lock"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("kinds", "expected"),
     [
@@ -74,7 +71,6 @@ def test_kinds_restrict_the_moves(kinds, expected):
     assert bool(byzantine) == ("byzantine" in kinds)
 
 
-@pytest.mark.slow
 def test_each_default_seed_ends_with_the_protocol_alone_unless_the_scenario_has_assets(tmp_path):
     plain = job(base(REPAIRED), tmp_path)
     assert {parts_of(plain, seed)[-1] for seed in range(40)} == {("protocol", n) for n in range(40)}
@@ -87,7 +83,6 @@ def test_a_built_in_protocol_cannot_run_alone(tmp_path):
         job(load("explore-protocol"), tmp_path, "protocol")
 
 
-@pytest.mark.slow
 def test_a_node_can_be_swept_with_mangle_alone(tmp_path):
     chunk = run_chunk(job(base(REPAIRED), tmp_path, "random", kinds="mangle", sizes="4"), 0, 1)
     assert (chunk.failures, chunk.coverage["fault:mangle"]) == (0, 1)
@@ -135,7 +130,6 @@ class Chatty(Node):
         pass
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("protocol", "unjudged"), [(Chatty, ("safety", "liveness")), (REPAIRED, ("liveness",))]
 )
@@ -153,7 +147,6 @@ class Busy(Chatty):
         self.decide(self.last_decided + 1, None)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("protocol", "limit"), [(Chatty, "MAX_MESSAGES"), (Busy, "MAX_DECIDING_MESSAGES")]
 )

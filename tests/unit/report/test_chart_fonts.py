@@ -31,7 +31,6 @@ def test_character_is_drawn_in_an_installed_font_that_has_it():
     assert matplotlib.get_data_path() not in drawn
 
 
-@pytest.mark.slow
 def test_characters_without_a_font_give_one_warning_for_all_charts():
     notes = []
     with reporting_missing(notes.append):

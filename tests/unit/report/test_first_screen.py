@@ -100,7 +100,6 @@ def run(place: Path, text: str, *settings: str) -> Observed:
     return observe(scenario, recorded(place, scenario))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("fault", "words"),
     [
@@ -132,14 +131,12 @@ def test_explanation_compares_the_number_of_failed_validators_with_the_quorum(
     assert words in cause(run(tmp_path, f"{REQUESTS}faults = [{{ {fault}, {BRIEFLY} }}]"))
 
 
-@pytest.mark.slow
 def test_explanation_uses_the_quorum_size_of_the_chosen_protocol(tmp_path: Path) -> None:
     fault = f'faults = [{{ kind = "crash", nodes = ["v0", "v1", "v2"], {BRIEFLY} }}]'
     observed = run(tmp_path, REQUESTS + fault, "validators=5", "consensus.protocol=raft")
     assert "Three of five validators were down (v0, v1 and v2), and three are" in cause(observed)
 
 
-@pytest.mark.slow
 def test_explanation_names_a_leader_that_failed_before_the_quorum_was_lost(
     tmp_path: Path,
 ) -> None:
@@ -152,7 +149,6 @@ def test_explanation_names_a_leader_that_failed_before_the_quorum_was_lost(
     assert "Two of four validators were down (Treasury and west)" in words
 
 
-@pytest.mark.slow
 def test_explanation_of_a_fork_gives_the_number_of_byzantine_validators(tmp_path: Path) -> None:
     faults = """
     [[faults]]
@@ -171,13 +167,11 @@ def test_explanation_of_a_fork_gives_the_number_of_byzantine_validators(tmp_path
     )
 
 
-@pytest.mark.slow
 def test_explanation_of_slow_service_names_the_overloaded_resource(tmp_path: Path) -> None:
     slow = ("workload[0].rate=30/s", "validators[0].cpu.execute=80ms", "cpu.execute=60ms")
     assert "could handle: the CPU of Treasury was" in cause(run(tmp_path, REQUESTS, *slow))
 
 
-@pytest.mark.slow
 def test_a_run_without_faults_says_that_nothing_went_wrong(tmp_path: Path) -> None:
     observed = run(tmp_path, REQUESTS)
     assert cause(observed) == "Nothing went wrong."
@@ -201,7 +195,6 @@ def table_of(observed: Observed, part: str) -> dict[str, dict[str, str]]:
     }
 
 
-@pytest.mark.slow
 def test_totals_and_parties_count_coupons_and_transfers_together(market: Observed) -> None:
     assert table_of(market, "totals") == {
         "Total in KES": {"due": "5: 458.00 KES", "on_time": "1: 1.00 KES", "late": "4: 457.00 KES"}
@@ -213,12 +206,10 @@ def test_totals_and_parties_count_coupons_and_transfers_together(market: Observe
     }
 
 
-@pytest.mark.slow
 def test_without_a_comparison_no_money_is_attributed_to_a_fault(market: Observed) -> None:
     assert "It is unknown how much of the following the faults caused" in banner(market.summary)
 
 
-@pytest.mark.slow
 def test_a_payment_that_fails_in_both_runs_is_not_put_under_the_outage(tmp_path: Path) -> None:
     text = MARKET.replace('"7.00 KES"', '"7000.00 KES"').replace('until = "6s"', 'for = "200ms"')
     observed = run(tmp_path, text, "duration=8s", "expect.beside=undisturbed")
@@ -255,7 +246,6 @@ def test_uptime_is_that_of_the_opening_hours_of_each_day_with_an_outage(market: 
     assert third.label.endswith("up to the run's end at 20 s")
 
 
-@pytest.mark.slow
 def test_the_election_at_start_up_is_not_given_as_a_cause(tmp_path: Path) -> None:
     observed = run(tmp_path, REQUESTS.replace("500ms", "0s"), "consensus.protocol=raft")
     assert observed.summary.service.outages()
@@ -285,7 +275,6 @@ def test_explanation_gives_the_recorded_reason_of_a_failed_settlement(
     assert words.endswith(f"Why settlements failed: {shown}.")
 
 
-@pytest.mark.slow
 def test_an_outage_of_a_party_has_its_times_and_all_requests_that_waited(tmp_path: Path) -> None:
     text = MARKET.replace('["mof", "west"], at = "3200ms"', '["fund"], at = "1500ms"')
     text = text.replace('"east"', '"fund"').replace(
@@ -316,14 +305,12 @@ def test_first_screen_gives_what_the_run_without_faults_shows(market: Observed) 
     assert "1.00 KES settled only because of the faults." in banner(observed.summary)
 
 
-@pytest.mark.slow
 def test_headline_gives_the_money_that_remained_open(tmp_path: Path) -> None:
     text = MARKET.replace(', until = "6s"', "")
     observed = run(tmp_path, text, "duration=4500ms", "expect.liveness=ignore")
     assert "457.00 KES remained open" in banner(observed.summary)
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("no_figures")
 def test_a_validator_that_was_stopped_cleanly_is_not_called_down(market: Observed) -> None:
     from chainsim.report.page import page
@@ -334,7 +321,6 @@ def test_a_validator_that_was_stopped_cleanly_is_not_called_down(market: Observe
     assert "✗ down" not in html
 
 
-@pytest.mark.slow
 def test_a_coupon_that_no_step_pays_is_not_blamed_on_the_outage(
     tmp_path: Path, market: Observed
 ) -> None:
@@ -344,7 +330,6 @@ def test_a_coupon_that_no_step_pays_is_not_blamed_on_the_outage(
     assert "no step" not in money_cause(market)
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("no_figures")
 def test_first_screen_shows_the_title_the_money_and_html_escaped_names(market: Observed) -> None:
     from chainsim.report.page import page
@@ -359,7 +344,6 @@ def test_first_screen_shows_the_title_the_money_and_html_escaped_names(market: O
     assert "in KES 458.00 (5) 1.00 (1) 457.00 (4) none" in " ".join(opening.split())
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("no_figures")
 def test_changes_caused_by_faults_are_listed_and_totalled_for_each_party(tmp_path: Path) -> None:
     from chainsim.report.page import page
@@ -376,7 +360,6 @@ def test_changes_caused_by_faults_are_listed_and_totalled_for_each_party(tmp_pat
     assert "Treasury2027-03-300.00 KES450.00 KESnone" in text["liquidity"]
 
 
-@pytest.mark.slow
 def test_the_chart_of_a_market_with_opening_hours_can_be_serialised(market: Observed) -> None:
     pages = pytest.importorskip("chainsim.report.page", reason="Bokeh draws the report")
     numpy = pytest.importorskip("numpy")
@@ -411,7 +394,6 @@ def test_the_summary_names_each_client_that_was_down(market: Observed) -> None:
     assert "bank-4 down 1 s" in str([*table.columns[1].cells][-1])
 
 
-@pytest.mark.slow
 def test_the_chart_skips_the_night_unless_a_fault_begins_in_it(market: Observed) -> None:
     charts = pytest.importorskip("chainsim.report.charts", reason="Bokeh draws the report")
     assert 2.5 < charts.waits(market).x_range.start < 3, "the market opens at 3 s"

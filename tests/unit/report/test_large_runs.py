@@ -25,7 +25,6 @@ def observed_again(folder: Path, *settings: str, slices: bool = False) -> Observ
     return observe(load(str(folder / "scenario.toml"), settings), folder, slices=slices)
 
 
-@pytest.mark.slow
 def test_large_run_has_all_its_timelines_but_only_its_first_messages(folder, observed) -> None:
     large = observed_again(folder)
     until_us = observed.requests.rows[3].sent_us
@@ -39,7 +38,6 @@ def test_large_run_has_all_its_timelines_but_only_its_first_messages(folder, obs
     assert cause(large) == cause(observed)
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("no_figures")
 def test_page_of_a_large_run_says_what_it_lacks_and_claims_no_divergence(folder) -> None:
     from chainsim.report.page import page
@@ -50,7 +48,6 @@ def test_page_of_a_large_run_says_what_it_lacks_and_claims_no_divergence(folder)
     assert "replay diverges" not in text
 
 
-@pytest.mark.slow
 def test_signatures_after_a_fault_are_not_thinned_out(folder, monkeypatch) -> None:
     monkeypatch.setattr(recording, "MAX_MARKS", 20)
     monkeypatch.setattr(recording, "MARKS_AFTER_FAULT", 10)
@@ -65,18 +62,15 @@ def test_signatures_after_a_fault_are_not_thinned_out(folder, monkeypatch) -> No
     assert len(drawn) < len(signed) / 2
 
 
-@pytest.mark.slow
 def test_perfetto_trace_of_a_large_run_is_replayed_in_full(folder) -> None:
     assert observed_again(folder, slices=True).recording is None
 
 
-@pytest.mark.slow
 def test_large_run_with_the_scenario_of_another_is_refused(folder) -> None:
     with pytest.raises(Diverged):
         observed_again(folder, "seed=99")
 
 
-@pytest.mark.slow
 def test_incomplete_trace_is_not_taken_for_that_of_a_large_run(folder, tmp_path) -> None:
     copy = Path(shutil.copytree(folder, tmp_path / "run"))
     trace = copy / "trace.jsonl.gz"

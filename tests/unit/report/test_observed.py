@@ -20,7 +20,6 @@ from scenarios.loader import load, load_text
 from tests.unit.report.conftest import recorded, scenario_text
 
 
-@pytest.mark.slow
 def test_collected_message_counts_match_the_summary(observed: Observed, summary: Any) -> None:
     messages = summary["messages"]
     assert observed.messages.sent.total() == len(observed.messages.flights) == messages["sent"]
@@ -42,7 +41,6 @@ def test_a_long_cpu_task_is_spread_over_its_time_bins() -> None:
     assert workload.busy["a"][-1] == 9
 
 
-@pytest.mark.slow
 def test_collected_request_counts_match_the_summary(observed: Observed, summary: Any) -> None:
     work = summary["transactions"]
     rows, took = observed.requests.rows, observed.requests.finalities_us
@@ -90,7 +88,6 @@ def test_ledger_measures_cover_the_receipts_in_the_summary(
     assert ledger.measures(observed.folder / "nowhere", observed.scenario) is None
 
 
-@pytest.mark.slow
 def test_a_series_that_a_transaction_defines_is_shown_in_major_units(tmp_path: Path) -> None:
     scenario = load("wrong-allotment")
     found = ledger.measures(recorded(tmp_path, scenario), scenario)
@@ -99,7 +96,6 @@ def test_a_series_that_a_transaction_defines_is_shown_in_major_units(tmp_path: P
     assert [text for _, text, _ in found.totals if "minor units" in text] == []
 
 
-@pytest.mark.slow
 def test_observe_refuses_a_summary_with_a_wrong_digest(folder: Path, tmp_path: Path) -> None:
     copy = tmp_path / "copy"
     shutil.copytree(folder, copy)
@@ -135,7 +131,6 @@ def frequent_progress(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("chainsim.simulation.scheduler.CHUNK", 64)
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("frequent_progress")
 def test_an_interrupted_run_is_replayed_only_up_to_the_interruption(tmp_path: Path) -> None:
     scenario = load_text(scenario_text())
@@ -148,7 +143,6 @@ def test_an_interrupted_run_is_replayed_only_up_to_the_interruption(tmp_path: Pa
     assert heights[-1][1] == next(node.height for node in summary.nodes if node.id == "v2")
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("frequent_progress")
 def test_ctrl_c_during_the_replay_raises_stopped(folder: Path) -> None:
     with pytest.raises(Stopped):

@@ -36,7 +36,6 @@ def at(summary: Any, path: str) -> Any:
     return summary
 
 
-@pytest.mark.slow
 def test_every_number_on_the_page_equals_its_summary_value(reader: Reader, summary: Any) -> None:
     for path, found in reader.numbers.items():
         for value, _ in found:
@@ -50,7 +49,6 @@ def test_every_number_on_the_page_equals_its_summary_value(reader: Reader, summa
     assert by_type <= reader.numbers.keys()
 
 
-@pytest.mark.slow
 def test_the_page_shows_each_declared_figure_under_its_labels(
     reader: Reader, observed: Observed
 ) -> None:
@@ -65,7 +63,6 @@ def test_the_page_shows_each_declared_figure_under_its_labels(
     assert "_ppm" not in reader.ids["ledger"]
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("no_figures")
 def test_a_new_figure_needs_only_its_declaration(
     observed: Observed, monkeypatch: pytest.MonkeyPatch
@@ -79,7 +76,6 @@ def test_a_new_figure_needs_only_its_declaration(
     assert "figures.longest_wait" not in numbers
 
 
-@pytest.mark.slow
 def test_the_page_shows_counts_without_rounding(reader: Reader, summary: Any) -> None:
     ((_, text),) = reader.numbers["messages.sent"]
     assert text.replace(",", "") == str(summary["messages"]["sent"])
@@ -105,7 +101,6 @@ def test_the_page_opens_with_a_narrative_without_jargon(reader: Reader, observed
     assert "transactions.final" in reader.numbers
 
 
-@pytest.mark.slow
 def test_the_diagram_opens_at_the_first_fault_and_not_at_a_view_change(observed: Observed) -> None:
     spacetime = pytest.importorskip("chainsim.report.spacetime", reason="Bokeh draws the report")
     start, end = spacetime.diagram(observed).window
@@ -120,7 +115,6 @@ def test_the_embedded_scenario_loads_as_the_one_that_ran(
     assert reader.ids["command"] == "chainsim run ./small.toml"
 
 
-@pytest.mark.slow
 def test_evidence_is_shown_with_its_proof(html: str, folder: Path, summary: Any) -> None:
     assert summary["misbehaviour"]
     for line in summary["misbehaviour"]:
@@ -132,14 +126,12 @@ def test_evidence_is_shown_with_its_proof(html: str, folder: Path, summary: Any)
         assert signature[1] in html
 
 
-@pytest.mark.slow
 def test_the_page_loads_no_external_resource(reader: Reader, html: str) -> None:
     assert "default-src 'none'" in html
     assert [link for link in reader.links if not link.startswith(("#", "data:"))] == []
     assert not re.search(r"@import|url\((?!\s*[\"']?data:)", html.split("<script", 1)[0])
 
 
-@pytest.mark.slow
 def test_html_in_a_scenario_title_is_escaped(html: str) -> None:
     assert "<script>alert(1)" not in html
     assert "&lt;script&gt;alert(1)" in html
@@ -151,12 +143,10 @@ def test_every_figure_has_an_accessible_label(reader: Reader) -> None:
         assert f"figure-{name}" in reader.ids
 
 
-@pytest.mark.slow
 def test_the_page_of_a_small_run_is_below_2500_kb(html: str) -> None:
     assert len(html.encode()) < 2_500_000
 
 
-@pytest.mark.slow
 def test_a_report_page_with_the_maximum_number_of_messages_stays_below_5_mb(
     observed: Observed,
 ) -> None:
@@ -175,7 +165,6 @@ def test_a_report_page_with_the_maximum_number_of_messages_stays_below_5_mb(
     assert f"All {BUDGET:,} messages are drawn." in html
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("no_figures")
 def test_message_contents_over_the_size_limit_are_omitted_with_a_note(
     observed: Observed, monkeypatch: pytest.MonkeyPatch
@@ -195,7 +184,6 @@ def test_message_contents_over_the_size_limit_are_omitted_with_a_note(
     assert all(one["bytes"] for one in contents)
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("no_figures")
 def test_a_qbft_page_uses_qbft_terms(tmp_path: Path) -> None:
     pages = pytest.importorskip("chainsim.report.page", reason="Bokeh draws the report")

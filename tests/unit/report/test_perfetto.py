@@ -34,7 +34,6 @@ def of(events: list[dict[str, Any]], phase: str, tid: int = 0) -> list[dict[str,
     return [e for e in events if e["ph"] == phase and (not tid or e["tid"] == tid)]
 
 
-@pytest.mark.slow
 def test_every_trace_event_has_the_fields_that_its_phase_requires(
     events: list[dict[str, Any]],
 ) -> None:
@@ -45,7 +44,6 @@ def test_every_trace_event_has_the_fields_that_its_phase_requires(
             assert isinstance(event.get(name, 0), int)
 
 
-@pytest.mark.slow
 def test_every_perfetto_track_has_a_name(events: list[dict[str, Any]], observed: Observed) -> None:
     named = {
         (e["pid"], e["tid"]): e["args"]["name"]

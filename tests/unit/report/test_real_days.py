@@ -13,7 +13,6 @@ from tests.unit.report.conftest import HOLIDAY, recorded
 from tests.unit.report.reader import Reader
 
 pytest.importorskip("bokeh", reason="Bokeh draws the report: the extra `report`")
-pytestmark = pytest.mark.slow
 
 OUTAGE_S = 87_300
 

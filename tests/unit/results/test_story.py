@@ -41,7 +41,6 @@ def delayed():
     return run("faults[0].at=2027-03-11T10:00:00")
 
 
-@pytest.mark.slow
 def test_an_unsold_issue_names_both_absent_bidders_and_the_issuer():
     summary = run(text=AUCTION)
     assert sentences_of(pickle.loads(pickle.dumps(story_of(summary)))) == (
@@ -77,7 +76,6 @@ def late_auction():
     return run(PAST_THE_CLOSE, "duration=2027-05-04T20:00:00", text=AUCTION + transfers)
 
 
-@pytest.mark.slow
 def test_late_money_is_described_with_its_delay_and_the_sale_among_it(late_auction):
     older = replace(late_auction, settlements=replace(late_auction.money, setbacks=UNSET))
     for summary in (late_auction, older):
@@ -87,7 +85,6 @@ def test_late_money_is_described_with_its_delay_and_the_sale_among_it(late_aucti
         ) in banner(summary)
 
 
-@pytest.mark.slow
 def test_the_sale_is_named_even_if_plain_payments_outweigh_it(late_auction):
     money = late_auction.money
     sale, transfers = money.details.totals
@@ -96,7 +93,6 @@ def test_the_sale_is_named_even_if_plain_payments_outweigh_it(late_auction):
     assert "a sale of FR for 7.98 trillion IDR" in banner(replace(late_auction, settlements=money))
 
 
-@pytest.mark.slow
 def test_a_payment_that_is_never_funded_does_not_hide_the_extension_that_an_outage_needs():
     unfunded = """
     [[workload]]
@@ -128,7 +124,6 @@ def test_a_delay_in_compressed_days_states_their_scale(late_auction):
     assert "16 h late, with 1 h counting as a day" in story
 
 
-@pytest.mark.slow
 def test_an_extension_is_not_offered_as_the_cure_for_failed_payments():
     story = story_of(run("faults[0].node=city:north", "faults[0].for=150m"))
     totals = tuple(replace(line, failed=line.late) for line in story.money.totals)
@@ -138,13 +133,11 @@ def test_an_extension_is_not_offered_as_the_cure_for_failed_payments():
     )
 
 
-@pytest.mark.slow
 def test_a_payer_that_waits_for_an_absent_partys_cash_is_named():
     summary = run("faults[0].node=alder.desk", "faults[0].for=150m")
     assert story_of(summary, parties={"birch": "Birch Bank"}).held_up == ("Birch Bank",)
 
 
-@pytest.mark.slow
 def test_late_receipts_are_given_for_each_party_and_currency():
     summary = run("faults[0].node=city:north", "faults[0].for=150m")
     assert (
@@ -155,7 +148,6 @@ def test_late_receipts_are_given_for_each_party_and_currency():
     assert cells(summary)["birch", "USD"] == ("none", "8,000.00", "none")
 
 
-@pytest.mark.slow
 def test_a_delay_within_the_day_costs_liquidity_and_has_no_objectives_without_an_outage(delayed):
     assert cells(delayed) == {("cedar", "EUR"): ("none", "none", "200.00")}
     assert story_of(delayed).recovery.objectives == ()
@@ -179,7 +171,6 @@ def test_operations_resume_in_time_only_if_every_outage_is_seen_to_end_within_tw
     assert story_of(replace(delayed, service=service)).recovery.resumed_in_time is is_met
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "change", [{"ended": "interrupted"}, {"checks": FORKED.checks}, {"clock": QUIET.clock}]
 )
@@ -190,7 +181,6 @@ def test_no_objective_is_met_after_an_interruption_or_a_fork_or_without_real_day
     assert (recovery.resumed_in_time, recovery.completed) == (None, None)
 
 
-@pytest.mark.slow
 def test_the_completion_of_a_day_is_unknown_while_payments_are_held_up():
     assert (
         story_of(
@@ -211,7 +201,6 @@ def test_a_party_bears_only_what_the_faults_added_and_unrecorded_liquidity_is_un
     }
 
 
-@pytest.mark.slow
 def test_a_failed_bound_gives_the_margin_that_rounding_hides():
     bound = 'expect.metric=[{name="longest_recovery", op="<=", value="7199900ms"}]'
     summary = run("faults[0].node=city:north", bound, "expect.min_height=10")
@@ -221,7 +210,6 @@ def test_a_failed_bound_gives_the_margin_that_rounding_hides():
     ]
 
 
-@pytest.mark.slow
 def test_the_close_of_a_day_that_was_never_opened_is_no_resumption():
     fault = {"kind": "crash", "node": "cb", "at": "2027-05-03T16:00:00", "for": "100h"}
     run = chainsim.run(AUCTION, {"faults": [fault], "duration": "2027-05-04T20:00:00"})

@@ -75,7 +75,6 @@ def as_stored_by_an_older_release(summary):
     return replace(summary, highlights=None, settlements=money)
 
 
-@pytest.mark.slow
 def test_a_delay_is_the_one_that_the_fault_added_and_not_a_wait_for_cash():
     waiting = pay("1T09:30", "elm", "oak", 50) + pay("1T14:30", "ash", "elm", 50)
     summary = run(waiting, pay("1T16:05", "oak", "ash", 25), crash("1T16:00", "oak", "10m"))
@@ -85,7 +84,6 @@ def test_a_delay_is_the_one_that_the_fault_added_and_not_a_wait_for_cash():
     assert "25.00 EUR settled on time, but later than without the faults" in older
 
 
-@pytest.mark.slow
 def test_without_a_baseline_a_failure_has_the_ledgers_reason_and_no_other():
     unfunded = pay("1T10:00", "elm", "oak", 5, "TRANSFER")
     summary = run(unfunded, crash("1T14:00", "ash", "10m"), is_compared=False)
@@ -97,7 +95,6 @@ def test_without_a_baseline_a_failure_has_the_ledgers_reason_and_no_other():
     assert (setback.payers.largest, setback.payees.largest) == (("elm",), ("oak",))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("at", "is_compared", "is_completed"),
     [("1T11:00", False, True), ("2T11:00", False, None), ("2T11:00", True, True)],
@@ -110,7 +107,6 @@ def test_an_unrelated_failure_never_misses_the_objective_of_completion(
     assert objectives(summary) == [True, is_completed]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("is_compared", [False, True])
 def test_an_outage_over_the_close_misses_the_objective_of_completion(is_compared):
     outage = crash("1T16:00", NETWORK, "90m")
@@ -118,7 +114,6 @@ def test_an_outage_over_the_close_misses_the_objective_of_completion(is_compared
     assert objectives(summary) == [True, False]
 
 
-@pytest.mark.slow
 def test_the_needed_extension_leaves_out_what_is_as_late_without_the_fault():
     late_anyway = pay("2T12:00", "elm", "oak", 5) + pay("3T10:00", "oak", "elm", 5)
     summary = run(pay("1T16:30", "ash", "oak", 100), late_anyway, crash("1T16:00", NETWORK, "90m"))
@@ -126,7 +121,6 @@ def test_the_needed_extension_leaves_out_what_is_as_late_without_the_fault():
     assert "With or without the faults, 5.00 EUR missed the close" in told(summary)
 
 
-@pytest.mark.slow
 def test_a_fault_that_makes_a_late_payment_later_is_blamed_for_that():
     steps = pay("1T12:00", "elm", "oak", 50) + pay("1T17:05", "ash", "elm", 50)
     summary = run(steps, crash("1T16:00", "ash", "20h"))
@@ -136,7 +130,6 @@ def test_a_fault_that_makes_a_late_payment_later_is_blamed_for_that():
         assert "not because of the faults" not in full_verdict(each) + told(each)
 
 
-@pytest.mark.slow
 def test_each_of_two_faults_has_its_time_and_its_own_part_of_the_lateness():
     steps = pay("1T16:10", "ash", "elm", 10) + pay("1T16:20", "oak", "elm", 50)
     story = told(run(steps, crash("1T15:45", NETWORK, "90m"), crash("1T16:00", "ash", "5h")))
@@ -145,7 +138,6 @@ def test_each_of_two_faults_has_its_time_and_its_own_part_of_the_lateness():
     assert "Because ash was absent and the network was out, 10.00 EUR" in story
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("further", ["", crash("1T11:00", "ash", "3h")], ids=["alone", "with-ash"])
 def test_an_outage_of_two_hours_meets_the_objective_and_gives_the_time_of_recovery(further):
     summary = run(pay("1T11:30", "ash", "oak", 10), crash("1T11:00", NETWORK, "2h"), further)
@@ -153,7 +145,6 @@ def test_an_outage_of_two_hours_meets_the_objective_and_gives_the_time_of_recove
     assert "Once the fault had ended, recovery took under a second." in told(summary)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("minutes", "words"), [(990, "remained open"), (1050, "was overdue")])
 def test_an_interrupted_run_calls_nothing_failed_that_can_still_settle(minutes, words):
     scenario = load_text(MARKET + pay("1T16:10", "ash", "oak", 9) + crash("1T16:00", NETWORK, "3h"))
@@ -166,7 +157,6 @@ def test_an_interrupted_run_calls_nothing_failed_that_can_still_settle(minutes, 
     assert [word for word in ("not completed", "failed") if word in text] == []
 
 
-@pytest.mark.slow
 def test_a_new_validator_joins_when_the_change_takes_effect_and_not_when_it_is_proposed():
     text = """
     schema = 3
@@ -191,7 +181,6 @@ def test_every_byzantine_behaviour_has_a_phrase():
     assert set(DEEDS) == {*BEHAVIOURS, "twins"}
 
 
-@pytest.mark.slow
 def test_a_payment_that_fails_anyway_is_not_explained_by_the_outage():
     story = told(run(pay("1T16:30", "elm", "oak", 50), crash("1T16:00", NETWORK, "2h")))
     assert "With or without the faults, 50.00 EUR" in story

@@ -15,7 +15,6 @@ def told(summary):
     return " ".join(sentences_of(story_of(summary)))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "wanted", "unwanted"),
     [
@@ -46,7 +45,6 @@ def test_a_shipped_story_gives_the_context_of_its_facts(name, wanted, unwanted):
     assert unwanted not in story
 
 
-@pytest.mark.slow
 def test_a_loss_beside_a_fault_is_not_attributed_without_a_comparison():
     scenario = load("cap-race")
     result = build(scenario, memoise=True, baseline="unread").run()
@@ -55,7 +53,6 @@ def test_a_loss_beside_a_fault_is_not_attributed_without_a_comparison():
     assert "Because" not in story
 
 
-@pytest.mark.slow
 def test_the_story_says_whether_censored_bids_got_in():
     summary = chainsim.run("ministry-censors-bids").summary
     assert "censored 2 bids" in told(summary)

@@ -41,7 +41,6 @@ def rows(result: RunResult) -> dict[str, tuple[bool, str, str]]:
     return {row.name: (row.ok, row.wanted, row.got) for row in result.expectations}
 
 
-@pytest.mark.slow
 def test_a_run_and_its_resolved_file_have_one_digest() -> None:
     scenario = load_text(BASE + CRASH)
     first = build(scenario).run()
@@ -52,7 +51,6 @@ def test_a_run_and_its_resolved_file_have_one_digest() -> None:
     assert first.digest != build(load_text(BASE + CRASH, seed=2)).run().digest
 
 
-@pytest.mark.slow
 def test_run_fails_if_any_expectation_is_unmet() -> None:
     result = run(
         CRASH + "[expect]\nmin_height = 1000\nmax_view_changes = 0\n"
@@ -110,7 +108,6 @@ ADD = '[[faults]]\nkind = "add-validator"\nnode = "exchange-b"\nat = "1s"\n'
 REMOVE = '[[faults]]\nkind = "remove-validator"\nnode = "exchange-a"\nat = "4s"\n'
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("changes", "ok", "wanted", "got"),
     [
@@ -137,7 +134,6 @@ def test_expectation_that_a_role_cannot_halt_the_chain_alone_is_checked_in_every
     assert result.exit_code == (ExitCode.OK if ok else ExitCode.EXPECTATION)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("liveness", "code"),
     [("recovers", ExitCode.LIVENESS), ("stalls", ExitCode.OK), ("ignore", ExitCode.OK)],
@@ -150,21 +146,18 @@ def test_stall_gives_the_liveness_exit_code_only_if_recovery_is_expected(
     assert result.ended == "duration"
 
 
-@pytest.mark.slow
 def test_expected_stall_that_does_not_occur_fails_the_run() -> None:
     result = run("", "expect.liveness=stalls")
     assert rows(result)["liveness"] == (False, "stalls", "recovers")
     assert result.exit_code == ExitCode.EXPECTATION
 
 
-@pytest.mark.slow
 def test_expected_violation_that_does_not_occur_fails_the_run() -> None:
     result = run("", "expect.safety=violated")
     assert rows(result)["safety"] == (False, "violated", "holds")
     assert result.exit_code == ExitCode.EXPECTATION
 
 
-@pytest.mark.slow
 def test_harmless_amnesia_beyond_f_passes_only_with_safety_ignored() -> None:
     """Two of four validators lose their disks and stay down, so the chain stalls safely."""
     half = STALL.replace('"2s"', '"2s"\nmode = "amnesia"') + '[expect]\nliveness = "stalls"\n'
@@ -181,7 +174,6 @@ def test_ignored_liveness_outcome_is_still_reported() -> None:
     assert rows(result)["liveness"] == (True, "ignore", "stalls")
 
 
-@pytest.mark.slow
 def test_unmet_expect_code_of_a_step_fails_the_run() -> None:
     steps = (
         '[[workload]]\nkind = "script"\nsteps = [{ at = "1s", from = "dealer-a", tx = "TRANSFER", '
@@ -195,7 +187,6 @@ def test_unmet_expect_code_of_a_step_fails_the_run() -> None:
     assert result.exit_code == ExitCode.EXPECTATION
 
 
-@pytest.mark.slow
 def test_progress_callback_keeps_the_digest_and_can_interrupt_the_run() -> None:
     scenario = load_text(BASE + CRASH)
     alone = build(scenario).run()
@@ -245,7 +236,6 @@ def test_validator_with_amnesia_does_not_count_as_honest() -> None:
     assert build(load_text(BASE + amnesia)).context.honest == {"v1", "v2", "v3"}
 
 
-@pytest.mark.slow
 def test_run_succeeds_with_each_latency_distribution() -> None:
     for table in (
         "{ kind = 'uniform', low = '1ms', high = '9ms' }",
@@ -256,7 +246,6 @@ def test_run_succeeds_with_each_latency_distribution() -> None:
         assert run("", f"network.latency={table}").exit_code == ExitCode.OK
 
 
-@pytest.mark.slow
 def test_unfinished_outage_fails_an_upper_bound_on_recovery() -> None:
     result = short_run(
         'faults=[{kind="pause",nodes=["v0","v1"],at="2s"}]',
@@ -265,7 +254,6 @@ def test_unfinished_outage_fails_an_upper_bound_on_recovery() -> None:
     assert [row.got for row in result.expectations if not row.ok] == ["stalls", "at least 6 s"]
 
 
-@pytest.mark.slow
 def test_a_network_that_never_answered_was_never_available() -> None:
     assert (
         short_run('faults=[{kind="crash",nodes=["v0","v1"],at="0s"}]').market["availability_ppm"]

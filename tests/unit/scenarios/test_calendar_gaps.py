@@ -15,7 +15,6 @@ PAIRS = Path(__file__).with_name("quantlib_calendars.csv").read_text().splitline
 """Each calendar with QuantLib's, and the days of ``YEAR`` that differ without a warning."""
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "day", "remedy"),
     [
@@ -61,7 +60,6 @@ def silent_differences(name, counterpart):
     ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("row", list(csv.DictReader(PAIRS)), ids=lambda row: row["calendar"])
 def test_holidays_differ_from_quantlib_only_on_warned_or_listed_days(row):
     listed = [row["only quantlib closes"], row["only chainsim closes"]]

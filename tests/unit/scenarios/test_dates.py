@@ -43,7 +43,6 @@ def opening(at: str, day: str) -> str:
     return f'{{at={at},from="sbp",tx="DAY_OPEN",body={{date={day}}}}}'
 
 
-@pytest.mark.slow
 @given(
     holidays=st.sets(st.integers(1, 60)),
     day_us=st.sampled_from([7, 20_000_000, CLOCK_DAY_US]),
@@ -163,7 +162,6 @@ def test_date_beside_another_error_gives_a_scenario_error(broken: str) -> None:
         easter("faults[0].at=2027-03-29T10:15:00", broken)
 
 
-@pytest.mark.slow
 @given(st.timedeltas(timedelta(0), timedelta(days=999)))
 def test_compound_duration_is_the_sum_of_its_parts(length: timedelta) -> None:
     minutes, seconds = divmod(length.seconds, 60)

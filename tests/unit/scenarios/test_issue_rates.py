@@ -154,6 +154,5 @@ def test_a_step_that_expects_the_refusal_gets_no_warning() -> None:
     assert not list(rate_warnings(scenario("KES", [DAYS, mint])))
 
 
-@pytest.mark.slow
 def test_no_shipped_scenario_lacks_an_exchange_rate() -> None:
     assert [name for name in shipped() if list(rate_warnings(load(name)))] == []

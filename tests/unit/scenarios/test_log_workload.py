@@ -64,7 +64,6 @@ def generated(seed: int) -> tuple[str, Counter[tuple[str, str]]]:
     return text.getvalue(), changes
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "more",
     [

@@ -86,7 +86,6 @@ def codes(text: str) -> dict[str, dict[str, int]]:
 
 
 class TestDvp:
-    @pytest.mark.slow
     def test_dvp_workload_cancels_every_nth_trade_and_settles_the_rest(self) -> None:
         found = codes(BASE + TRADES)
         assert found == {
@@ -114,7 +113,6 @@ class TestDvp:
                 assert submission.party != body.counterparty
 
 
-@pytest.mark.slow
 def test_commodity_workload_attests_mints_and_redeems_daily() -> None:
     found = codes(BASE + GOLD + DAYS)
     assert found["VAULT_ATTEST"] == found["COMMODITY_MINT"] == {"OK": 4}

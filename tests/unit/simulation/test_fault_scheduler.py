@@ -170,7 +170,6 @@ def test_properties_of_several_link_faults_combine() -> None:
     assert [at // MS for at, _, n in stage.received("b") if n == 0] == [50, 100]
 
 
-@pytest.mark.slow
 def test_loss_rates_of_several_faults_combine_with_the_network_loss_rate() -> None:
     def lost(faults: list[Fault], loss_ppm: int = 0) -> int:
         network = links(latency=constant(1), loss=loss_ppm)
@@ -342,7 +341,6 @@ def hit(selector: str, *, names: str = "abcdefg", seed: int = 1, at: int = 5) ->
     return change.nodes
 
 
-@pytest.mark.slow
 def test_role_and_random_selectors_resolve_to_matching_validators() -> None:
     assert hit("role:bank") == ("a", "c")
     assert hit("x") == ("x",)

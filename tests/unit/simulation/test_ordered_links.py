@@ -122,7 +122,6 @@ def faults(draw: st.DrawFn) -> Fault:
     return kinds[draw(st.integers(0, len(kinds) - 1))]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("tcp", [False, True])
 @settings(max_examples=sized(15, 40), deadline=None)
 @given(

@@ -6,8 +6,6 @@ from decimal import Decimal, localcontext
 from pathlib import Path
 from statistics import NormalDist
 
-import pytest
-
 from chainsim.simulation import latency
 from chainsim.simulation.latency import QUANTILES, SCALE
 
@@ -25,7 +23,6 @@ def normal(k: int) -> int:
     return round(NormalDist().inv_cdf((2 * k + 1) / (2 * QUANTILES)) * SCALE)
 
 
-@pytest.mark.slow
 def test_exponential_table_is_the_quantile_function() -> None:
     assert latency.exponential_quantiles() == tuple(map(exponential, range(QUANTILES)))
 

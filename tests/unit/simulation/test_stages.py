@@ -127,7 +127,6 @@ def test_contradictory_stage_is_refused(fields: str, message: str) -> None:
         load_text(CLUSTER + f'faults = [{{ kind = "stage", {fields} }}]')
 
 
-@pytest.mark.slow
 def test_raft_figure_8_example_forks_only_with_the_mutant(tmp_path: Path) -> None:
     scenario = load(str(ROOT / "docs/examples/figure-8.toml"))
     assert all(check.ok for check in build(scenario).run().checks)

@@ -41,7 +41,6 @@ def verdict(scenario: Scenario) -> CheckResult:
     return found
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("strategy", list(WITH_NETWORK))
 def test_runs_without_mutants_conform_to_the_specification(strategy: str) -> None:
     for seed in range(sized(1, 3)):
@@ -49,7 +48,6 @@ def test_runs_without_mutants_conform_to_the_specification(strategy: str) -> Non
         assert found.ok, (seed, found.detail)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "name",
     [
@@ -66,7 +64,6 @@ def test_shipped_scenarios_conform_to_the_specification(name: str) -> None:
     assert int(found.detail.split()[0].replace(",", "")) > 100
 
 
-@pytest.mark.slow
 def test_enabling_the_specification_changes_neither_digest_nor_other_verdicts() -> None:
     scenario = saved("8")
     plain, asked = run(scenario), run(scenario, SPECIFICATION)
@@ -84,13 +81,11 @@ def test_a_vote_received_between_a_decision_and_its_fsync_does_not_justify_it() 
     assert ": rule 4" in found.detail
 
 
-@pytest.mark.slow
 def test_a_slow_disk_causes_no_missed_duty() -> None:
     found = verdict(load("failing-disks", (FAST, 'disk.fsync="400ms"')))
     assert found.ok, found.detail
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("change", ["forgotten", "twice"])
 def test_a_trace_that_was_tampered_with_is_refused(
     monkeypatch: pytest.MonkeyPatch, change: str
@@ -122,7 +117,6 @@ DEAD_PRIMARY = 'kind = "crash"\nnode = "v0"\nat = "1ms"'
 DROP = 'kind = "mangle"\nat = "1ms"\ndrop = true\n'
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("number", "loss", "rule"),
     [
@@ -139,7 +133,6 @@ def test_a_mutant_that_misses_a_duty_fails_liveness(number: int, loss: str, rule
     assert (found.kind, [each.category for each in found.findings]) == ("liveness", [rule])
 
 
-@pytest.mark.slow
 def test_a_missed_duty_does_not_mask_a_later_forbidden_step() -> None:
     with planted(Planted(MODULE, 21)):
         simulation = build(with_faults(DEAD_PRIMARY), Recorder(), further=(SPECIFICATION,))

@@ -98,14 +98,12 @@ def test_each_compared_setting_faces_the_entry_nodes_of_all_settings():
     assert default_nodes(varied=varied) == [{"v2", "v3"}, {"v2", "v3"}]
 
 
-@pytest.mark.slow
 def test_a_hold_up_names_the_entry_node_that_failed_a_bank_in_another_city(stress):
     sheet = text_of(stress(VIA, targets=["city:cali"])[0])
     assert "north can't send instructions, because its entry node (v2) is down" in sheet
     assert "north sends through the entry node v2 in Cali" in sheet
 
 
-@pytest.mark.slow
 def test_the_loss_of_the_only_entry_node_is_not_told_as_a_stop_of_the_ledger(stress):
     sheet = text_of(stress('clients.via=["v2"]', targets=["v2"])[0])
     assert "For 2 h, no party could reach the ledger while the entry node (v2) was down" in sheet
@@ -113,7 +111,6 @@ def test_the_loss_of_the_only_entry_node_is_not_told_as_a_stop_of_the_ledger(str
     assert "5 participants send through the entry node v2 in Cali" in sheet
 
 
-@pytest.mark.slow
 def test_many_absent_banks_are_counted_on_the_first_sheet_and_listed_later(stress):
     day = payments(*(("10:11", bank, "west", 10) for bank in ("north", "south", "east", "mid")))
     sheet, later = stress(VIA, day, targets=["city:cali"])
@@ -122,7 +119,6 @@ def test_many_absent_banks_are_counted_on_the_first_sheet_and_listed_later(stres
     assert set(re.split(", | and ", listed.lower())) == {"north", "south", "east", "mid"}
 
 
-@pytest.mark.slow
 def test_a_halt_that_a_standby_site_ends_also_names_the_bank_that_waits_for_longer(stress):
     sites = "validators[3].city=cali", f"validators[3].standby={STANDBY}"
     sheet = text_of(stress(VIA, *sites, targets=["city:cali"])[0])
@@ -130,7 +126,6 @@ def test_a_halt_that_a_standby_site_ends_also_names_the_bank_that_waits_for_long
     assert "stops for 5 min, until a standby site takes over, and north can't send" in sheet
 
 
-@pytest.mark.slow
 def test_the_longest_halt_is_not_ascribed_to_a_city_whose_standby_site_ends_its_halt_sooner(stress):
     sites = "validators[3].city=cali", f"validators[3].standby={STANDBY}"
     sheet = text_of(stress(*sites, targets=["city:cali", "software"])[0])
@@ -140,7 +135,6 @@ def test_the_longest_halt_is_not_ascribed_to_a_city_whose_standby_site_ends_its_
     ) in sheet
 
 
-@pytest.mark.slow
 def test_a_standby_site_as_a_remedy_is_described_in_words(stress):
     vary = {"genesis.parties[0].standby": ["none", {"city": "pasto", "after": "5m"}]}
     sheet = text_of(stress(targets=["city:bogota"], vary=vary)[0])
@@ -148,7 +142,6 @@ def test_a_standby_site_as_a_remedy_is_described_in_words(stress):
     assert not set("{}[]=").intersection(sheet)
 
 
-@pytest.mark.slow
 def test_the_grid_has_the_failure_of_the_title_second_although_it_is_on_another_day(stress):
     steps = []
     for day, bank, pesos, deadline in (
@@ -166,7 +159,6 @@ def test_the_grid_has_the_failure_of_the_title_second_although_it_is_on_another_
     assert re.search(r"never settles 50.00 Thu 11 Mar [0-9:]+( ~?0)+$", lines[1])
 
 
-@pytest.mark.slow
 def test_a_failure_names_the_entry_node_that_kept_the_payer_from_sending(stress):
     body = '{source="north/cash",target="west/cash",amount="9.00 COP",deadline=2027-03-10T10:30:00}'
     step = f'{{at=2027-03-10T10:11:00,from="north",tx="PAYMENT_QUEUE",body={body}}}'

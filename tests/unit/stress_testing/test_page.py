@@ -54,7 +54,6 @@ def text_of(ranking):
     return " ".join(unescape(re.sub("<[^>]*>", " ", body)).split())
 
 
-@pytest.mark.slow
 def test_page_has_the_remedy_the_findings_the_details_and_the_method_in_this_order(rows):
     text = text_of(ranked(rows))
     for part in (
@@ -83,7 +82,6 @@ def test_page_has_the_remedy_the_findings_the_details_and_the_method_in_this_ord
     assert [word for word in ("screened", "on others", "resumed within") if word in whole] == []
 
 
-@pytest.mark.slow
 def test_the_page_shows_and_explains_the_figure_that_ranks_the_runs(rows):
     text = text_of(Ranking("value_on_others", rows))
     assert "Value on others, in EUR, by start" in text
@@ -103,7 +101,6 @@ def test_the_page_also_tells_of_the_largest_failure_if_a_delay_ranks_above_it(ro
     assert "Largest failure 0.05 EUR birch, from 14:00" in text
 
 
-@pytest.mark.slow
 def test_failed_and_late_value_have_a_column_and_a_map_each_and_failure_ranks_first(rows):
     ranking = ranked([costing(rows[0], late=4 * 10**14), costing(rows[1], failed=4 * 10**14)])
     grid = StressTables(ranking, "EUR").worst()

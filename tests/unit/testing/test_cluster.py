@@ -19,7 +19,6 @@ from scenarios.errors import ScenarioErrors
 from scenarios.loader import load
 
 
-@pytest.mark.slow
 def test_doctests_of_the_test_kit_pass() -> None:
     assert doctest.testmod(chainsim.testing).failed == 0
 
@@ -72,7 +71,7 @@ def test_wait_that_times_out_reports_the_state_of_each_validator() -> None:
         c.settle(within="1s")
 
 
-@pytest.mark.slow
+@pytest.mark.always_quick
 def test_isolated_primary_is_replaced_and_catches_up_after_heal() -> None:
     c = cluster(n=4)
     c.isolate("r0")
@@ -87,7 +86,6 @@ def test_isolated_primary_is_replaced_and_catches_up_after_heal() -> None:
     c.check()
 
 
-@pytest.mark.slow
 def test_healing_one_fault_leaves_the_others_active() -> None:
     c = cluster(n=4)
     first = c.isolate("r3")
@@ -141,7 +139,6 @@ def test_messages_are_dropped_and_delayed_by_type() -> None:
     assert slow.views["r0"] == 0
 
 
-@pytest.mark.slow
 def test_delay_takes_the_types_first_like_drop() -> None:
     first, second, named = cluster(n=4), cluster(n=4), cluster(n=4)
     first.delay("pre-prepare", by="200ms", from_="r0")
@@ -153,7 +150,6 @@ def test_delay_takes_the_types_first_like_drop() -> None:
     assert first.now_us == second.now_us == named.now_us > 200_000
 
 
-@pytest.mark.slow
 def test_byzantine_validator_is_excluded_from_checks_and_not_healed() -> None:
     c = cluster(n=4)
     c.byzantine("r0", "equivocate")
@@ -177,7 +173,6 @@ def test_byzantine_validator_is_excluded_from_checks_and_not_healed() -> None:
     assert ended == ["crash"], "heal leaves Byzantine faults active"
 
 
-@pytest.mark.slow
 def test_attacking_client_is_excluded_from_checks_and_cannot_submit() -> None:
     c = cluster(n=4)
     c.submit("a", client="dealer-a")
@@ -197,7 +192,6 @@ def test_attacking_client_is_excluded_from_checks_and_cannot_submit() -> None:
     c.check()
 
 
-@pytest.mark.slow
 def test_lost_quorum_fails_the_liveness_check_with_the_reason() -> None:
     c = cluster(n=4)
     c.crash("r2", "r3")
@@ -238,7 +232,6 @@ def forked(c: Cluster) -> Cluster:
     return c
 
 
-@pytest.mark.slow
 def test_cluster_digest_is_equal_for_equal_seeds_and_differs_otherwise() -> None:
     def digest(seed: int) -> str:
         c = cluster(n=4, seed=seed)
@@ -268,7 +261,6 @@ def busy(c: Cluster) -> None:
     c.run_for("7s")
 
 
-@pytest.mark.slow
 def test_saved_scenario_reproduces_the_digest_of_the_cluster(tmp_path: Path) -> None:
     c = cluster(n=4, seed=3)
     busy(c)
@@ -281,7 +273,6 @@ def test_saved_scenario_reproduces_the_digest_of_the_cluster(tmp_path: Path) -> 
     assert build(load(str(tmp_path / "kept.toml"))).run().exit_code == 0
 
 
-@pytest.mark.slow
 def test_partly_run_workload_is_saved_as_a_script_that_reproduces_the_run() -> None:
     c = cluster(scenario="quick", settings=["consensus.signatures=fast"], seed=4)
     c.run_for("2500ms")

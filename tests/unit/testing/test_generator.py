@@ -25,7 +25,6 @@ def sample():
     return [draw_scenario(Stream(seed, "generator")) for seed in range(1000)]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("trait", sweep.TRAITS)
 def test_overload_long_faults_and_lost_quorums_each_occur_in_5_to_30_percent_of_scenarios(
     sample, trait
@@ -69,7 +68,6 @@ def test_generated_faults_leave_an_honest_quorum_unless_crashes_alone_remove_it(
         assert ends_without_quorum(scenario) == (n - len(byzantine | permanent) < quorum_size(n))
 
 
-@pytest.mark.slow
 @given(scenarios(protocols=("qbft",)))
 @settings(max_examples=25)
 def test_scenarios_strategy_draws_valid_files_for_the_given_protocol(scenario):
@@ -77,7 +75,6 @@ def test_scenarios_strategy_draws_valid_files_for_the_given_protocol(scenario):
     assert load_text(resolved_toml(scenario)) == scenario
 
 
-@pytest.mark.slow
 def test_sweep_reports_and_saves_a_wrong_verdict_and_resumes(tmp_path, monkeypatch, capsys):
     calls = []
     monkeypatch.setattr(sweep, "run", lambda s: calls.append(s) or Run((), 0, "", ExitCode.OK))
@@ -104,7 +101,6 @@ def test_all_hardware_settings_are_randomised_without_changing_workload_or_fault
         assert any(f"{name}={digit}" in written for digit in "123456789"), name
 
 
-@pytest.mark.slow
 def test_observers_reconfiguration_client_faults_and_markets_are_all_generated() -> None:
     generated = [generate(seed) for seed in range(60)]
     for name, applies in sweep.ADDITIONS.items():
@@ -118,7 +114,6 @@ def test_observers_reconfiguration_client_faults_and_markets_are_all_generated()
     )
 
 
-@pytest.mark.slow
 def test_generated_besu_scenarios_use_the_preset_and_fit_a_transaction_into_a_block() -> None:
     preset = load("besu-restart-forks").consensus.qbft
     for seed in range(8):

@@ -35,7 +35,6 @@ def outside(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
     sys.modules.pop("mine", None)  # other tests have a package of that name
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["mine:OneLeader", "impatient:Impatient"])
 def test_protocol_with_custom_messages_passes_the_quick_scenario(
     chainsim: Chainsim, name: str

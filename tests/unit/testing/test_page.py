@@ -43,7 +43,6 @@ def test_guide_script_example_prints_the_documented_output() -> None:
     )
 
 
-@pytest.mark.slow
 def test_guide_pytest_example_fails_with_the_documented_output(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(test_page=RELEASED["pytest"])
     result = pytester.runpytest_inprocess("-p", "chainsim.pytest_plugin")
@@ -51,7 +50,6 @@ def test_guide_pytest_example_fails_with_the_documented_output(pytester: pytest.
     result.stdout.fnmatch_lines(patterns(RELEASED["pytest_output"]))
 
 
-@pytest.mark.slow
 def test_guide_hypothesis_example_finds_the_fork(
     pytester: pytest.Pytester, no_shrinking: None
 ) -> None:

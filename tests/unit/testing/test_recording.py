@@ -62,7 +62,6 @@ def test_each_cluster_operation_takes_one_microsecond() -> None:
     assert c.now_us == 3
 
 
-@pytest.mark.slow
 def test_fault_times_after_the_end_are_removed_from_the_recorded_scenario() -> None:
     c = cluster()
     c.fault("isolate", node="r1", until="1h")

@@ -36,7 +36,6 @@ def characters():
             yield it
 
 
-@pytest.mark.slow
 def test_character_beside_an_amount_is_understood_or_refused():
     for it in characters():
         for cell in (f"{it}5.25", f"5.25{it}", f'"{it}"0.00', f'0.00"{it}"'):

@@ -18,7 +18,6 @@ def test_the_ecb_calendar_equals_quantlibs_target() -> None:
     assert "estimated" not in read
 
 
-@pytest.mark.slow
 def test_a_region_adds_its_holidays_and_estimated_dates_are_reported() -> None:
     corpus_christi = date(2026, 6, 4)
     assert corpus_christi in calendar_days('["country:de-he"]')[0]
@@ -26,7 +25,6 @@ def test_a_region_adds_its_holidays_and_estimated_dates_are_reported() -> None:
     assert "dates are estimated" in calendar_days('"country:PK"')[1]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("code", "region", "market"),
     [("GB", "ENG", "XLON"), ("CA", "AB", "XTSE"), ("AU", "ACT", "XASX")],
@@ -40,7 +38,6 @@ def test_country_whose_regions_all_have_more_holidays_gets_a_warning_with_its_ma
     assert "regions" not in calendar_days(f'"country:{code}-{region}"')[1]
 
 
-@pytest.mark.slow
 def test_holidays_of_only_some_regions_are_a_warning_in_the_summary_alone() -> None:
     assert "warning: some regions have further holidays" in calendar_days('"country:DE"')[1]
     assert not load_text(f'{BASE}genesis.calendar = "country:DE"').warnings
@@ -69,7 +66,6 @@ def bank_days(calendar, start="2026-03-31", schema=3):
     return scenario.genesis.calendar, "\n".join(map(str, read))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("schema", [2, 3])
 def test_hong_kong_closes_on_good_friday_under_schema_3_and_warns_before(schema):
     days, read = bank_days("country:HK", schema=schema)
@@ -79,7 +75,6 @@ def test_hong_kong_closes_on_good_friday_under_schema_3_and_warns_before(schema)
     assert "estimated" not in read
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("code", "reference"),
     [("BR", ql.Brazil()), ("CA", ql.Canada(ql.Canada.Settlement)), ("DK", ql.Denmark())],
@@ -90,7 +85,6 @@ def test_holidays_that_schema_3_adds_are_closed_in_quantlib(code, reference):
     assert [it for it in new - old if reference.isBusinessDay(ql.Date.from_date(it))] == []
 
 
-@pytest.mark.slow
 def test_optional_holiday_of_unknown_effect_stays_open_with_a_warning():
     days, read = bank_days("country:IE")
     assert date(2026, 4, 3) not in days

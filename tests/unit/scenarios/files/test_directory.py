@@ -112,7 +112,6 @@ def test_new_names_that_are_alike_get_a_warning():
     assert '"Acme Ltd" became a new party beside acme-ltd' in read
 
 
-@pytest.mark.slow
 def test_folding_drops_no_character_of_unicode():
     characters = map(chr, range(sys.maxunicode + 1))
     assigned = (it for it in characters if unicodedata.category(it) not in ("Cn", "Co"))
@@ -125,7 +124,6 @@ def folded(name):
     return tuple(unicodedata.normalize("NFKD", once.casefold()).split())
 
 
-@pytest.mark.slow
 @settings(max_examples=150)
 @given(st.text(min_size=1, max_size=4), st.text(max_size=5))
 def test_new_names_are_one_party_exactly_if_they_fold_alike(stem, extras):

@@ -16,7 +16,7 @@ from tests.unit.scenarios.files.local_logs import PAYMENTS, market, read_back
 
 LOCALES = (
     "en_US", "es_CO", "de_DE", "pt_BR", "sv_SE", "en_IN", "ja_JP", "ko_KR", "ar_EG", "ru_RU",
-    "id_ID", pytest.param("fr_FR", marks=pytest.mark.slow),
+    "id_ID", "fr_FR",
 )  # fmt: skip
 
 
@@ -117,16 +117,15 @@ def test_sign_of_several_currencies_or_of_none_is_refused(currencies, cell, titl
         ("12:07 ص", "EGP", "0:07:00"),
         ("14:05 10/3/27", "VND", "10/3/27 14:05:00"),
         ("14 h 05 min 09 s", "CAD", "14:05:09"),
-        pytest.param("2:05 μ.μ.", "EUR", "14:05:00", marks=pytest.mark.slow),
-        pytest.param("14.05", "IDR", None, marks=pytest.mark.slow),
-        pytest.param("9:30 CH", "EUR", None, marks=pytest.mark.slow),
+        ("2:05 μ.μ.", "EUR", "14:05:00"),
+        ("14.05", "IDR", None),
+        ("9:30 CH", "EUR", None),
     ],
 )
 def test_time_with_words_is_rewritten_unless_it_may_be_something_else(text, code, plain):
     assert plain_moment(text, frozenset([code])) == plain
 
 
-@pytest.mark.slow
 def test_month_of_two_meanings_follows_the_currency_or_is_refused():
     assert Dates((), None, frozenset(["PLN"])).date("10 lip 2027") == date(2027, 7, 10)
     assert Dates((), None).date("10.marras.2027") == date(2027, 11, 10)
@@ -134,7 +133,6 @@ def test_month_of_two_meanings_follows_the_currency_or_is_refused():
         Dates((), None).date("10 lip 2027")
 
 
-@pytest.mark.slow
 def test_plain_log_is_read_without_importing_babel():
     program = (
         "import sys, chainsim.cli\n"

@@ -73,7 +73,6 @@ def test_abbreviation_of_the_other_season_is_converted_with_a_warning():
         (timed("09.15.00", "14.40.00"), "time_format"),
     ],
 )
-@pytest.mark.slow
 def test_setting_proposed_for_times_reads_the_file(tmp_path, text, option):
     with pytest.raises(ScenarioErrors, match=option) as refusal:
         loaded(tmp_path, text)
@@ -82,7 +81,6 @@ def test_setting_proposed_for_times_reads_the_file(tmp_path, text, option):
     assert [row.time for row in rows] == ["09:15:00", "14:40:00"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "text", [timed("09:15 XYT", "14:40 XZT"), timed("09:15,XYT", "14:40,UTC", header="Time,Zone")]
 )
@@ -126,7 +124,6 @@ def test_deadline_that_cannot_apply_is_refused(cell, queue, message):
         log(timed(f"09:30,{cell}", header="Time,Deadline"), queue, **DEADLINES)
 
 
-@pytest.mark.slow
 def test_unfunded_payment_fails_at_its_deadline_although_cash_comes_later(tmp_path):
     text = "Time,Sender,Receiver,Amount,Deadline\n09:00,north,east,1000500,11:00\n"
     text += "09:00,south,east,1000500,13:00\n12:00,east,north,9000,\n12:00,east,south,1000,\n"
