@@ -190,6 +190,7 @@ def load_text(
     errors = located(programmes.located(errors))
     errors = [placement.located(it) for it in errors if not (stored and it.only_new_runs)]
     if errors:
+        errors = [*_guessed_encodings(errors, read), *errors]
         raise ScenarioErrors(source, _with_lines(errors, parsed, settings, set(conflicts)))
     assert isinstance(scenario, Scenario)
     if report is not None:
@@ -222,6 +223,18 @@ def load_text(
     doubts = [text for item in read if isinstance(item, FileSummary) for text in _doubts(item)]
     warnings = (*(scenario.warnings or ()), *map(printable, doubts)) or None
     return msgspec.structs.replace(scenario, calendar=calendar, faults=faults, warnings=warnings)
+
+
+def _guessed_encodings(
+    errors: list[ScenarioError], read: list[FileSummary | str]
+) -> Iterator[ScenarioError]:
+    """The doubts about files' encodings, if the errors quote letters that a wrong guess changes.
+    Their own advice, such as adding a party, would otherwise hide that cause."""
+    if any(char.isalpha() and not char.isascii() for error in errors for char in error.message):
+        for summary in read:
+            if isinstance(summary, FileSummary) and summary.encoding_doubt:
+                text = f"{summary.file}: {summary.encoding_doubt}"
+                yield ScenarioError(summary.field, printable(text))
 
 
 def _doubts(summary: FileSummary) -> list[str]:

@@ -155,6 +155,8 @@ class Reading(FileTable, frozen=True, kw_only=True):
     def warn(self, cause: str, question: str, line: int, **remedy: Any) -> None:
         """Report an ambiguity as a warning under every schema; the options ``remedy`` settle it."""
         self.summary.advise(f"line {line}: {cause}; {question}", remedy)
+        if "encoding" in remedy:
+            self.summary.encoding_doubt = self.summary.warnings[-1]
 
     def doubt(self, cause: str, question: str, line: int = 0, **remedy: Any) -> None:
         """Report an ambiguity in the file: raise a question if it ``is_strict``, or else warn."""

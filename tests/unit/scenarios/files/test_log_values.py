@@ -185,3 +185,28 @@ def test_advice_for_a_missing_balance_keeps_its_participant(tmp_path, text, cell
     funded = {key: it for key, it in holdings(scenario).items() if it}
     assert (funded, steps) == ({("elm/cash", "PKR"): 500}, 1)
     assert "ash" in {party.id for party in scenario.genesis.parties}
+
+
+def test_a_name_that_a_guessed_encoding_has_changed_is_reported_with_that_guess(tmp_path):
+    banks = "Bank;By\nNordbank;København\nSydøst Bank;Odense\nÅrhus Sparekasse;Århus\n"
+    (tmp_path / "banks.csv").write_bytes(banks.encode("cp1252"))
+    text = """
+        schema = 4
+        name = "danish"
+        duration = "24h"
+        calendar = { start = 2027-05-03, day = "24h" }
+        validators = 4
+        genesis.include = "none"
+        genesis.currencies = ["DKK"]
+        [genesis.parties]
+        file = "banks.csv"
+        meanings = { Bank = "name", By = "ignore" }
+        defaults = { role = "bank" }
+        [[workload]]
+        kind = "log"
+        rows = [{ time = "09:00", from = "Nordbank", to = "Sydøst Bank", amount = "1.00 DKK" }]
+    """
+    with pytest.raises(ScenarioErrors) as raised:
+        load_text(text, folder=tmp_path)
+    assert 'set encoding = "cp1252"' in raised.value.errors[0].message
+    load_text(text.replace("defaults =", 'encoding = "cp1252"\ndefaults ='), folder=tmp_path)
