@@ -197,9 +197,9 @@ class TotalHarm(msgspec.Struct, frozen=True, kw_only=True):
     """The same figures for the urgent payments alone; set if any were due."""
     overnight_credit: int = 0
     """The credit that banks had not repaid, in the night when it is highest."""
-    has_credit: Literal[True] | msgspec.UnsetType = msgspec.UNSET
+    has_credit: bool | msgspec.UnsetType = msgspec.UNSET
     """Set if a bank had intraday credit, or missed a draw."""
-    credit_at_least: Literal[True] | msgspec.UnsetType = msgspec.UNSET
+    credit_at_least: bool | msgspec.UnsetType = msgspec.UNSET
     """Set if the overnight credit is a lower bound: a day has not ended, or a draw was missed."""
 
 
