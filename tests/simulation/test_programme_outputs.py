@@ -27,7 +27,7 @@ def test_summary_has_a_row_for_each_auction_and_bids_only_for_the_failed_one(auc
     console = Console(width=80, record=True)
     console.print(*auction_sections(auctions, "+", "-"))
     text = " ".join(console.export_text().split())
-    assert "BILL-03 settled USD 1.000 0.990 99.0000 BILL-04 unsold USD" in text
+    assert "BILL-03 settled USD 1.000 0.990 99.0000 3.9960 BILL-04 unsold USD" in text
     assert text.count("Auction BILL") == text.count("in millions of USD") == 1
     assert "Auction BILL-04" in text
 
