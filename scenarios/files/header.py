@@ -15,6 +15,7 @@ from scenarios.files.follow_ups import DEFAULTS, add_follow_ups
 from scenarios.files.headerless import bare_sheet, kind_of, numbered, with_header
 from scenarios.files.meanings import commonest, meanings_needed, possible_fields
 from scenarios.files.options import OptionNeeded, Reading, SkippedLines
+from scenarios.files.quantities.money_words import with_codes
 from scenarios.files.records import HARMLESS, Column
 from scenarios.files.sheets import MAX_TEXT, Cell, FileError, Remedy, Sheet, same, words
 
@@ -250,7 +251,10 @@ def _mapped(sheet: Sheet, index: int, columns: tuple[Column, ...], options: Read
             if isinstance(name, int) and kind_of(row.cells[number]) != "text":
                 text = "has a number in place of a header; if the file has no header"
                 raise OptionNeeded(text, row.line, header=numbered(row))
-            unit = [word for word in words(row.cells[number]).split() if word in units.get(key, ())]
+            title = str(row.cells[number])
+            if "$" in units.get(key, ()):  # a column of money
+                title = with_codes(title[:MAX_TEXT], options.codes)
+            unit = [word for word in words(title).split() if word in units.get(key, ())]
             places[number] = (key, " ".join(unit))
     return places
 

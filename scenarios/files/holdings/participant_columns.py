@@ -17,10 +17,10 @@ from scenarios.files.header import DEEPEST_HEADER, Header, cells_below, find, ma
 from scenarios.files.headerless import counts_rows, kind_of, numbered
 from scenarios.files.holdings import balances
 from scenarios.files.holdings.balance_assets import CASH
-from scenarios.files.locales.cldr import is_sign
+from scenarios.files.locales.cldr import Codes, is_sign
 from scenarios.files.meanings import meanings_needed
 from scenarios.files.options import IGNORE, SECOND_ID, OptionNeeded, Reading, SkippedLines
-from scenarios.files.quantities.money_words import MONEY, is_unit, unit_of
+from scenarios.files.quantities.money_words import MONEY, is_unit, unit_of, with_codes
 from scenarios.files.records import HARMLESS, NIL, Column, is_placeholder
 from scenarios.files.sheets import FileError, Remedy, Sheet, same, words
 from scenarios.market.genesis_spec import PARTY_ROLES
@@ -50,9 +50,9 @@ def role_key(text: str) -> str:
     return words(text).replace(" ", "-")
 
 
-def unit_in(header: str) -> str:
+def unit_in(header: str, codes: Codes) -> str:
     """The words of a header that state a currency or a scale."""
-    return " ".join(word for word in words(header).split() if word in MONEY)
+    return " ".join(word for word in words(with_codes(header, codes)).split() if word in MONEY)
 
 
 def without_series(header: str, options: Reading) -> str:
@@ -224,7 +224,7 @@ def _asset_in(title: str, options: Reading) -> str:
 
 
 def _currency_in(title: str, options: Reading) -> str:
-    unit = unit_in(title)
+    unit = unit_in(title, options.codes)
     codes = unit_of(unit, options.codes).currency if is_unit(unit) else ()
     return min(codes, key=lambda code: code not in options.currencies, default="")
 

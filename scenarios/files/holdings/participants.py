@@ -81,7 +81,7 @@ def participants(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Tabl
     for asset, holdings in tables.items():
         options.summary.note(f"{quoted(titles[asset])} holds {asset}")
         if asset not in options.columns:
-            doubt_column_sign(titles[asset], unit_in(titles[asset]), asset, options)
+            doubt_column_sign(titles[asset], unit_in(titles[asset], options.codes), asset, options)
         balances, read = _balances(holdings, asset, owners, readings[asset])
         rows += balances
         records += read.records
@@ -131,7 +131,8 @@ def _for_column(title: str, options: Reading) -> Reading:
 def _holdings(header: Header, index: int, options: Reading) -> Table:
     """The list as a table whose amounts are in the column ``index``."""
     title = without_series(header.names[index], options)
-    header = replace(header, places=header.places | {index: ("amount", unit_in(title))})
+    unit = unit_in(title, options.codes)
+    header = replace(header, places=header.places | {index: ("amount", unit)})
     holdings = table.read(header, (*FIELDS, AMOUNT), options)
     holdings.headers["amount"] = title
     return holdings

@@ -84,3 +84,10 @@ def compact_scales(codes: Codes) -> dict[str, set[int]]:
 def is_sign(text: str, codes: Codes) -> bool:
     """Whether a text is exactly a sign of one of these currencies."""
     return any(text in signs_of(code) for code in codes)
+
+
+def currencies_with_sign(sign: str) -> list[str]:
+    """The currencies of the world that have this sign in English, as BRL has "R$"."""
+    from babel import Locale
+
+    return [code for code, symbol in Locale("en").currency_symbols.items() if symbol == sign]

@@ -27,6 +27,7 @@ from scenarios.files.quantities.money_words import (
     header_scale,
     is_unit,
     unit_of,
+    with_codes,
 )
 from scenarios.files.quantities.shared_signs import (
     currency_of_amount,
@@ -217,7 +218,7 @@ def _row_unit(found: Table, record: Record) -> MoneyUnit:
 def _column_units(found: Table, key: str, options: Reading, *, is_divided: bool) -> list[MoneyUnit]:
     """The units stated for a column: first by the options, then by its header."""
     header, unit = found.headers.get(key, ""), found.units.get(key, "")
-    own, is_clear = _header_unit(header, found.codes)
+    own, is_clear = _header_unit(with_codes(header, found.codes), found.codes)
     is_credit = "cr" in words(header).split() and not own.currency  # or crores
     if key not in options.units:
         if is_credit:
@@ -239,7 +240,9 @@ def _column_units(found: Table, key: str, options: Reading, *, is_divided: bool)
         stated = MoneyUnit(prod(map(int, factors)) * (stated.scale or 1), stated.currency)
     other_scale = None not in (stated.scale, own.scale) and stated.scale != own.scale
     other_currency = stated.currency and own.currency and not {*stated.currency} & {*own.currency}
-    if is_clear and ((other_scale and not (is_credit or is_divided)) or other_currency):
+    # The option may overrule a header with a local sign, as it may a cell with one.
+    _, is_binding = _header_unit(header, found.codes)
+    if is_binding and ((other_scale and not (is_credit or is_divided)) or other_currency):
         raise FileError(
             f'the header "{header}" contradicts units.{key} = "{options.units[key]}"',
             remedy=Remedy.OPTION,

@@ -10,7 +10,7 @@ from typing import Final
 import msgspec
 
 from scenarios.files.extent import CURRENCY_SIGNS
-from scenarios.files.locales.cldr import Codes, compact_scales, signs_of
+from scenarios.files.locales.cldr import Codes, compact_scales, currencies_with_sign, signs_of
 from scenarios.files.sheets import Row, words
 from scenarios.units import CURRENCIES
 
@@ -121,6 +121,31 @@ def is_unit(text: str, codes: Codes = frozenset()) -> bool:
         return False
 
 
+_PREFIXED_SIGN: Final = re.compile(rf"(?<![^\W_])[A-Za-z]{{1,3}}[{CURRENCY_SIGNS}]")
+"""Matches a sign such as R$ or HK$."""
+_BRACKETED_WORD: Final = re.compile(r"[^\s\d()\[\],'\u2019]+(?=[^(\[]*[)\]])")
+
+
+def _code_for(sign: str, codes: Codes, *, or_foreign: bool = False) -> str:
+    """The code, between spaces, of the only currency with a local sign; otherwise the sign."""
+    if MONEY.issuperset(words(sign).split()):
+        return sign
+    users = _users_by_sign(codes).get(words(sign), [])
+    if or_foreign and not users:
+        users = currencies_with_sign(sign)
+    return f" {users[0]} " if len(users) == 1 else sign
+
+
+@lru_cache(maxsize=32)
+def with_codes(header: str, codes: Codes) -> str:
+    """A header with currency codes in place of local signs, which ``MONEY`` lacks."""
+    header = _PREFIXED_SIGN.sub(lambda sign: _code_for(sign[0], codes, or_foreign=True), header)
+    if CURRENCY_WORDS.keys() & words(header).split():
+        return header
+    # Letters such as "R" or "kr" may mean anything, so they count only where a unit stands.
+    return _BRACKETED_WORD.sub(lambda word: _code_for(word[0], codes), header)
+
+
 class Titles(msgspec.Struct):
     """The units in a table's titles and notes, each with the row that names it."""
 
@@ -166,6 +191,7 @@ def titles(rows: tuple[Row, ...], codes: Codes = frozenset()) -> Titles:
     found = Titles()
     for row in rows:
         text = unicodedata.normalize("NFKC", row.text)
+        text = _PREFIXED_SIGN.sub(lambda sign: _code_for(sign[0], codes), text)
         tokens, letters = _classified(text)
         # The tokens lack the "US" of "US$", which rules out the scenario's other dollars and pesos.
         users = frozenset() if re.search(r"(?i)\bu\.?s\b|\bpak", text) else codes

@@ -141,3 +141,29 @@ def test_plain_log_is_read_without_importing_babel():
         "print('babel' in sys.modules)"
     )
     assert subprocess.check_output([sys.executable, "-c", program], text=True) == "False\n"
+
+
+@pytest.mark.parametrize(
+    ("currencies", "header", "unit", "amount"),
+    [
+        ("BRL", "Amount (R$)", "", "5.00 BRL"),
+        ("USD BRL", "Valor R$", "", "5.00 BRL"),
+        ("BRL USD", "Valor (R$ mil)", "thousand", "5000.00 BRL"),
+        ("HKD USD", "Amount (HK$'000)", "", "5000.00 HKD"),
+        ("HKD USD", "Amount (HK$'000)", "HKD ones", "5.00 HKD"),
+        ("HKD USD", "Amount (US$m)", "", "5000000.00 USD"),
+        ("EUR PLN", "Kwota (zł)", "", "5.00 PLN"),
+        ("USD PEN", "Monto (S/)", "ones", "5.00 PEN"),
+        ("ZAR USD", "Amount (USD) (R)", "ones", "5.00 USD"),
+        ("USD ZAR", "Amount R", "", "5.00 USD"),
+    ],
+)
+def test_sign_in_a_header_gives_the_currency(currencies, header, unit, amount):
+    options = {"meanings": {header: "amount"}, "units": {"amount": unit} if unit else {}}
+    assert paid(currencies, "5", header=header, **options) == ([amount], "")
+
+
+def test_sign_with_letters_in_a_title_or_of_an_absent_currency_is_no_us_dollar():
+    assert paid("USD BRL", "5", title="R$ million\n")[0] == ["5000000.00 BRL"]
+    with pytest.raises(ScenarioErrors, match="HKD is not in genesis"):
+        paid("USD", "5", header="Paid HK$", meanings={"Paid HK$": "amount"})
