@@ -14,6 +14,7 @@ from nodes.ledger.calendar import business_days
 from nodes.ledger.closed_days import ClosedDays
 from scenarios.errors import quoted
 from scenarios.files.locales.moments import plain_moment
+from scenarios.files.logs.header_zones import header_zone, warn_of_unread_zone
 from scenarios.files.logs.time_settings import (
     NotATime,
     OutOfSeason,
@@ -23,7 +24,6 @@ from scenarios.files.logs.time_settings import (
     with_colon,
 )
 from scenarios.files.logs.zones import (
-    HEADER_ZONES,
     abbreviated,
     is_out_of_season,
     offsets_on,
@@ -79,7 +79,13 @@ class ClockTimes:
                 f"unknown timezone {quoted(options.timezone)}; write it like {examples}",
                 remedy=Remedy.STATED,
             )
-        self._column_zone: Final = self._header_zone("time")
+        year = (options.first_day or USUAL_START).year
+        self._column_zone: Final = header_zone(found, "time", self._market, year)
+        self._deadline_zone: Final = header_zone(found, "deadline", self._market, year)
+        self._has_bare_times = False
+        """Whether the zone of some time is stated nowhere."""
+        self._bare_deadlines: Final[dict[tzinfo | None, list[int]]] = {}
+        """The lines of the deadlines that state no zone, by the zone in which they were read."""
         self._dates: Final[dict[tuple[object, int], date]] = {}
         self._has_parsed = False
         is_dated = options.dates and not (found.column("date") or found.column("settlement_date"))
@@ -126,6 +132,20 @@ class ClockTimes:
             else:
                 summary.warn(shift.text)
 
+    def report_assumed_zones(self, *, has_dates: bool) -> None:
+        """Say in which zone the cells without one were read, if the file suggests another."""
+        if self._market is None:
+            return  # all times are taken as written
+        if self._has_bare_times:
+            warn_of_unread_zone(self._table, "time", self._options, has_dates=has_dates)
+        if self._market in self._bare_deadlines:
+            warn_of_unread_zone(self._table, "deadline", self._options, has_dates=has_dates)
+        if not self._converted:
+            return
+        for zone, lines in self._bare_deadlines.items():
+            text = f"deadlines without a zone are read in {zone} (line {listed(lines)}); "
+            self._options.summary.note(f'{text}"(local)" or "(UTC)" in their header sets the zone')
+
     def day(self, cell: Entry) -> date:
         """A cell's date. Raises ``FileError``."""
         key = cell.value, cell.column
@@ -170,7 +190,10 @@ class ClockTimes:
                 raise self._at_fault(error) from None  # the row, and not the column's layout
             raise advised(error, self._table, self._market, self._is_readable_with) from None
         self.had_date = own_day is not None
-        return self._local(cell, own_day or day, clock, zone or self._column_zone)
+        zone = zone or self._column_zone
+        if zone is None:
+            self._has_bare_times = True
+        return self._local(cell, own_day or day, clock, zone)
 
     def deadline(self, cell: Entry, day: date | None, zone_cell: Entry | None) -> Moment:
         """The local date and time of a deadline for a payment that is sent on ``day``. The date is
@@ -188,10 +211,12 @@ class ClockTimes:
             raise FileError(error.message, cell.line, cell.column) from None
         except NotATime as error:
             raise self._at_fault(error) from None
-        zone = zone or self._header_zone("deadline")
-        if zone is None and zone_cell is not None:
-            zone = self._zone(str(zone_cell.value), zone_cell, own_day or day)
-        zone = zone or self._column_zone
+        zone = zone or self._deadline_zone
+        if zone is None:
+            zone = self._column_zone
+            if zone_cell is not None:
+                zone = self._zone(str(zone_cell.value), zone_cell, own_day or day)
+            self._bare_deadlines.setdefault(zone or self._market, []).append(cell.line)
         if zone is None:
             return own_day, clock
         local_day, clock = self._local(cell, own_day or day, clock, zone)
@@ -200,10 +225,6 @@ class ClockTimes:
     def _at_fault(self, error: NotATime) -> FileError:
         """The error for a single cell. With a remedy of its own, it could not be skipped."""
         return error if self._options.unreadable else with_colon(error)
-
-    def _header_zone(self, key: str) -> tzinfo | None:
-        unit = self._table.units.get(key, "").split()
-        return next((region_of(word) for word in unit if word in HEADER_ZONES), None)
 
     def _as_written(self, cell: Entry, day: date | None, zone_cell: Entry | None) -> _Written:
         """The date, time and zone of a row's time, before any conversion."""

@@ -294,6 +294,7 @@ class _Reader:
         )
         summary.note(f"from {' '.join(first).strip()} to {' '.join(last).strip()}")
         self._times.warn_of_shifts()
+        self._times.report_assumed_zones(has_dates=all("date" in row for row in rows))
         if self._times.remark:
             summary.note(self._times.remark)
         is_priced = any("clean_price" in row or "dirty_price" in row for row in rows)

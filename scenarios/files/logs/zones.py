@@ -112,7 +112,12 @@ def offsets_on(day: date, market: tzinfo) -> set[timedelta | None]:
 
 def zones_called(name: str, year: int) -> list[str]:
     """The principal zones of the world that have this abbreviation."""
+    return [str(zone) for zone in principal_zones() if name.casefold() in _by_season(zone, year)]
+
+
+def principal_zones() -> list[tzinfo]:
+    """One zone for each set of rules that is in use in the world."""
     from babel.core import get_global
 
     zones = map(zone_of, sorted(set(get_global("windows_zone_mapping").values())))
-    return [str(zone) for zone in zones if zone and name.casefold() in _by_season(zone, year)]
+    return [zone for zone in zones if zone]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 import tomllib
 from pathlib import Path
@@ -210,3 +211,48 @@ def test_a_name_that_a_guessed_encoding_has_changed_is_reported_with_that_guess(
         load_text(text, folder=tmp_path)
     assert 'set encoding = "cp1252"' in raised.value.errors[0].message
     load_text(text.replace("defaults =", 'encoding = "cp1252"\ndefaults ='), folder=tmp_path)
+
+
+def in_berlin(header, cells, **options):
+    """A log of one payment in winter, whose ``header`` has a time and perhaps a deadline."""
+    meanings = dict(zip(header.split(","), ("time", "deadline"), strict=False))
+    return log(timed(cells, header=header), meanings=meanings, timezone="Europe/Berlin", **options)
+
+
+@pytest.mark.parametrize(
+    ("header", "local"),
+    [("Time (EDT)", "16:30:00"), ("Time IST", "07:00:00"), ("Hora (BRT)", "15:30:00")],
+)
+def test_foreign_zone_in_a_header_gets_a_warning_whose_advice_converts_the_times(header, local):
+    [warning] = in_berlin(header, "11:30").warnings
+    scenario = in_berlin(header, "11:30", **pasted(warning))
+    assert (rows_of(scenario)[0].time, scenario.warnings) == (local, None)
+
+
+@pytest.mark.parametrize(
+    ("header", "local"),
+    [("Zeit (MEZ)", "11:30:00"), ("TIME (RTGS)", "11:30:00"), ("Time (UTC+3)", "09:30:00")],
+)
+def test_header_with_an_offset_or_without_a_foreign_zone_gets_no_warning(header, local):
+    scenario = in_berlin(header, "2027-03-10 11:30")
+    assert (rows_of(scenario)[0].time, scenario.warnings) == (local, None)
+
+
+def test_zone_in_the_header_of_deadlines_is_applied_or_gets_a_warning():
+    scenario = in_berlin("Time (UTC),Due (local)", "2027-03-10 07:30,12:00")
+    assert rows_of(scenario)[0].deadline == "12:00:00"
+    assert "UTC-04:00" in in_berlin("Time,Due (EDT)", "07:30,12:00").warnings[0]
+    assert not in_berlin("Time,Due (EDT)", "07:30,12:00 UTC-04:00").warnings
+
+
+@pytest.mark.parametrize(
+    ("header", "cells", "zone"),
+    [("Time", " UTC", "Europe/Berlin"), ("Time,Zone", ",UTC", "UTC"), ("Time (UTC)", "", "UTC")],
+)
+def test_summary_names_the_zone_of_deadlines_that_state_none(header, cells, zone):
+    text = timed(f"2026-03-27 07:30{cells},12:00", header=f"{header},Due")
+    options = "file = 'log.csv', timezone = 'Europe/Berlin', meanings.Due = 'deadline'"
+    read: list[FileSummary | str] = []
+    rows = f"rows = {{ {options}, text = {json.dumps(text)} }}"
+    load_text(f"{SCENARIO}{rows}\nqueue = true", report=read.append)
+    assert f"deadlines without a zone are read in {zone} (line 2)" in str(read[0])

@@ -1,0 +1,74 @@
+"""Reads the time zone in the header of a log's times or deadlines, as in "Time (UTC)"."""
+
+from __future__ import annotations
+
+import re
+from datetime import tzinfo
+from typing import Final
+
+from scenarios.errors import quoted
+from scenarios.files.logs.zones import (
+    HEADER_ZONES,
+    abbreviated,
+    principal_zones,
+    region_of,
+    zone_of,
+    zones_called,
+)
+from scenarios.files.options import Reading
+from scenarios.files.records import Table
+from scenarios.files.summary import Proposal
+from scenarios.market.genesis import USUAL_START
+from scenarios.short_lists import listed
+
+_UTC_OFFSET: Final = re.compile(r"(?:UTC|GMT) ?[+-][\d:]+", re.IGNORECASE)
+_ZONE_LIKE: Final = re.compile(r"\w+/[\w/]+|[+-]\d\d:?\d\d|(?<![A-Za-z])[A-Z]{2,5}(?![A-Za-z])")
+
+
+def header_zone(table: Table, key: str, market: tzinfo | None, year: int) -> tzinfo | None:
+    """The zone that the header of the column ``key`` names beyond doubt; otherwise None."""
+    header = table.headers.get(key, "")
+    if market and (offset := _UTC_OFFSET.search(header)):
+        return zone_of(offset[0])
+    unit = table.units.get(key, "").split()
+    for word in unit:
+        if word in HEADER_ZONES:
+            return region_of(word)
+    if market is None or "local" in unit:
+        return market
+    for name in _ZONE_LIKE.findall(header):
+        if zone_of(name) == market or abbreviated(name, market, year):
+            return market
+    return None
+
+
+def warn_of_unread_zone(table: Table, key: str, options: Reading, *, has_dates: bool) -> None:
+    """Warn if a header in which ``header_zone`` found no zone seems to name one."""
+    header = table.headers.get(key, "")
+    first_day = options.first_day or USUAL_START
+    for name in _ZONE_LIKE.findall(header):
+        meanings = _meanings(name, header, first_day.year)
+        if not meanings:
+            continue
+        cause = f"{quoted(name)} in the header {quoted(header)} has no effect, but may be a time "
+        cause += f"zone ({listed(meanings)})"
+        condition = f"to convert from {meanings[0]}"
+        if key == "deadline":  # a default zone would move the times too
+            options.summary.warn(f"{cause}; {condition}, write that after each deadline")
+            continue
+        defaults = {"zone": meanings[0]}
+        if not has_dates:
+            defaults["date"] = str(first_day)
+        options.summary.propose(Proposal(cause, condition, {"defaults": defaults}))
+
+
+def _meanings(name: str, header: str, year: int) -> list[str]:
+    """The zones or offsets that a word of a header means anywhere in the world."""
+    if zone_of(name):
+        return [name]
+    regions = list(filter(None, map(zone_of, zones_called(name, year))))
+    if not regions and f"({name})" in header:
+        # Local names such as MESZ are slow to load, and some, such as AT, are ordinary words.
+        regions = principal_zones()
+    zones = (abbreviated(name, region, year) for region in regions)
+    return list(dict.fromkeys(str(zone) for zone in zones if zone))
