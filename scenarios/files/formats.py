@@ -198,6 +198,8 @@ _NAMED: Final = (
 )
 _YEAR_FIRST: Final = re.compile(r"(\d{4})([-/.]|(?=\d{3}))(\d\d?)\2(\d\d?)")
 _YEAR_LAST: Final = re.compile(r"(\d\d?)([-/.])(\d\d?)\2(\d{4}|\d\d)")
+_BEFORE_CLOCK: Final = re.compile(rf"\D*{_YEAR_LAST.pattern},?\s\D*\d\d? ?[:.h] ?\d\d")
+"""Matches such a date before a time, whatever words or zone that time has."""
 _SHORT_DAY_LAST: Final = re.compile(r"(\d\d)([-/.])(\d\d?)\2(\d)")
 """Matches a date such as 27/4/1, whose last number is too short for a year."""
 _DATE_LIKE: Final = re.compile(r"\d\W{1,2}\d\d?\W{1,2}\d\d")
@@ -220,11 +222,18 @@ class Dates:
         self._codes: Final = codes
         self.order = setting or ""
         self._is_stated: Final = bool(setting)
+        self.likely_first = "day"
+        """The part with which ambiguous dates seem to begin; only for suggestions."""
         for text in texts if setting is None else ():
-            found = _year_last(text) if _DATE_LIKE.search(text) else None
-            if found is None or self.order or len(found[4]) == 2:
+            if self.order or not _DATE_LIKE.search(text):
                 continue
-            if int(found[1]) > 12 or found[2] == ".":
+            found = _year_last(text) or _BEFORE_CLOCK.match(text)
+            if found is None:
+                continue
+            if len(found[4]) == 2:
+                if int(found[3]) > 12:
+                    self.likely_first = "month"
+            elif int(found[1]) > 12 or found[2] == ".":
                 self.order = "day-first"
             elif int(found[3]) > 12:
                 self.order = "month-first"

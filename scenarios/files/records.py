@@ -214,8 +214,9 @@ class Table(msgspec.Struct, frozen=True):
         try:
             return self.dates().date(text, order)
         except AmbiguousOrder as error:
-            text = f"{error}; if the day is first"
-            raise OptionNeeded(text, cell.line, cell.column, dates="day-first") from None
+            first = self.dates().likely_first
+            text = f"{error}; if the {first} is first"
+            raise OptionNeeded(text, cell.line, cell.column, dates=f"{first}-first") from None
         except Unclear as error:
             raise _at(cell, error) from None
 

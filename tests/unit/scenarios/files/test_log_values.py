@@ -256,3 +256,15 @@ def test_summary_names_the_zone_of_deadlines_that_state_none(header, cells, zone
     rows = f"rows = {{ {options}, text = {json.dumps(text)} }}"
     load_text(f"{SCENARIO}{rows}\nqueue = true", report=read.append)
     assert f"deadlines without a zone are read in {zone} (line 2)" in str(read[0])
+
+
+@pytest.mark.parametrize(
+    "cell", ["3/15/2027 9:30 AM EDT", "3/15/2027 9:30 -04:00", "15/3/2027 9h30"]
+)
+def test_date_reveals_its_order_before_any_form_of_time(cell):
+    assert str(rows_of(log(timed(cell), timezone="America/New_York"))[0].date) == "2027-03-15"
+
+
+def test_short_dates_that_cannot_begin_with_the_day_get_month_first_as_advice():
+    with pytest.raises(ScenarioErrors, match='if the month is first: dates = "month-first"'):
+        log(timed("3/11/27 9:30", "3/15/27 9:30"))
