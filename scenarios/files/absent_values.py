@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from scenarios.errors import quoted
 from scenarios.files.options import OptionNeeded, Reading
-from scenarios.files.records import NIL, Record, Table, is_placeholder
+from scenarios.files.records import NIL, Record, Table
 from scenarios.files.summary import Proposal
 from scenarios.short_lists import listed
 
@@ -60,4 +60,4 @@ def question_missing_balances(table: Table, options: Reading) -> None:
 
 
 def _is_missing(text: str) -> bool:
-    return text not in NIL and "0" not in text and is_placeholder(text.removeprefix("#"))
+    return text not in NIL and not any(map(str.isdigit, text))

@@ -173,7 +173,7 @@ def test_default_that_a_column_overrides_gets_a_warning_whose_advice_applies_it(
     assert not log(f"{text}09:10,,south,1,A\n", **options).warnings
 
 
-@pytest.mark.parametrize("cell", ["N/A", "n.a.", "#N/A"])
+@pytest.mark.parametrize("cell", ["N/A", "n.a.", "#N/A", "k. A.", "n/d"])
 @pytest.mark.parametrize(
     "text",
     [

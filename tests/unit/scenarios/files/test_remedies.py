@@ -69,7 +69,7 @@ def test_any_bad_cell_is_either_read_or_refused_with_a_suggestion_that_works(
 def test_one_suggested_option_skips_many_bad_rows_and_excludes_them_from_the_total(
     tmp_path: Path,
 ) -> None:
-    text = "account,amount\nbank-a/cash,5\n" + ",7\nbank-b/cash,many\n" * 20
+    text = "account,amount\nbank-a/cash,5\n" + ",7\nbank-b/cash,1-2\n" * 20
     scenario, summary, steps = followed(tmp_path, "balances", text)
     assert (holdings(scenario), steps) == ({("bank-a/cash", "PKR"): 500}, 1)
     assert "1 row; total 5.00 PKR" in summary
