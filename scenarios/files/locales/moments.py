@@ -97,7 +97,9 @@ def _hours(codes: Codes | None) -> dict[tuple[str, int], set[int]]:
         joining = _letters(str(locale.datetime_formats["medium"]))
         # The word for "at", such as "kl.", stands between a weekday and its time.
         at = "".join(re.findall("'(.*?)'", str(locale.datetime_skeletons.get("EHm", ""))))
-        for pattern in ("short", "medium", *_SPREADSHEET_TIMES):
+        # The word for "o'clock", such as "Uhr", is only in the pattern of a whole hour.
+        whole_hour = str(locale.datetime_skeletons.get("H", "H"))
+        for pattern in ("short", "medium", whole_hour, *_SPREADSHEET_TIMES):
             for sample in _SAMPLE_TIMES:
                 try:
                     text = format_time(sample, pattern, locale=locale)

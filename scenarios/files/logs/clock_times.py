@@ -15,6 +15,7 @@ from nodes.ledger.closed_days import ClosedDays
 from scenarios.errors import quoted
 from scenarios.files.locales.moments import plain_moment
 from scenarios.files.logs.header_zones import header_zone, warn_of_unread_zone
+from scenarios.files.logs.log_deadlines import deadline_of
 from scenarios.files.logs.time_settings import (
     NotATime,
     OutOfSeason,
@@ -208,6 +209,8 @@ class ClockTimes:
         try:
             own_day, clock, zone = written or self._parsed(cell, day)
         except UnknownZone as error:
+            if error.name.isalpha() and not error.name.isupper():  # a word, and no abbreviation
+                raise NotATime(cell.text, cell) from None
             raise FileError(error.message, cell.line, cell.column) from None
         except NotATime as error:
             raise self._at_fault(error) from None
@@ -346,7 +349,7 @@ class ClockTimes:
                 with suppress(FileError):  # no setting for the times repairs a date
                     day = trial.day(dated)
             zone_cell = record.cells.get("zone") if has_zones else None
-            if deadline := record.cells.get("deadline"):
+            if deadline := deadline_of(record, options):
                 with suppress(FileError):  # only its season matters here
                     trial.deadline(deadline, day, zone_cell)
             try:

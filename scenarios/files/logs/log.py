@@ -16,7 +16,7 @@ from scenarios.files import names
 from scenarios.files.follow_ups import PRICES
 from scenarios.files.logs.clock_times import ClockTimes
 from scenarios.files.logs.log_columns import COLUMNS, SIDES, read_table
-from scenarios.files.logs.log_deadlines import deadline_of, hint_at_deadlines
+from scenarios.files.logs.log_deadlines import deadline_of, hint_at_deadlines, question_deadlines
 from scenarios.files.logs.log_parties import Sides, resolve_parties
 from scenarios.files.logs.log_priorities import priority_of, urgent_values
 from scenarios.files.logs.repeated_rows import warn_of_repeats
@@ -40,6 +40,7 @@ def log(sheets: list[Sheet], options: Reading) -> tuple[list[dict[str, Any]], Ta
     reader = _Reader(found, options)
     question_timeless(found, options)
     rows, found = converted(found, reader.row, options)
+    question_deadlines(reader.deadline_errors, found)
     if options.rounding:
         rows, found = _without_zeros(rows, found, options)
     reader.summarise(rows)
@@ -92,6 +93,8 @@ class _Reader:
         self._assets: Final[dict[tuple[object, ...], tuple[str, str]]] = {}
         self._earlier: Final[dict[str, list[int]]] = {}
         """For each column of dates, the lines on which its date is before the row is sent."""
+        self.deadline_errors: Final[dict[str, FileError]] = {}
+        """The first error for each text that is no readable deadline."""
         self._sides: Final = Sides(found, options)
         refuse_contradictions(found, options, options.currencies[""], "currency", "asset", "unit")
         if (
@@ -120,7 +123,7 @@ class _Reader:
                 row["urgent"] = True
             else:
                 self._options.summary.note("the priority of trades and deliveries has no effect")
-        if cell := deadline_of(record):
+        if cell := deadline_of(record, self._options):
             if _kind(row) == "payments":
                 row |= self._deadline(cell, record, row)
             else:
@@ -130,7 +133,13 @@ class _Reader:
     def _deadline(self, cell: Entry, record: Record, row: dict[str, Any]) -> dict[str, Any]:
         """The fields for the deadline of a payment, whose other fields are in ``row``."""
         sent = row.get("settlement_date") or row.get("date") or self._options.first_day
-        day, clock = self._times.deadline(cell, sent, record.cells.get("zone"))
+        try:
+            day, clock = self._times.deadline(cell, sent, record.cells.get("zone"))
+        except FileError as error:
+            if error.remedy is Remedy.STATED or self._options.unreadable:
+                raise
+            self.deadline_errors.setdefault(record.cells["deadline"].text, error)
+            return {}
         if day is None:
             return {"deadline": _shown(clock)}
         self._options.require_near(day, record.line)

@@ -9,20 +9,40 @@ import re
 from typing import Final
 
 from scenarios.errors import quoted
-from scenarios.files.options import Reading
+from scenarios.files.options import IGNORE, OptionNeeded, Reading
 from scenarios.files.records import Entry, Record, Table, is_placeholder
-from scenarios.files.sheets import words
+from scenarios.files.sheets import FileError, words
 from scenarios.files.summary import Proposal
 
 _HEADER: Final = re.compile(r"deadline|expir|cut ?off|latest|reject time|valid (until|till|to)")
+_MAX_TRANSLATED: Final = 20
+"""The maximum number of unreadable deadlines for which the option ``names`` is suggested."""
 
 
-def deadline_of(record: Record) -> Entry | None:
+def deadline_of(record: Record, options: Reading) -> Entry | None:
     """The cell with a row's deadline; None if it is blank or a placeholder such as "-"."""
     cell = record.cells.get("deadline")
+    if cell is not None and cell.text in options.names:
+        cell = Entry(options.names[cell.text], cell.line, cell.column)
     if cell is None or ("0" not in cell.text and is_placeholder(cell.text)):
         return None
     return cell
+
+
+def question_deadlines(errors: dict[str, FileError], table: Table) -> None:
+    """Raises ``OptionNeeded`` for the ``errors`` in deadlines, given by their cells' texts. Leaving
+    their rows out, which is the advice for other unreadable cells, would lose the payments too."""
+    if not errors:
+        return
+    first = next(iter(errors.values()))
+    if len(errors) > _MAX_TRANSLATED:
+        text = f'{first.message}; write the deadlines like "17:00" or "17:00 -05:00" or, to keep '
+        text += "all payments without a deadline"
+        meanings = {table.headers["deadline"]: IGNORE}
+        raise OptionNeeded(text, first.line, first.column, meanings=meanings)
+    text = f'{first.message}; in names, give each such deadline a time like "17:00" or '
+    text += '"17:00 -05:00" or, to keep its payments without a deadline'
+    raise OptionNeeded(text, first.line, first.column, names=dict.fromkeys(errors, "nil"))
 
 
 def hint_at_deadlines(table: Table, options: Reading) -> None:

@@ -268,3 +268,21 @@ def test_date_reveals_its_order_before_any_form_of_time(cell):
 def test_short_dates_that_cannot_begin_with_the_day_get_month_first_as_advice():
     with pytest.raises(ScenarioErrors, match='if the month is first: dates = "month-first"'):
         log(timed("3/11/27 9:30", "3/15/27 9:30"))
+
+
+def test_unreadable_deadlines_get_one_question_whose_answer_keeps_the_payments():
+    cells = ("12:00 Uhr", "17h", "EOD", "13:00 sharp")
+    text = timed(*(f"09:30,{cell}" for cell in cells), header="Time,Deadline")
+    with pytest.raises(ScenarioErrors) as caught:
+        log(text, **DEADLINES)
+    assert 'EOD = "?", "13:00 sharp" = "?" }' in str(caught.value)
+    assert not re.search("skip|time zone", str(caught.value))
+    names = {"17h": "17:00", "EOD": "nil", "13:00 sharp": "13:00"}
+    deadlines = [row.deadline for row in rows_of(log(text, names=names, **DEADLINES))]
+    assert deadlines == ["12:00:00", "17:00:00", None, "13:00:00"]
+
+
+def test_many_unreadable_deadlines_get_the_advice_to_ignore_their_column():
+    text = timed(*(f"09:30,cycle {number}" for number in range(30)), header="Time,Deadline")
+    with pytest.raises(ScenarioErrors, match='Deadline = "ignore"'):
+        log(text, **DEADLINES)
