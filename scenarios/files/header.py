@@ -99,6 +99,9 @@ def find(
     if not best:
         if not others:
             raise FileError("is empty", remedy=Remedy.EXPORT)
+        # A mark that splits all rows alike is the separator, and any other belongs to the cells.
+        even = {sheet.separator for sheet in sheets if _is_evenly_split(sheet)}
+        others = [header for header in others if header.sheet.separator in even] or others
         likeliest = max(others, key=lambda it: _rank_as_header(it, options))
         raise _without_header(sheets, columns, options) or _lacking_columns(
             likeliest, columns, options
@@ -109,6 +112,11 @@ def find(
         text = f"the sheets {names} both have such a table; to read the first"
         raise OptionNeeded(text, sheet=best[0].sheet.name)
     return best[0]
+
+
+def _is_evenly_split(sheet: Sheet) -> bool:
+    widths = {len(row.cells) for row in sheet.rows[:SAMPLED_ROWS]}
+    return len(widths) == 1 and widths != {1}
 
 
 def _rank_as_header(header: Header, options: Reading) -> tuple[bool, int, float, int]:

@@ -53,3 +53,9 @@ def test_meanings_select_rows_and_name_a_column_without_a_header() -> None:
     assert total_held(text, meanings, "FILE.defaults.asset=PKR") == 3
     error = refused("balances", text, 'FILE.meanings={ "column 2" = "amount", Status = "amount" }')
     assert 'both "column 2" and "Status" are given as the amount' in str(error)
+
+
+def test_unknown_header_is_split_at_the_separator_that_all_rows_share(tmp_path: Path) -> None:
+    text = "Wann;Wer;Wem;Wieviel\n" + "10:00;Ash, Elm, Oak, Fir;Yew, Box, Bay;4\n" * 2
+    with pytest.raises(ScenarioErrors, match=r'Wieviel = "\?"'):
+        loaded(tmp_path, text)
