@@ -9,6 +9,7 @@ from typing import Any, ClassVar, Literal
 
 from chainsim.external import wire
 from chainsim.external.forging import Mutable
+from chainsim.external.imported_files import note_imports
 from chainsim.external.node_class import Declared
 from chainsim.external.port import Port
 from consensus.claims import Rule, Scope
@@ -56,6 +57,10 @@ class Node:
     from the scenario's time-outs."""
 
     DECLARATION = Declared()
+
+    def __init_subclass__(cls, **options: Any) -> None:
+        super().__init_subclass__(**options)
+        note_imports()  # so that a sweep can tell if a file is edited from now on
 
     # Handlers
 

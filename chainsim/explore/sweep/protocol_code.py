@@ -10,6 +10,7 @@ from __future__ import annotations
 import shlex
 import shutil
 import sys
+import warnings
 from collections.abc import Mapping
 from contextlib import suppress
 from hashlib import sha256
@@ -22,6 +23,7 @@ import msgspec
 
 from chainsim.explore.sweep.imports import Module, is_users, locate, users_files
 from chainsim.external import ChildFailure, commands
+from chainsim.external.imported_files import is_edited
 from consensus.external import command_of
 from consensus.protocol import PROTOCOLS, find_protocol
 
@@ -117,19 +119,23 @@ def running_digest(protocol: str) -> str:
     """A digest of the code that this process runs as ``protocol``; empty if that is built in.
 
     Python keeps running an imported module after its file has changed, so the digest is then
-    ``UNKNOWN``. An idle process of a command that has changed is ended instead.
+    ``UNKNOWN``, with a warning. An idle process of a command that has changed is ended instead.
     """
     fingerprint = fingerprint_of(protocol)
     if not fingerprint:
         return ""
     before = _seen.get(protocol)
-    if before is not None and before.fingerprint != fingerprint:
-        if command_of(protocol) is None:
-            if _is_outdated(protocol, before, fingerprint):
-                return UNKNOWN
-        elif commands.may_run(protocol):
-            with suppress(ChildFailure):  # the first run reports a program that fails
-                commands.acquire(protocol).close()
+    if command_of(protocol) is None:
+        if _is_outdated(protocol, before, fingerprint):
+            warnings.warn(
+                f"a file of the protocol {protocol} has changed since Python imported it, so the "
+                "results may be those of the old code; restart Python to test the new code",
+                stacklevel=2,
+            )
+            return UNKNOWN
+    elif before is not None and before.fingerprint != fingerprint and commands.may_run(protocol):
+        with suppress(ChildFailure):  # the first run reports a program that fails
+            commands.acquire(protocol).close()
     specs = {name: _spec_of(name) for name in fingerprint if name in sys.modules}
     _seen[protocol] = _Seen(fingerprint, specs)
     if UNKNOWN in fingerprint.values():
@@ -137,8 +143,10 @@ def running_digest(protocol: str) -> str:
     return sha256(msgspec.json.encode(fingerprint)).hexdigest()
 
 
-def _is_outdated(protocol: str, before: _Seen, now: Fingerprint) -> bool:
+def _is_outdated(protocol: str, before: _Seen | None, now: Fingerprint) -> bool:
     """Whether a changed module, or the protocol's that builds on it, hasn't been imported again."""
+    if before is None:  # a script may have imported the protocol long before its first sweep
+        return any(map(is_edited, now))
     changed = [name for name, digest in before.fingerprint.items() if now.get(name) != digest]
     imported = [name for name in changed if name in now and name in {*before.specs, *sys.modules}]
     if not imported:

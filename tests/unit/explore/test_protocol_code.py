@@ -86,9 +86,26 @@ def test_digest_is_unknown_until_an_edited_protocol_is_reloaded(write: Write) ->
     before = running_digest("u_main:Own")
     write({"u_part.py": "edited = True"})
     for name in ("u_part", "u_main"):
-        assert running_digest("u_main:Own") == UNKNOWN
+        with pytest.warns(UserWarning, match="has changed since Python imported it"):
+            assert running_digest("u_main:Own") == UNKNOWN
         importlib.reload(sys.modules[name])
     assert running_digest("u_main:Own") not in (before, UNKNOWN)
+
+
+@pytest.mark.parametrize("edited", ["u_node.py", "u_part.py"])
+def test_digest_is_unknown_after_an_edit_between_the_import_and_the_first_sweep(
+    write: Write, monkeypatch: pytest.MonkeyPatch, edited: str
+) -> None:
+    monkeypatch.setattr("chainsim.explore.sweep.protocol_code._seen", {})
+    files = {"u_node.py": "import chainsim, u_part\nclass Own(chainsim.Node): pass", **PLAIN}
+    write(files)
+    importlib.import_module("u_node")
+    write({edited: files[edited] + "\nedited = True"})
+    with pytest.warns(UserWarning, match="has changed since Python imported it"):
+        assert running_digest("u_node:Own") == UNKNOWN
+    for name in ("u_part", "u_node"):
+        importlib.reload(sys.modules[name])
+    assert running_digest("u_node:Own") != UNKNOWN
 
 
 def resumes(protocol: str = "u_main:Own") -> bool:
