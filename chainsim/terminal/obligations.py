@@ -52,9 +52,11 @@ def _parts(owed: Obligations, clock: Clock) -> Iterator[RenderableType]:
     groups = [list(rows) for _, rows in groupby(owed.listed, attrgetter("outcome"))]
     shown = [row for rows in groups for row in rows[: WORST_SHOWN // len(groups)]]
     for row in shown:
-        words = "\n".join(
-            filter(None, (wording.result(row, owed.day_us), wording.attribution(row)))
-        )
+        lines = [wording.result(row, owed.day_us)]
+        # Only a block expires a payment, so on an idle chain no other line shows when it failed.
+        if row.outcome == "unpaid" and row.kind == "payment" and row.due_us is not None:
+            lines.append(f"due {clock.at(row.due_us)}")
+        words = "\n".join(filter(None, (*lines, wording.attribution(row))))
         outcome = Text(words, STYLES.get(row.outcome, STYLES["late"]))
         names = map(Text, (row.debtor, row.creditor, f"{row.kind} {row.reference}".strip()))
         worst.add_row(*names, "\n".join(wording.amounts(owed, row)), outcome)

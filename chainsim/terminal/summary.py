@@ -111,7 +111,7 @@ def _sections(summary: RunSummary, options: ConsoleOptions) -> Iterable[Renderab
         yield section("Largest uses of intraday credit", credit_table(money))
     if log := summary.settlement.log:
         lines = delay_lines(log, len(log.longest) + len(log.unsettled))
-        lines.append("Under Settlements, a row is on time if it settles within its day.")
+        lines.append("Under Settlements, a row is on time if it meets its day and any deadline.")
         yield section("Longest delays in the log", Text("\n".join(lines)))
     yield section("Checks", _checks(counted(summary), marks))
     if summary.expectations and summary.ended != "interrupted":

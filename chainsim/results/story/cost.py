@@ -167,7 +167,9 @@ def _result(story: Story, group: Sequence[Setback]) -> str:
         case "unsold":
             return f"of face value {'was still' if story.is_cut_short else 'stayed'} unsold"
         case "unpaid":
-            return "was overdue and unpaid when the run ended"
+            return (
+                f"missed its deadline and {'was still' if story.is_cut_short else 'stayed'} unpaid"
+            )
         case "delayed":
             delay = _up_to(group) + long_duration(longest_us)
             return f"met its deadline, but settled {delay} later than planned"

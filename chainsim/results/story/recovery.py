@@ -55,6 +55,8 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
     """Whether each outage was a change of the leader that succeeded."""
     is_over: bool = True
     """False if the run ends in an outage, or has ``unopened_days``."""
+    is_longest_over: bool = True
+    """False if the run ends in its longest outage, so that ``longest_us`` is a lower bound."""
     unopened_days: int = 0
     """The business days that closed before the ledger had opened them. Each ends an outage, though
     service has not resumed."""
@@ -145,6 +147,7 @@ def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
         and {outage.origin.state for outage in outages} == {"changing-leader"}
         and summary.view_changes >= len(outages),
         is_over=is_over,
+        is_longest_over=longest is None or longest.is_over,
         unopened_days=unopened_days,
         is_out_of_hours=all(while_closed(service, outage) for outage in outages),
         is_observed=is_observed,

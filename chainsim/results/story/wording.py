@@ -38,6 +38,7 @@ AMBER: Final[dict[Concern, str]] = {
     "doubt": "a warning",
     "liveness-not-judged": "a check without a verdict",
     "idle-faults": "faults without an effect",
+    "stuck": "validators that decided nothing new after the steps",
 }
 """The reason for an amber mark that each concern gives."""
 
@@ -118,6 +119,8 @@ def _stops(story: Story) -> Iterator[str]:
     recovery, cut_off_by = story.recovery, story.cut_off_by
     when = f"at {story.stopped_at}, " if story.stopped_at else ""
     length = long_duration(recovery.longest_us)
+    if not recovery.is_longest_over:
+        length = f"at least {length}"
     why = f", because {cut_off_by}" if cut_off_by else _STOPS.get(recovery.state, "")
     if recovery.unopened_days:
         yield f"{plural(recovery.unopened_days, 'business day')} passed without being opened"
@@ -132,13 +135,15 @@ def _stops(story: Story) -> Iterator[str]:
     elif recovery.is_only_failover:
         yield f"{when}service stopped for {length}, until a new leader took over"
     else:
-        yield f"{when}service stopped for {'' if recovery.is_over else 'at least '}{length}{why}"
-    if not recovery.is_over:
-        yield "service had not resumed when the run ended"
-    elif recovery.is_out_of_hours:
+        yield f"{when}service stopped for {length}{why}"
+    if recovery.is_over and recovery.is_out_of_hours:
         yield "the market was closed at the time"
     if recovery.after_fault_us is not None:
         yield recovery.after_fault
+    if not recovery.is_longest_over:
+        yield "service had not resumed when the run ended"
+    elif not recovery.is_over:
+        yield "after a later stop, service had not resumed when the run ended"
 
 
 def _objectives(recovery: Recovery) -> Iterator[str]:

@@ -119,7 +119,9 @@ def _wait(wording: Wording, outage: Outage, held: HoldUp) -> str:
         return "none of this value settles"
     wait = f"waits {waits(held)}"
     if held.never_settled:
-        return f"{wording.amount(held.never_settled)} never settles, and the rest {wait}"
+        # More may fail after the peak, so the amount must not read as the outage's whole failure.
+        never = wording.amount(held.never_settled)
+        return f"of the value held up, {never} never settles, and the rest {wait}"
     if outage.value_failed:  # after the peak
         return f"the money {wait}, and later {wording.amount(outage.value_failed)} fails"
     if outage.value_late:

@@ -5,6 +5,7 @@ import pickle
 import pytest
 from msgspec import UNSET
 from msgspec.structs import replace
+from rich.console import Console
 
 import chainsim
 from chainsim.report.money import money_table
@@ -16,6 +17,7 @@ from chainsim.results.story.facts import story_of
 from chainsim.results.story.names import Names
 from chainsim.results.story.wording import sentences_of
 from chainsim.runs.baseline import BESIDE
+from chainsim.terminal.obligations import obligations_view
 from tests.unit.cli.printed import brief
 from tests.unit.cli.stress_market import MARKET
 from tests.unit.report.summaries import FORKED, QUIET, banner
@@ -216,3 +218,43 @@ def test_the_close_of_a_day_that_was_never_opened_is_no_resumption():
     story = story_of(run.summary)
     assert (story.recovery.unopened_days, story.recovery.resumed_in_time) == (1, False)
     assert "resumed" not in " ".join(sentences_of(story))
+
+
+@pytest.mark.parametrize(
+    ("first_stop", "is_longest_over"), [("20s", True), ("2s", False)], ids=["first", "last"]
+)
+def test_two_stops_tell_the_longest_apart_from_the_one_that_never_ends(first_stop, is_longest_over):
+    crash = {"kind": "crash", "nodes": ["v2", "v3"]}
+    tables = {
+        "schema": 4,
+        "name": "two-stops",
+        "duration": "40s",
+        "validators": 4,
+        "consensus": {"signatures": "fast"},
+        "workload": [{"kind": "transfers", "rate": "1/s", "stop": "35s"}],
+        "faults": [crash | {"at": "1s", "for": first_stop}, crash | {"at": "30s"}],
+        "expect": {"liveness": "ignore"},
+    }
+    text = " ".join(sentences_of(story_of(chainsim.run(tables).summary)))
+    assert "Service stopped twice" in text
+    assert ("After a later stop, service had not resumed" in text) == is_longest_over
+    assert ("lasted at least" in text) != is_longest_over
+
+
+def test_payment_whose_deadline_follows_the_last_block_is_told_with_that_deadline():
+    row = {"time": "09:30", "from": "bank-a", "to": "bank-b", "deadline": "11:00"}
+    row["amount"] = "9000000000000.00 PKR"
+    tables = {
+        "schema": 4,
+        "name": "unfunded",
+        "duration": "24h",
+        "validators": 4,
+        "calendar": {"start": "2027-03-10", "day": "24h"},
+        "genesis": {"include": "market"},
+        "workload": [{"kind": "log", "queue": True, "rows": [row]}],
+    }
+    summary = chainsim.run(tables).summary
+    assert "missed its deadline and stayed unpaid" in " ".join(sentences_of(story_of(summary)))
+    console = Console(width=120, record=True)
+    console.print(obligations_view(summary.money.details, summary.clock))
+    assert "due 2027-03-10 11:00" in console.export_text()
