@@ -22,6 +22,7 @@ from chainsim.results.story.facts import story_of
 from chainsim.results.story.settings import Settings
 from chainsim.results.story.wording import sentences_of
 from chainsim.results.summary import RunSummary
+from chainsim.results.verdict import verdict
 from chainsim.text.prose import sentences
 from scenarios.metrics import METRICS
 from scenarios.syntax.overrides import parse_path
@@ -97,11 +98,14 @@ def _stories(
     is_change: bool,
 ) -> Iterator[str]:
     """Yields the story of the first run and, after a change, that of the second."""
-    first, second = (story_of(summaries[n], parties=wordings[n].parties) for n in (0, 1))
-    if first.faults or is_change:
-        yield f"{names[0]}: {' '.join(sentences_of(first))}"
-    if is_change:
-        yield f"{names[1]}: {' '.join(sentences_of(second))}"
+    for place in range(2 if is_change else 1):
+        summary = summaries[place]
+        if summary.schedule:  # a story is about faults, service and ledgers, which it lacks
+            yield f"{names[place]}: {sentences(['the protocol ran alone', verdict(summary)])}"
+            continue
+        story = story_of(summary, parties=wordings[place].parties)
+        if story.faults or is_change:
+            yield f"{names[place]}: {' '.join(sentences_of(story))}"
 
 
 def _safety(summary: RunSummary) -> str:

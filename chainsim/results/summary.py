@@ -184,7 +184,8 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
     def has_unrecorded_fork(self) -> bool:
         """Whether the run ended with a fork, but its release did not record the branches."""
         is_split = any(it.name == "agreement" and not (it.ok or it.repair) for it in self.checks)
-        return is_split and self.fork is msgspec.UNSET
+        # A run of the protocol alone has no ledgers, so no release records branches for it.
+        return is_split and self.fork is msgspec.UNSET and not self.schedule
 
     @property
     def byzantine(self) -> set[str]:

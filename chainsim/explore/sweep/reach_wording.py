@@ -65,7 +65,8 @@ def _unexecuted(reach: Reach) -> str:
         return f"{sample} executed every line of the Node's methods"
     more = len(places) - METHODS_SHOWN
     rest = f" and {plural(more, 'more method')} (see --json)" if more > 0 else ""
-    return f"lines never executed in {sample}: {', '.join(places[:METHODS_SHOWN])}{rest}"
+    shown = ", ".join(places[:METHODS_SHOWN])
+    return f"lines of the Node's methods never executed in {sample}: {shown}{rest}"
 
 
 def _ranges(lines: tuple[int, ...]) -> str:

@@ -121,5 +121,5 @@ def test_two_samples_leave_the_lines_that_neither_executed():
             "runs of the protocol alone: 9 with 4, 1 with 5 validators; 5 of 10 decided (50 %); "
             "half reached round 2; a tenth reached round 8"
         ),
-        "lines never executed in a sample of 2 runs: a.py:4-5,9 (A.f)",
+        "lines of the Node's methods never executed in a sample of 2 runs: a.py:4-5,9 (A.f)",
     ]

@@ -124,7 +124,9 @@ def test_the_tables_and_exports_of_a_find_without_a_chain_are_empty_and_say_why(
         assert (len(table), "the protocol ran alone" in repr(table)) == (0, True)
     assert "sender" in run.transactions
     assert cli("export", str(folder), "--format", "csv") == 0
-    assert "the protocol ran alone" in capsys.readouterr().err
+    notes = capsys.readouterr().err
+    assert "the protocol ran alone" in notes
+    assert "balances" not in notes
     assert len((folder / "export/transactions.csv").read_text().splitlines()) == 1
 
 
@@ -136,6 +138,20 @@ def test_a_find_after_which_nothing_is_decided_warns_and_keeps_its_exit_code(mon
     assert run.verdict.startswith("not every honest validator decided a new index")
     [row] = chainsim.vary(scenario, {"consensus.block_max_txs": [3]}).rows
     assert row.verdict == "not judged"
+
+
+def test_a_comparison_of_finds_gives_their_verdicts_and_no_story(monkeypatch, tmp_path, capsys):
+    monkeypatch.setattr("chainsim.protocol_run.replay.HEALTHY_EVENTS", 100)
+    step = '{ kind = "submit", node = "n1", token = 1 }'
+    folders = [
+        chainsim.run(scheduled(protocol, step), out=tmp_path).summary.run_dir
+        for protocol in (SELFISH, f"{__name__}:DecidesOnce")
+    ]
+    assert cli("compare", *folders) == 1  # the runs differ
+    text = " ".join(capsys.readouterr().out.split())
+    assert "The protocol ran alone. Not every honest validator decided a new index" in text
+    assert "did not record" not in text
+    assert "No faults were injected" not in text
 
 
 class DecidesOnce(Mute):
