@@ -96,7 +96,14 @@ def test_run_that_ends_before_the_window_is_full_warns_if_too_few_can_sign_a_che
     assert ("the chain will stop" in " ".join(headline(summary))) == (able is not None)
     assert "made no settlement fail" in text
     assert "balances are the same" not in text
-    assert ("also miscalculated, and never noticed" in text) == (len(nodes) == 3)
+    assert (" miscalculated, and never noticed" in text) == (len(nodes) == 3)
+
+
+def test_validator_that_crashed_after_the_split_holds_its_branch_only_in_part():
+    crash = {"kind": "crash", "node": "v3", "at": "2s"}
+    summary = chainsim.run(market("raft", ["v1"], crash)).summary
+    assert sorted(branch.behind for branch in summary.fork.branches) == [(), ("v3",)]
+    assert "held by v0 and v2; held in part by v3" in story(summary)
 
 
 def test_export_of_different_ledgers_names_the_branch_that_it_shows(tmp_path, capsys):

@@ -118,12 +118,14 @@ class ForkFinder:
         for index, chain in enumerate(chains):
             holders = [node for node in self._nodes if now.get(node) == [index]]
             former_holders = [node for node in self._nodes if (node, [index]) in before]
+            height = max(chain)
             lap, letter = divmod(index, len(ascii_uppercase))
             yield Branch(
                 name=ascii_uppercase[letter] * (lap + 1),
                 validators=tuple(holders),
-                height=max(chain),
+                height=height,
                 abandoned_by=tuple(node for node in former_holders if node not in holders),
+                behind=tuple(node for node in holders if tree.tips[node].height < height),
             )
 
     def _measured(self, split: int, chains: list[Hashes]) -> list[int]:

@@ -18,6 +18,8 @@ class Branch(msgspec.Struct, frozen=True, kw_only=True):
     height: int
     abandoned_by: tuple[str, ...]
     """Those that were on this branch, and have since lost or replaced its blocks."""
+    behind: tuple[str, ...] = ()
+    """Those of the ``validators`` that have not reached ``height``."""
 
 
 class DisputedBalance(msgspec.Struct, frozen=True):

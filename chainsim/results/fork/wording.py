@@ -105,7 +105,11 @@ def _names(ids: Iterable[str], name: Name) -> str:
 
 
 def _branch(branch: Branch, name: Name) -> str:
-    groups = {"held": branch.validators, "abandoned": branch.abandoned_by}
+    groups = {
+        "held": [node for node in branch.validators if node not in branch.behind],
+        "held in part": branch.behind,
+        "abandoned": branch.abandoned_by,
+    }
     holders = (f"{verb} by {_names(ids, name)}" for verb, ids in groups.items() if ids)
     return f"branch {branch.name}, up to block {branch.height:,}: {'; '.join(holders)}"
 

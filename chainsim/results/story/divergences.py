@@ -39,7 +39,7 @@ def divergence_clauses(summary: RunSummary, names: Names) -> Iterator[tuple[int,
             end = f"{noticed or 'none'} of them noticed"
         else:
             end = "noticed its error" if noticed else "never noticed"
-        yield rest[0].at_us, f"{who} also miscalculated, and {end}"
+        yield rest[0].at_us, f"likewise, {who} miscalculated, and {end}"
 
 
 def disputed_checkpoints(outage: Outage | None, names: Names) -> Iterator[str]:
