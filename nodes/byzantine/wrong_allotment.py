@@ -25,6 +25,7 @@ class WrongAllotment(OwnProposals):
 
     STOPPED_BY = (3,)
     AS_PRIMARY = True
+    STEADY = True
     IDLE = "it led, and proposed no allotment"
 
     def proposed(self, batch: Batch) -> Batch:

@@ -153,6 +153,7 @@ def test_a_long_run_skips_exactly_under_a_silent_validator_or_a_waiting_trigger(
     [
         ("pbft", '{ kind = "byzantine", node = "v1", behaviour = "conflicting-votes" }'),
         ("qbft", '{ kind = "byzantine", node = "v1", behaviour = "accomplice" }'),
+        ("pbft", '{ kind = "byzantine", node = "v0", behaviour = "wrong-allotment" }'),
         ("pbft", '{ kind = "byzantine", nodes = ["v0", "v1"], behaviour = "collude", at = "99s" }'),
     ],
 )
