@@ -18,11 +18,12 @@ SENTENCES = """\
 - In {markets} small generated markets,
   [a stress test](chainsim/stress_testing/README.md#the-search) came within {percent} % of the
   largest delayed value for {hold_ups} cities, banks and servers. Of those whose outage can make
-  payments fail, it came as close to the largest failure for {failures}. The yardstick was an outage
-  at every minute of the day.
+  payments fail, it came as close to the largest failure for {failures}. The yardstick was a quick
+  simulation, without consensus, of a one-hour outage from every minute of the day.
 - The simulated median time to confirm a request was {latency} of the time
   [measured on etcd and BFT-SMaRt]({testbed}),
-  two real consensus systems, on one machine with added delays and under light load.
+  two real consensus systems, on one machine with added delays and under light load. The simulation
+  had no jitter and no pause between blocks; the defaults predict longer times.
 - On [that testbed]({testbed}), the simulated
   median time to replace a killed leader was {failover} of the measured one. For etcd to recover
   after most of its servers had been down, it was {quorum}, in only five trials.
