@@ -15,8 +15,8 @@ from typing import Final
 _Stamp = tuple[int, int] | None
 """A file's time of modification in nanoseconds and its size; None if there is no such file."""
 
-_noted: Final[dict[str, tuple[ModuleSpec, _Stamp]]] = {}
-"""The specification of each module, which a reload replaces, and its file's stamp when noted."""
+_noted: Final[dict[str, tuple[ModuleType, ModuleSpec, _Stamp]]] = {}
+"""Each module with its specification, which a reload replaces, and its file's stamp when noted."""
 
 
 def note_imports() -> None:
@@ -24,18 +24,18 @@ def note_imports() -> None:
     for name, module in list(sys.modules.items()):
         # Reading an attribute of a lazy module, or of another stand-in, could run its code.
         spec = vars(module).get("__spec__") if type(module) is ModuleType else None
-        is_noted = name in _noted and _noted[name][0] is spec
+        is_noted = name in _noted and _noted[name][1] is spec
         if spec is not None and not is_noted:
-            _noted[name] = spec, _stamp(spec)
+            _noted[name] = module, spec, _stamp(spec)
 
 
 def is_edited(name: str) -> bool:
     """Whether the file of an imported module has changed since that import was noted."""
     if name not in _noted:
         return False
-    spec, stamp = _noted[name]
-    is_in_use = getattr(sys.modules.get(name), "__spec__", None) is spec
-    return is_in_use and _stamp(spec) != stamp
+    module, spec, stamp = _noted[name]
+    # A reload counts only once it is noted: until then, the class may still use the old code.
+    return sys.modules.get(name) is module and _stamp(spec) != stamp
 
 
 def _stamp(spec: ModuleSpec) -> _Stamp:

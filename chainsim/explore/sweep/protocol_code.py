@@ -109,7 +109,8 @@ class _Seen(NamedTuple):
 
     fingerprint: Fingerprint
     specs: dict[str, object]
-    """The ``__spec__`` of each imported module. A reload replaces that object."""
+    """The ``__spec__`` of each imported module, in the order of ``sys.modules``. A reload replaces
+    that object."""
 
 
 _seen: Final[dict[str, _Seen]] = {}
@@ -136,7 +137,7 @@ def running_digest(protocol: str) -> str:
     elif before is not None and before.fingerprint != fingerprint and commands.may_run(protocol):
         with suppress(ChildFailure):  # the first run reports a program that fails
             commands.acquire(protocol).close()
-    specs = {name: _spec_of(name) for name in fingerprint if name in sys.modules}
+    specs = {name: _spec_of(name) for name in list(sys.modules) if name in fingerprint}
     _seen[protocol] = _Seen(fingerprint, specs)
     if UNKNOWN in fingerprint.values():
         return UNKNOWN
@@ -155,7 +156,10 @@ def _is_outdated(protocol: str, before: _Seen | None, now: Fingerprint) -> bool:
         # Without an earlier specification, a function imported the module, in either version.
         if name not in before.specs or _spec_of(name) is before.specs[name]:
             return True
-    return False
+    # A module keeps what it has imported from another, so it must be reloaded after that one.
+    # Python moves each module that it has executed to the end of ``sys.modules``.
+    order_now = [name for name in list(sys.modules) if name in before.specs and name in now]
+    return order_now != [name for name in before.specs if name in order_now]
 
 
 def _spec_of(name: str) -> object:

@@ -108,6 +108,29 @@ def test_digest_is_unknown_after_an_edit_between_the_import_and_the_first_sweep(
     assert running_digest("u_node:Own") != UNKNOWN
 
 
+@pytest.mark.parametrize(
+    ("has_swept", "reloaded"),
+    [(True, "u_base u_part u_node"), (True, "u_part u_node"), (False, "u_node u_base u_part")],
+)
+def test_digest_is_unknown_until_the_modules_are_reloaded_in_order(
+    write: Write, monkeypatch: pytest.MonkeyPatch, has_swept: bool, reloaded: str
+) -> None:
+    monkeypatch.setattr("chainsim.explore.sweep.protocol_code._seen", {})
+    node = "import chainsim\nfrom u_base import QUORUM\nclass Own(chainsim.Node): pass"
+    write({"u_node.py": node, "u_base.py": "from u_part import *", "u_part.py": "QUORUM = 30"})
+    module = importlib.import_module("u_node")
+    if has_swept:
+        running_digest("u_node:Own")
+    write({"u_part.py": "QUORUM = 1"})
+    for name in reloaded.split():
+        importlib.reload(sys.modules[name])
+    with pytest.warns(UserWarning, match="has changed since Python imported it"):
+        assert (running_digest("u_node:Own"), module.QUORUM) == (UNKNOWN, 30)
+    for name in ("u_part", "u_base", "u_node"):
+        importlib.reload(sys.modules[name])
+    assert running_digest("u_node:Own") != UNKNOWN
+
+
 def resumes(protocol: str = "u_main:Own") -> bool:
     """Open the protocol's journal; return whether it has seed 0, and then add that seed."""
     base = a_job().base
