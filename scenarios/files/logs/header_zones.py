@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from datetime import tzinfo
 from typing import Final
+from zoneinfo import available_timezones
 
 from scenarios.errors import quoted
 from scenarios.files.logs.zones import (
@@ -23,11 +24,14 @@ from scenarios.short_lists import listed
 
 _UTC_OFFSET: Final = re.compile(r"(?:UTC|GMT) ?[+-][\d:]+", re.IGNORECASE)
 _ZONE_LIKE: Final = re.compile(r"\w+/[\w/]+|[+-]\d\d:?\d\d|(?<![A-Za-z])[A-Z]{2,5}(?![A-Za-z])")
+_CITY_LIKE: Final = re.compile(r"\(([A-Z][a-z]+(?: [A-Z][a-z]+)?)(?: time)?\)")
+_DASH: Final = re.compile("[\u2010-\u2014\u2212]")
+"""Matches the characters that word processors put in place of a minus sign."""
 
 
 def header_zone(table: Table, key: str, market: tzinfo | None, year: int) -> tzinfo | None:
     """The zone that the header of the column ``key`` names beyond doubt; otherwise None."""
-    header = table.headers.get(key, "")
+    header = _DASH.sub("-", table.headers.get(key, ""))
     if market and (offset := _UTC_OFFSET.search(header)):
         return zone_of(offset[0])
     unit = table.units.get(key, "").split()
@@ -44,11 +48,11 @@ def header_zone(table: Table, key: str, market: tzinfo | None, year: int) -> tzi
 
 def warn_of_unread_zone(table: Table, key: str, options: Reading, *, has_dates: bool) -> None:
     """Warn if a header in which ``header_zone`` found no zone seems to name one."""
-    header = table.headers.get(key, "")
+    header = _DASH.sub("-", table.headers.get(key, ""))
     first_day = options.first_day or USUAL_START
-    for name in _ZONE_LIKE.findall(header):
+    for name in _ZONE_LIKE.findall(header) + _CITY_LIKE.findall(header):
         meanings = _meanings(name, header, first_day.year)
-        if not meanings:
+        if not meanings or meanings == [options.timezone]:
             continue
         cause = f"{quoted(name)} in the header {quoted(header)} has no effect, but may be a time "
         cause += f"zone ({listed(meanings)})"
@@ -64,6 +68,9 @@ def warn_of_unread_zone(table: Table, key: str, options: Reading, *, has_dates: 
 
 def _meanings(name: str, header: str, year: int) -> list[str]:
     """The zones or offsets that a word of a header means anywhere in the world."""
+    if name.istitle() and "/" not in name:  # a city, as in "Time (New York)"
+        ending = "/" + name.replace(" ", "_")
+        return sorted(zone for zone in available_timezones() if zone.endswith(ending))
     if zone_of(name):
         return [name]
     regions = list(filter(None, map(zone_of, zones_called(name, year))))

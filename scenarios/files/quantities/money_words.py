@@ -124,6 +124,8 @@ def is_unit(text: str, codes: Codes = frozenset()) -> bool:
 _PREFIXED_SIGN: Final = re.compile(rf"(?<![^\W_])[A-Za-z]{{1,3}}[{CURRENCY_SIGNS}]")
 """Matches a sign such as R$ or HK$."""
 _BRACKETED_WORD: Final = re.compile(r"[^\s\d()\[\],'\u2019]+(?=[^(\[]*[)\]])")
+_LAST_WORD: Final = re.compile(r"(?<=\s)[^\W\d_]{2,}$")
+"""Matches the end of "Kwota w zł", but not a single letter, as in "Amount R"."""
 
 
 def _code_for(sign: str, codes: Codes, *, or_foreign: bool = False) -> str:
@@ -143,7 +145,9 @@ def with_codes(header: str, codes: Codes) -> str:
     if CURRENCY_WORDS.keys() & words(header).split():
         return header
     # Letters such as "R" or "kr" may mean anything, so they count only where a unit stands.
-    return _BRACKETED_WORD.sub(lambda word: _code_for(word[0], codes), header)
+    for place in (_BRACKETED_WORD, _LAST_WORD):
+        header = place.sub(lambda word: _code_for(word[0], codes), header)
+    return header
 
 
 class Titles(msgspec.Struct):

@@ -153,6 +153,7 @@ def test_plain_log_is_read_without_importing_babel():
         ("HKD USD", "Amount (HK$'000)", "HKD ones", "5.00 HKD"),
         ("HKD USD", "Amount (US$m)", "", "5000000.00 USD"),
         ("EUR PLN", "Kwota (zł)", "", "5.00 PLN"),
+        ("EUR PLN", "Kwota w zł", "", "5.00 PLN"),
         ("USD PEN", "Monto (S/)", "ones", "5.00 PEN"),
         ("ZAR USD", "Amount (USD) (R)", "ones", "5.00 USD"),
         ("USD ZAR", "Amount R", "", "5.00 USD"),

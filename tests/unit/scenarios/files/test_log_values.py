@@ -231,11 +231,23 @@ def test_foreign_zone_in_a_header_gets_a_warning_whose_advice_converts_the_times
 
 @pytest.mark.parametrize(
     ("header", "local"),
-    [("Zeit (MEZ)", "11:30:00"), ("TIME (RTGS)", "11:30:00"), ("Time (UTC+3)", "09:30:00")],
+    [
+        ("Zeit (MEZ)", "11:30:00"),
+        ("TIME (RTGS)", "11:30:00"),
+        ("Time (UTC+3)", "09:30:00"),
+        ("Time (UTC\u22126)", "18:30:00"),
+    ],
 )
 def test_header_with_an_offset_or_without_a_foreign_zone_gets_no_warning(header, local):
     scenario = in_berlin(header, "2027-03-10 11:30")
     assert (rows_of(scenario)[0].time, scenario.warnings) == (local, None)
+
+
+def test_foreign_city_in_the_header_of_times_gets_a_warning_whose_remedy_converts_them():
+    [warning] = in_berlin("Time (Singapore)", "2027-03-10 16:00").warnings
+    scenario = in_berlin("Time (Singapore)", "2027-03-10 16:00", **pasted(warning))
+    assert rows_of(scenario)[0].time == "09:00:00"
+    assert not in_berlin("Time (Berlin)", "2027-03-10 16:00").warnings
 
 
 def test_zone_in_the_header_of_deadlines_is_applied_or_gets_a_warning():
