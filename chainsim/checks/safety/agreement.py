@@ -23,7 +23,7 @@ class Agreement(Check):
     """Checks that honest validators agree on the batch and block header at each sequence."""
 
     name = "agreement"
-    phrase = "honest validators recorded different blocks: there are two ledgers now"
+    phrase = "honest validators recorded different histories: there are two ledgers now"
     doubts_ownership = True
     subscribes = (Executed, Installed, Reached, Diverged)
     names = ("committed", INVALID_DECISION, PARENT)

@@ -60,7 +60,7 @@ def test_narrative_of_a_fork_does_not_say_that_money_vanished() -> None:
     checks = (check("conservation", "money", ok=False), check("agreement", "safety", ok=False))
     run = replace(FORKED, checks=checks)
     story = narrative(run)
-    assert banner(run).startswith("Honest validators recorded different blocks")
+    assert banner(run).startswith("Honest validators recorded different histories")
     assert "money" not in f"{banner(run)} {story}".lower()
     assert "vanished" in banner(replace(FORKED, checks=checks[:1]))
 
