@@ -145,7 +145,10 @@ def test_an_outage_of_two_hours_meets_the_objective_and_gives_the_time_of_recove
     assert "Once the fault had ended, recovery took under a second." in told(summary)
 
 
-@pytest.mark.parametrize(("minutes", "words"), [(990, "remained open"), (1050, "was overdue")])
+@pytest.mark.parametrize(
+    ("minutes", "words"),
+    [(990, "remained open"), (1050, "missed its deadline and was still unpaid")],
+)
 def test_an_interrupted_run_calls_nothing_failed_that_can_still_settle(minutes, words):
     scenario = load_text(MARKET + pay("1T16:10", "ash", "oak", 9) + crash("1T16:00", NETWORK, "3h"))
     simulation = build(scenario)
