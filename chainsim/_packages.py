@@ -74,6 +74,31 @@ class _FirstUse:
         return find_spec(name)  # from Python 3.14 on, an import ignores hooks added during it
 
 
+class _NameClash:
+    """An import hook that is asked after the regular ones have failed. It explains the failure if
+    the module is in another folder with the name of one of chainsim's packages."""
+
+    def find_spec(self, name: str, path: object = None, target: object = None) -> None:
+        package, _, module = name.partition(".")
+        if package not in PACKAGES or not module:
+            return
+        for root in sys.path:
+            folder = Path(root, package)
+            stem = folder.joinpath(*module.split("."))
+            if not (stem.is_dir() or stem.with_suffix(".py").is_file()):
+                continue
+            if message := problem():  # the user's package won, and the module is chainsim's
+                raise ModuleNotFoundError(message, name=name)
+            if not Path(root, "chainsim", "__init__.py").exists():  # else it is another release
+                raise ModuleNotFoundError(
+                    f"chainsim has its own package {package!r}, which hides {folder.resolve()}. "
+                    "Rename that folder.",
+                    name=name,
+                )
+
+
 def check_on_first_use() -> None:
-    """Makes the first import that needs the other packages check them."""
+    """Makes the first import that needs the other packages check them, and makes an import that
+    fails because of a clash of names say so."""
     sys.meta_path.insert(0, _FirstUse())
+    sys.meta_path.append(_NameClash())

@@ -15,12 +15,16 @@ from __future__ import annotations
 
 import re
 import sys
-from collections.abc import Callable, Generator
+from collections.abc import Callable, Generator, Sequence
 from contextlib import nullcontext
+from importlib.machinery import ModuleSpec, PathFinder
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 from weakref import WeakKeyDictionary
 
 import pytest
+
+from chainsim._packages import PACKAGES
 
 if TYPE_CHECKING:
     from pluggy import Result
@@ -32,6 +36,37 @@ MOST_SAVED: Final = 2
 _RANGE: Final = re.compile(r"([0-9]+)(?::([0-9]+))?")
 _CLUSTERS: Final[WeakKeyDictionary[pytest.Item, list[Cluster]]] = WeakKeyDictionary()
 """The clusters that the fixture has made for each test."""
+
+
+class _PlainImporter:
+    """Imports chainsim's modules in the regular way, with their cached bytecode.
+
+    pytest rewrites the assertions of every package that ships a plugin. For the hundreds of modules
+    that a simulation needs, that takes several times as long as a short test.
+    """
+
+    def find_spec(
+        self, name: str, path: Sequence[str] | None = None, target: object = None
+    ) -> ModuleSpec | None:
+        package = name.partition(".")[0]
+        if package not in PACKAGES:
+            return None
+        spec = PathFinder.find_spec(name, path)
+        if spec is None or spec.origin is None:
+            return None
+        # A project may have a package of the same name, with tests in it.
+        is_own = Path(spec.origin).is_relative_to(Path(__file__).parent.with_name(package))
+        return spec if is_own else None
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_load_initial_conftests(early_config: pytest.Config) -> None:
+    """Exempts chainsim from assertion rewriting, before a ``conftest.py`` can import it."""
+    rewriter: Any = getattr(early_config.pluginmanager, "rewrite_hook", None)
+    if rewriter in sys.meta_path:
+        importer = _PlainImporter()
+        sys.meta_path.insert(sys.meta_path.index(rewriter), importer)
+        early_config.add_cleanup(lambda: sys.meta_path.remove(importer))
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:

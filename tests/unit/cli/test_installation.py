@@ -80,3 +80,35 @@ def test_python_without_assertions_is_refused() -> None:
     assert (done.returncode, done.stdout) == (2, "")
     assert "assertions" in done.stderr
     assert "Traceback" not in done.stderr
+
+
+@pytest.mark.parametrize(
+    ("file", "module", "message"),
+    [
+        ("consensus/north.py", "consensus.north", "chainsim has its own package 'consensus'"),
+        ("nodes/bft/north.py", "nodes.bft.north", "chainsim has its own package 'nodes'"),
+        ("consensus/__init__.py", "consensus.pbft", "hides chainsim's own package 'consensus'"),
+    ],
+)
+def test_import_that_fails_by_a_clash_of_names_says_what_to_rename(tmp_path, file, module, message):
+    (tmp_path / file).parent.mkdir(parents=True)
+    (tmp_path / file).touch()
+    error = python_in(tmp_path, "-c", f"import chainsim, {module}").stderr.splitlines()[-1]
+    assert message in error
+    assert str(tmp_path / module.partition(".")[0]) in error
+
+
+def test_pytest_rewrites_a_projects_tests_but_not_the_installed_packages(tmp_path):
+    # pytest marks the packages of an installed plugin in the same way.
+    (tmp_path / "conftest.py").write_text(
+        f"import pytest\npytest.register_assert_rewrite(*{PACKAGES[:3]})\nimport consensus.types"
+    )
+    (tmp_path / "test_own.py").write_text(
+        "import consensus.types\n"
+        "def test_own():\n"
+        "    assert '@pytest_ar' in globals()\n"
+        "    assert '@pytest_ar' not in vars(consensus.types)"
+    )
+    done = python_in(tmp_path, "-m", "pytest", "-q", "-p", "chainsim.pytest_plugin")
+    assert "1 passed" in done.stdout, done.stdout + done.stderr
+    assert "1 failed" in python_in(tmp_path, "-m", "pytest", "-q").stdout
