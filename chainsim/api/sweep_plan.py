@@ -7,6 +7,7 @@ from typing import Final
 
 import msgspec
 
+from chainsim.checks.variants import lost_checks_note
 from chainsim.exit_codes import Refused
 from chainsim.explore.generate.budget import CantDraw
 from chainsim.explore.generate.declared import excluded_in, excluded_kinds, named_anyway
@@ -147,6 +148,8 @@ def specified(base: Scenario) -> tuple[str, ...]:
     found = judges(base)
     if not found:
         runs = base.consensus.protocol
+        if note := lost_checks_note(runs):
+            raise Refused(f"--spec: {note}")
         raise Refused(f'--spec: the specification is of PBFT, and {base.name} runs "{runs}"')
     return found
 

@@ -139,4 +139,9 @@ _TOO_FEW = Text(
 
 def _lost(holders: Collection[NodeId], keeping: Collection[NodeId]) -> Text:
     gone = ", ".join(node for node in sorted(holders) if node not in keeping)
-    return Text("{} lost it, so it wasn't durable before the answer left (PBFT rule 23)", gone)
+    # This check sees only heights, so it can't tell which of the steps failed.
+    return Text(
+        "{} lost it, so check that a block is stored before the answer leaves, and restored at "
+        "the start (PBFT rule 23)",
+        gone,
+    )

@@ -96,8 +96,10 @@ class RememberedCommits(Check):
 
     def _diagnosis(self, node: NodeId, sequence: Sequence, where: _EpochView) -> Text:
         if self._before_start.get(node, {}).get(sequence) == where:
+            # This check sees only messages, so it can't tell which of the steps failed.
             return Text(
-                "; it restarted in between, and the certificate wasn't on its disk (PBFT rule 23)"
+                "; it restarted in between, so check that the certificate is stored before the "
+                "vote, and restored at the start (PBFT rule 23)"
             )
         return Text(
             "; it ran all the time, and dropped or left out the certificate (PBFT rules 10 and 13)"

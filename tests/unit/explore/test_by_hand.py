@@ -24,7 +24,7 @@ from tools.goals.rating import MAX_SHRUNK_RATIO as WITHIN
         (18, "though none of its timers had expired, it had seen no misbehaviour"),
         (20, "would not resend v3's VIEW-CHANGE if v0 lacked it"),
         (21, "has no deadline within one time-out for the request of dealer-a (rule 18)"),
-        (23, "lost it, so it wasn't durable before the answer left (PBFT rule 23)"),
+        (23, "lost it, so check that a block is stored before the answer leaves"),
         (26, "too few: the client took less than f+1 answers"),
     ],
 )
