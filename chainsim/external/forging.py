@@ -1,6 +1,6 @@
 """Chooses the fields of a ``Node``'s messages that an attacker may forge, and keeps their types.
 
-The attacker (``nodes/byzantine/alter_messages.py``) sees only JSON, and swaps values among fields
+The attacker (the behaviour ``alter-messages``) sees only JSON, and swaps values among fields
 of one name. A real receiver's parser would reject a value of the wrong type, so ``Grammar`` does.
 It learns the types from the run's true messages, because annotations may be missing or wrong, and
 don't tell a token from a hash.
@@ -21,7 +21,7 @@ from chainsim.external import wire
 from chainsim.external.hints import exact_fields
 from chainsim.external.values import MARK, Codec, mark_of
 from consensus.external import Path
-from nodes.byzantine.signed_parts import Key, Layout, containers, parts
+from nodes.byzantine.forging.signed_parts import Key, Layout, containers, parts
 
 Mutable = Iterable[Key] | Mapping[str, Key | Sequence[Key]]
 """The fields that an attacker may forge: their keys, or a name and a path for each."""

@@ -20,7 +20,7 @@ from chainsim.external.values import Codec, too_large
 from consensus.claims import Rule, Scope
 from consensus.effects import Claim
 from consensus.types import FaultBound
-from nodes.byzantine.signed_parts import Layout, parts
+from nodes.byzantine.forging.signed_parts import Layout, parts
 
 TERM_FIELDS: Final = ("round", "view", "term", "ballot")
 INDEX_FIELDS: Final = ("height", "index", "slot", "sequence")

@@ -17,7 +17,7 @@ from consensus.encoding import digest_of
 from consensus.external import TOKEN, Packet, command_of, packet_type, token_of
 from consensus.messages import Batch, Message
 from consensus.types import Digest, NodeId, Sequence, View
-from nodes.byzantine.signed_parts import Layout
+from nodes.byzantine.forging.signed_parts import Layout
 
 TRANSCRIPT_BYTES: Final = 1 << 25
 """The determinism check covers this much of the start of a run's lines."""

@@ -23,7 +23,7 @@ from chainsim.protocol_run.messages import Message
 from chainsim.protocol_run.notation import Notation
 from chainsim.protocol_run.process import Process
 from chainsim.results.summary_parts.schedule_values import Arrival, FalseField, Line
-from nodes.byzantine.signed_parts import Layout, parts
+from nodes.byzantine.forging.signed_parts import Layout, parts
 
 MAX_ENTRIES: Final = 20_000
 """A longer journal is told only from this many entries before its end."""

@@ -17,7 +17,7 @@ from typing import Any
 
 from chainsim.external.values import MARK
 from consensus.external import Path, values_in
-from nodes.byzantine.signed_parts import Key, Layout, containers, parts
+from nodes.byzantine.forging.signed_parts import Key, Layout, containers, parts
 
 Ranges = Mapping[str, tuple[int, int]]
 

@@ -22,7 +22,7 @@ from chainsim.protocol_run import journal
 from chainsim.protocol_run.kernel import Kernel
 from chainsim.protocol_run.messages import Message
 from chainsim.protocol_run.node_program import NodeProgram
-from nodes.byzantine.signed_parts import containers, parts
+from nodes.byzantine.forging.signed_parts import containers, parts
 
 ID_NAMES: Final = ("id", "hash", "digest", "block_id", "block_hash")
 HASH: Final = re.compile(r"(0x)?[0-9a-fA-F]{4,}|\S{17,}")

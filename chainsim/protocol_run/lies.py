@@ -27,10 +27,10 @@ from chainsim.protocol_run.kernel import Kernel
 from chainsim.protocol_run.messages import Message
 from chainsim.protocol_run.process import Process
 from consensus.external import TOKEN, Path, values_in
-from nodes.byzantine.alteration_plan import FAR
-from nodes.byzantine.false_certificates import BUILDS, Recipe
-from nodes.byzantine.forger import Forger, changed_list, changed_number
-from nodes.byzantine.signed_parts import Key, Layout, differences
+from nodes.byzantine.forging.alteration_plan import FAR
+from nodes.byzantine.forging.false_certificates import BUILDS, Recipe
+from nodes.byzantine.forging.forger import Forger, changed_list, changed_number
+from nodes.byzantine.forging.signed_parts import Key, Layout, differences
 from scenarios import schedule_spec as steps
 from scenarios.rng import Stream
 

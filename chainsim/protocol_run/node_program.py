@@ -25,7 +25,7 @@ from chainsim.protocol_run.object_port import ObjectPort
 from chainsim.protocol_run.program import Effects
 from chainsim.protocol_run.sharing import Packed, packed, unpacked
 from consensus.external import Path
-from nodes.byzantine.signed_parts import Layout
+from nodes.byzantine.forging.signed_parts import Layout
 
 
 class NodeProgram:

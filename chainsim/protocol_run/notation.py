@@ -16,7 +16,7 @@ from typing import Any, Final
 from chainsim.external.values import MARK, mark_of
 from chainsim.protocol_run.blocks import ID_NAMES, Blocks
 from chainsim.text.foreign import harmless
-from nodes.byzantine.signed_parts import Key, Layout, containers, parts
+from nodes.byzantine.forging.signed_parts import Key, Layout, containers, parts
 
 HEX: Final = re.compile(r"(?<![0-9A-Za-z])[0-9a-f]{4,}(?![0-9A-Za-z])")
 HASH_PREFIX: Final = 8

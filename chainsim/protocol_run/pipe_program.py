@@ -13,7 +13,7 @@ from chainsim.external.child import Child
 from chainsim.protocol_run.messages import UNLABELLED, Message
 from chainsim.protocol_run.program import Effects
 from consensus.external import Path
-from nodes.byzantine.signed_parts import Layout
+from nodes.byzantine.forging.signed_parts import Layout
 
 
 class PipeProgram:

@@ -10,7 +10,7 @@ from chainsim.external import wire
 from chainsim.external.forging import Grammar
 from chainsim.protocol_run.messages import Message
 from consensus.external import Path
-from nodes.byzantine.signed_parts import Layout
+from nodes.byzantine.forging.signed_parts import Layout
 
 Effects = Sequence[wire.Effect | Message]
 """The pipe's effects, with one ``Message`` in place of the sends of a broadcast."""

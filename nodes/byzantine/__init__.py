@@ -8,44 +8,37 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
-from nodes.byzantine.accomplice import Accomplice
-from nodes.byzantine.alter_messages import AlterMessages
-from nodes.byzantine.bad_block_time import BadBlockTime
-from nodes.byzantine.base import (
-    Accessory,
-    Attacker,
-    Behaviour,
-    Byzantine,
-    Disguise,
-    Draws,
-    HostileNode,
-    Options,
-)
-from nodes.byzantine.bogus_checkpoint import BogusCheckpoint
-from nodes.byzantine.bogus_new_view import BogusNewView
-from nodes.byzantine.bogus_state import BogusState
-from nodes.byzantine.bogus_view_change import BogusViewChange
-from nodes.byzantine.censor import Censor
-from nodes.byzantine.collude import Collude
-from nodes.byzantine.conflicting_votes import ConflictingVotes
-from nodes.byzantine.delay_proposals import DelayProposals
-from nodes.byzantine.equivocate import Equivocate
-from nodes.byzantine.false_proofs import FalseProofs
-from nodes.byzantine.false_reply import FalseReply
-from nodes.byzantine.future_flood import FutureFlood
-from nodes.byzantine.mutate_round import MutateRound
-from nodes.byzantine.random_mutation import RandomMutation
-from nodes.byzantine.reorder_transactions import ReorderTransactions
-from nodes.byzantine.replay_proofs import ReplayProofs
-from nodes.byzantine.silent import Silent
-from nodes.byzantine.stale_replay import StaleReplay
-from nodes.byzantine.stall_view import StallView
+from nodes.byzantine.attacker import Accessory, Attacker, Draws, Options
+from nodes.byzantine.base import Behaviour
+from nodes.byzantine.behaviours.accomplice import Accomplice
+from nodes.byzantine.behaviours.alter_messages import AlterMessages
+from nodes.byzantine.behaviours.bad_block_time import BadBlockTime
+from nodes.byzantine.behaviours.bogus_checkpoint import BogusCheckpoint
+from nodes.byzantine.behaviours.bogus_new_view import BogusNewView
+from nodes.byzantine.behaviours.bogus_state import BogusState
+from nodes.byzantine.behaviours.bogus_view_change import BogusViewChange
+from nodes.byzantine.behaviours.censor import Censor
+from nodes.byzantine.behaviours.collude import Collude
+from nodes.byzantine.behaviours.conflicting_votes import ConflictingVotes
+from nodes.byzantine.behaviours.delay_proposals import DelayProposals
+from nodes.byzantine.behaviours.equivocate import Equivocate
+from nodes.byzantine.behaviours.false_proofs import FalseProofs
+from nodes.byzantine.behaviours.false_reply import FalseReply
+from nodes.byzantine.behaviours.future_flood import FutureFlood
+from nodes.byzantine.behaviours.mutate_round import MutateRound
+from nodes.byzantine.behaviours.random_mutation import RandomMutation
+from nodes.byzantine.behaviours.reorder_transactions import ReorderTransactions
+from nodes.byzantine.behaviours.replay_proofs import ReplayProofs
+from nodes.byzantine.behaviours.silent import Silent
+from nodes.byzantine.behaviours.stale_replay import StaleReplay
+from nodes.byzantine.behaviours.stall_view import StallView
+from nodes.byzantine.behaviours.usurp_view import UsurpView
+from nodes.byzantine.behaviours.withhold import Withhold
+from nodes.byzantine.behaviours.wrong_allotment import WrongAllotment
+from nodes.byzantine.behaviours.wrong_digest import WrongDigest
+from nodes.byzantine.behaviours.wrong_field import WrongField
 from nodes.byzantine.twins import Twins
-from nodes.byzantine.usurp_view import UsurpView
-from nodes.byzantine.withhold import Withhold
-from nodes.byzantine.wrong_allotment import WrongAllotment
-from nodes.byzantine.wrong_digest import WrongDigest
-from nodes.byzantine.wrong_field import WrongField
+from nodes.byzantine.wrapper import Byzantine, Disguise, HostileNode
 from nodes.node import Node
 
 BEHAVIOURS: Final[dict[str, type[Behaviour]]] = {

@@ -12,7 +12,8 @@ from consensus.effects import Broadcast, CancelTimer, Compute, Effect, Send, Set
 from consensus.events import Boot, Event, LinkChanged, Receive, TimerFired
 from consensus.messages import Message
 from consensus.types import NodeId, View
-from nodes.byzantine.base import Attacker, is_leading
+from nodes.byzantine.attacker import Attacker
+from nodes.byzantine.wrapper import is_leading
 from nodes.node import Node
 from nodes.touched import DISTORTED, Deeds, Touched
 

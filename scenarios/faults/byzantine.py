@@ -9,10 +9,10 @@ import msgspec
 
 from consensus.declaration import Declaration
 from nodes.byzantine import BEHAVIOURS, COALITION
-from nodes.byzantine.alteration_plan import ECHO, ENDS, OPERATIONS, REPLAY
-from nodes.byzantine.false_certificates import BUILDS
-from nodes.byzantine.mutate_round import MUTABLE
-from nodes.byzantine.one_change import changes_in
+from nodes.byzantine.behaviours.mutate_round import MUTABLE
+from nodes.byzantine.forging.alteration_plan import ECHO, ENDS, OPERATIONS, REPLAY
+from nodes.byzantine.forging.false_certificates import BUILDS
+from nodes.byzantine.forging.one_change import changes_in
 from nodes.ledger.transactions import BODIES
 from scenarios.errors import did_you_mean
 from scenarios.faults.base import NodeFault, Selector, Whole

@@ -17,7 +17,7 @@ from chainsim.trace.records import Executed, MessageMoved, Proven, Reached, Reco
 from consensus.messages import BalanceProof, Message, ReceiptProof
 from nodes import observer_round
 from nodes.block import Header
-from nodes.byzantine import false_proofs
+from nodes.byzantine.behaviours import false_proofs
 from nodes.ledger.records import Balance
 from nodes.observer import Observer
 from scenarios import loader

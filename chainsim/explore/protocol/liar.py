@@ -23,7 +23,7 @@ from chainsim.protocol_run.lies import NEW_TOKEN, ON_LISTS, Change, Lies, Readin
 from chainsim.protocol_run.messages import Message
 from chainsim.protocol_run.process import Process
 from consensus.external import Path
-from nodes.byzantine.signed_parts import containers
+from nodes.byzantine.forging.signed_parts import containers
 from scenarios.rng import Stream
 
 MAX_PHASES: Final = 3

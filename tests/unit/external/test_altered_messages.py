@@ -20,7 +20,7 @@ from chainsim.timeline.collector import Collector
 from chainsim.trace.records import MessageMoved
 from consensus.external import Packet
 from nodes.byzantine import Options
-from nodes.byzantine.alteration_plan import Plan
+from nodes.byzantine.forging.alteration_plan import Plan
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import load, load_text
 from scenarios.rng import Stream

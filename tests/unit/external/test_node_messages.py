@@ -16,7 +16,7 @@ from chainsim.external.forging import Grammar
 from chainsim.external.node_class import greeting_of
 from chainsim.external.port import Port
 from chainsim.external.values import Codec
-from nodes.byzantine.signed_parts import Layout
+from nodes.byzantine.forging.signed_parts import Layout
 from tests.unit.external.node_classes import Blank, Block, Colour, Commit, Vote
 
 GREETING = greeting_of(Blank)

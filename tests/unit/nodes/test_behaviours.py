@@ -9,13 +9,13 @@ from consensus.events import Boot, Event, Receive, TimerFired
 from consensus.messages import Batch, Commit, Message, Prepare, PrePrepare, Reply, Request, signed
 from consensus.types import Committee, Member
 from nodes.byzantine import Attacker, Byzantine, Options
-from nodes.byzantine.bad_block_time import BadBlockTime
-from nodes.byzantine.censor import Censor
-from nodes.byzantine.delay_proposals import DelayProposals
-from nodes.byzantine.false_reply import FalseReply
-from nodes.byzantine.reorder_transactions import ReorderTransactions
-from nodes.byzantine.wrong_allotment import WrongAllotment
-from nodes.byzantine.wrong_digest import WrongDigest
+from nodes.byzantine.behaviours.bad_block_time import BadBlockTime
+from nodes.byzantine.behaviours.censor import Censor
+from nodes.byzantine.behaviours.delay_proposals import DelayProposals
+from nodes.byzantine.behaviours.false_reply import FalseReply
+from nodes.byzantine.behaviours.reorder_transactions import ReorderTransactions
+from nodes.byzantine.behaviours.wrong_allotment import WrongAllotment
+from nodes.byzantine.behaviours.wrong_digest import WrongDigest
 from nodes.ledger.request_execution import decode_result
 from nodes.ledger.transactions import (
     Allotment,

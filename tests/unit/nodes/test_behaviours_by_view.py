@@ -24,8 +24,8 @@ from consensus.messages import (
 )
 from consensus.types import Committee, Member
 from nodes.byzantine import Attacker, Options, Twins
-from nodes.byzantine.bogus_new_view import MAX_REMEMBERED, BogusNewView
-from nodes.byzantine.mutate_round import DROPPED, MUTABLE, MutateRound
+from nodes.byzantine.behaviours.bogus_new_view import MAX_REMEMBERED, BogusNewView
+from nodes.byzantine.behaviours.mutate_round import DROPPED, MUTABLE, MutateRound
 from scenarios.rng import Stream
 
 SCHEME = FastScheme()

@@ -11,8 +11,8 @@ from consensus.parameters import Limits
 from nodes import tree_pieces
 from nodes.byzantine import Attacker, Options
 from nodes.byzantine.base import Behaviour
-from nodes.byzantine.bogus_checkpoint import BogusCheckpoint
-from nodes.byzantine.bogus_state import BogusState
+from nodes.byzantine.behaviours.bogus_checkpoint import BogusCheckpoint
+from nodes.byzantine.behaviours.bogus_state import BogusState
 from scenarios.rng import Stream
 from tests.unit.pbft.transfer_bench import SECOND, TransferBench
 

@@ -8,8 +8,8 @@ import pytest
 
 from consensus.effects import Send
 from consensus.external import Packet
-from nodes.byzantine.alter_messages import AlterMessages
-from nodes.byzantine.base import Attacker, Options
+from nodes.byzantine.attacker import Attacker, Options
+from nodes.byzantine.behaviours.alter_messages import AlterMessages
 from scenarios.rng import Stream
 from tests.unit.checks.story import Story
 

@@ -27,11 +27,11 @@ from consensus.messages import (
 from consensus.protocol import declaration_of
 from consensus.types import Committee, Member
 from nodes.byzantine import Attacker, Options
-from nodes.byzantine.equivocate import Equivocate
-from nodes.byzantine.one_change import changed, changes_in, changes_of
-from nodes.byzantine.stale_replay import StaleReplay
-from nodes.byzantine.usurp_view import UsurpView
-from nodes.byzantine.wrong_field import WrongField
+from nodes.byzantine.behaviours.equivocate import Equivocate
+from nodes.byzantine.behaviours.stale_replay import StaleReplay
+from nodes.byzantine.behaviours.usurp_view import UsurpView
+from nodes.byzantine.behaviours.wrong_field import WrongField
+from nodes.byzantine.forging.one_change import changed, changes_in, changes_of
 from scenarios.rng import PPM, Stream
 
 SCHEME = FastScheme()

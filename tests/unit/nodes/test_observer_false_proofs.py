@@ -23,7 +23,7 @@ from consensus.messages import (
 )
 from nodes.block import Header
 from nodes.byzantine import Attacker, Options
-from nodes.byzantine.false_proofs import FalseProofs
+from nodes.byzantine.behaviours.false_proofs import FalseProofs
 from nodes.ledger.receipts import Receipt
 from nodes.ledger.records import Balance
 from nodes.light_proofs import evidence_of

@@ -14,7 +14,7 @@ from consensus.messages import NULL_BATCH, Commit, Message, Prepare, PrePrepare,
 from consensus.pbft.core import Core
 from consensus.types import Committee, Member, NodeId
 from nodes.byzantine import Attacker, Options
-from nodes.byzantine.random_mutation import RandomMutation
+from nodes.byzantine.behaviours.random_mutation import RandomMutation
 from scenarios.keys import Keys
 from scenarios.rng import PPM, Stream
 from tests.mutants import votes

@@ -30,7 +30,7 @@ from consensus.messages.proofs import (
 )
 from consensus.protocol import declaration_of
 from nodes.byzantine import BEHAVIOURS, COALITION
-from nodes.byzantine.one_change import changes_in
+from nodes.byzantine.forging.one_change import changes_in
 from scenarios.faults import FAULTS, Fault
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Mangle

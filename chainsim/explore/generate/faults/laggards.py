@@ -16,8 +16,8 @@ from chainsim.explore.generate.faults.drawing import drawn_kinds
 from chainsim.explore.generate.limits import may_shrink_windows, with_small_pieces
 from chainsim.explore.generate.model import BYZANTINE, behaviours_of, possible
 from consensus.messages import CertifiedBatch, Checkpoint, State, StateProof
-from nodes.byzantine.malformed import SHAPE
-from nodes.byzantine.one_change import changes_in
+from nodes.byzantine.forging.malformed import SHAPE
+from nodes.byzantine.forging.one_change import changes_in
 from scenarios.faults import FAULTS, Fault
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Mangle, Partition

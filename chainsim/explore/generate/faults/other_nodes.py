@@ -16,8 +16,8 @@ from chainsim.explore.generate.faults.drawing import drawn_kinds
 from chainsim.explore.generate.fixed_set import has_fixed_set
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, is_slow, possible
 from consensus.messages import BalanceProof, Headers, Message, ReceiptProof, Reply, StateProof
-from nodes.byzantine.malformed import SHAPE
-from nodes.byzantine.one_change import changes_of
+from nodes.byzantine.forging.malformed import SHAPE
+from nodes.byzantine.forging.one_change import changes_of
 from scenarios.faults import FAULTS, Fault, When
 from scenarios.faults.base import SENT
 from scenarios.faults.byzantine import ByzantineFault

@@ -15,7 +15,7 @@ from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.faults.drawing import drawn_kinds
 from chainsim.explore.generate.limits import may_shrink_windows, with_small_pieces
 from chainsim.explore.generate.model import BYZANTINE, behaviours_of
-from nodes.byzantine.malformed import SHAPE
+from nodes.byzantine.forging.malformed import SHAPE
 from scenarios.faults import FAULTS, Fault, When
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Mangle

@@ -15,7 +15,7 @@ from chainsim.protocol_run.kernel import Kernel
 from chainsim.protocol_run.lies import Lies, own_token
 from chainsim.protocol_run.messages import Message
 from consensus.external import TOKEN
-from nodes.byzantine.signed_parts import parts
+from nodes.byzantine.forging.signed_parts import parts
 
 MIN_ID_LENGTH: Final = 6
 """Shorter strings are taken for words of the protocol."""

@@ -10,7 +10,7 @@ import msgspec
 from chainsim.external.forging import KIND_FIELDS
 from chainsim.external.values import COLLECTIONS, MARK
 from consensus.external import Path, field_at
-from nodes.byzantine.signed_parts import Key, Layout, parts
+from nodes.byzantine.forging.signed_parts import Key, Layout, parts
 
 MAX_DEPTH: Final = 5
 """The length of the longest path at which a forgery changes something."""

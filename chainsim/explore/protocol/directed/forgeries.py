@@ -37,7 +37,7 @@ from chainsim.protocol_run.lies import own_token
 from chainsim.protocol_run.messages import Message
 from chainsim.protocol_run.process import Process
 from consensus.external import field_at
-from nodes.byzantine.signed_parts import parts
+from nodes.byzantine.forging.signed_parts import parts
 
 RIVAL: Final = 60
 """The forgeries in which a rival finally replaces the favourite."""

@@ -1,0 +1,1 @@
+"""The shipped behaviours, each in the module of its name."""

@@ -1,0 +1,281 @@
+"""Alters and repeats the messages of an external protocol, without understanding them.
+
+After the small-scope mutations of ByzzFuzz (Winter et al., OOPSLA 2023). Each ``send`` declares the
+fields that are the sender's own claims, and only those change. A field gets a nearby number, an end
+of its range, a rearrangement of its own list, or a value that some validator has sent in a field of
+that name. A leader may also propose a batch of its own. A certificate is rebuilt from true votes
+and the attacker's own. So no request, signer or vote of another validator is ever invented.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from functools import partial
+from typing import Any, Final
+
+import msgspec
+
+from consensus.declaration import LEADER_ELECTED
+from consensus.effects import Effect, Milestone, Send
+from consensus.external import NOTE, Packet
+from consensus.messages import Message
+from consensus.types import NodeId, View
+from nodes.byzantine.attacker import Attacker
+from nodes.byzantine.base import Behaviour, T
+from nodes.byzantine.forging.alteration_plan import EXTRA, FAR, PPM, Plan
+from nodes.byzantine.forging.false_certificates import Recipe
+from nodes.byzantine.forging.forger import Forger, changed_list, changed_number
+from nodes.byzantine.forging.signed_parts import Key, Layout, differences
+
+RECENT_VALUES: Final = 6
+"""The number of distinct values that are remembered for each field."""
+RECENT_PACKETS: Final = 64
+"""The number of its own messages that the attacker keeps for replays."""
+SILENT: Final = 200_000
+"""Probability (ppm) that the attacker sends nothing in a term that it leads."""
+RIVAL: Final = 500_000
+"""Probability (ppm) that it replaces the first token of such a term by a new one. The tokens that
+it has seen are mostly decided, so a receiver would refuse them before it consults its lock."""
+REDRAWN: Final = (0, 300_000, PPM, PPM)
+"""The choices for the probability (ppm) that an attacker picks new alterations in a new round."""
+VARIANTS: Final = 4
+"""The number of independently falsified copies that precede a message with a certificate. A correct
+receiver ignores an invalid one, so each tests another of its checks in the same state."""
+
+
+class AlterMessages(Behaviour):
+    """Sends chosen peers altered messages, replays of its own earlier messages, and copies of its
+    own last message that carry the field values which a peer has just sent."""
+
+    IDLE = "its changes altered no mutable field, and it replayed no message"
+    NEEDS = (Packet,)
+
+    def __init__(self, attacker: Attacker) -> None:
+        super().__init__(attacker)
+        self._redrawn_ppm: Final = attacker.draws.pick(REDRAWN)
+        self._plan = Plan(attacker, (), 0)
+        self._planned_fields = 0
+        self._led_term: View | None = None
+        self._is_silent = False
+        self._rivals: dict[str, str] | None = None
+        """The tokens that are replaced in ``_led_term``, once known; None to replace none."""
+        self._round = (0, 0)
+        """The highest (index, term) that the attacker's own messages were labelled with."""
+        self._sent: Final[deque[Packet]] = deque(maxlen=RECENT_PACKETS)
+        self._latest: Final[dict[str, Packet]] = {}
+        """The attacker's last message with mutable fields, by kind."""
+        self._values: Final[dict[str, deque[Any]]] = {}
+        self._ranges: Mapping[str, tuple[int, int]] = {}
+        self._names: Final[dict[Key, str]] = {}
+        """The name of the mutable field that a key stands for inside a vote or certificate."""
+        self._forger: Forger | None = None
+        self._learnt = b""
+        """The data that ``_forger`` saw last; a broadcast repeats it for each peer."""
+        self._echoes: list[Effect] = []
+
+    def hear(self, message: Message) -> None:
+        if (
+            not isinstance(message, Packet)
+            or not message.mutable
+            or message.sender == self.attacker.id
+        ):
+            return
+        theirs, own = self._learn(message), self._latest.get(message.KIND)
+        if own is not None and self._plan.echoes and self._is_targeted(message):
+            for to in self._plan.receivers:
+                self._echoes += self._send(own, to, theirs, f"echoes {message.sender}")
+
+    def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
+        done, self._echoes = self._echoes, []
+        for effect in effects:
+            if isinstance(effect, Send) and isinstance(effect.message, Packet):
+                done += self._rewrite(effect, effect.message)
+                continue
+            done.append(effect)
+            if isinstance(effect, Milestone) and effect.event == LEADER_ELECTED:
+                is_far = effect.view > self._round[1] + FAR // 2  # where time-outs may be long
+                self._led_term = effect.view
+                self._is_silent = self._plan.drawn(PPM if is_far else SILENT)
+                self._rivals = {} if self._plan.drawn(RIVAL) else None
+        return done
+
+    def _rewrite(self, send: Send, packet: Packet) -> Iterator[Effect]:
+        values = self._learn(packet)
+        self._revise((packet.sequence, packet.view))
+        plan = self._plan
+        self._sent.append(packet)
+        if packet.mutable:
+            self._latest[packet.KIND] = packet
+        if self._is_silent and packet.view == self._led_term:
+            return
+        if send.to not in plan.receivers or not self._is_targeted(packet):
+            yield send
+            return
+        altered = {name: self._altered(plan, name, value) for name, value in values.items()}
+        forger = self._forger_of(packet)
+        if any(forger.occur_in(packet.mutable[name][-1], it) for name, it in values.items()):
+            if self.attacker.options.changes:
+                names = [name for name in values if plan.build(name, name)]
+                altered |= self._rebuilt(plan, packet, names)
+            elif send.to != self.attacker.id:
+                for variant in self._variants(packet, values):
+                    yield from self._send(packet, send.to, variant, "alters")
+        if rivals := self._rivals_for(packet, values):
+            altered = values | rivals
+        false = self._send(packet, send.to, altered, "alters") if altered != values else []
+        yield from false
+        if plan.adds_original or (not false and (values or not plan.withholds)):
+            yield send
+        if plan.replays:
+            yield from self._send(self._recent(self._sent), send.to, {}, "replays")
+
+    def _rivals_for(self, packet: Packet, values: dict[str, Any]) -> dict[str, Any]:
+        """The fields in which the attacker, as the leader, supports its own batch instead."""
+        if self._rivals is None or packet.view != self._led_term:
+            return {}
+        rivals = self._rivals or dict(packet.rivals)
+        forger, changed = self._forger_of(packet), {}
+        for name, value in values.items():
+            if (false := forger.with_rivals(packet.mutable[name], value, rivals)) != value:
+                changed[name] = false
+        if changed:
+            self._rivals = rivals
+        return changed
+
+    def _variants(self, packet: Packet, values: dict[str, Any]) -> list[dict[str, Any]]:
+        """Draw distinct false values for a message with a certificate, each by a plan of its own.
+
+        A field changes in the message, inside its certificates, or in both places.
+        """
+        variants, draws = [values], self.attacker.draws
+        nested = [name for name, value in values.items() if isinstance(value, dict | list)]
+        words = [name for name, value in values.items() if isinstance(value, str | None)]
+        for _ in range(VARIANTS):
+            fields = draws.pick(([], words, [*values], [*self._values]))
+            plan = Plan(self.attacker, fields, packet.view)
+            variant = values | ({} if plan.drawn(EXTRA) else self._rebuilt(plan, packet, nested))
+            for name, value in () if plan.drawn(EXTRA) else values.items():
+                if (altered := self._altered(plan, name, value)) != value:
+                    variant[name] = altered
+            if variant not in variants:
+                variants.append(variant)
+        rebased = self._rebased(values, draws.pick(nested))
+        return variants[1:] + [rebased] * (rebased not in variants)
+
+    def _rebased(self, values: dict[str, Any], name: str) -> dict[str, Any]:
+        """Put another true value into the field ``name``, and adapt the fields that repeat a part
+        of it. A proposal then builds on an older certificate and names that block as its parent."""
+        others = [it for it in self._values[name] if it and it != values[name]]
+        if not others:
+            return values
+        other = self._recent(others)
+        changes = differences(values[name], other)
+        kinds = self.attacker.draws.pick(((str,), (str, int)))  # numbers may be equal by chance
+        adapted = {key: changes.get(it, it) for key, it in values.items() if type(it) in kinds}
+        return values | adapted | {name: other}
+
+    def _rebuilt(self, plan: Plan, packet: Packet, names: list[str]) -> dict[str, Any]:
+        """The fields ``names`` with false certificates, whose own votes change as ``plan`` says."""
+        # A certificate may have another key for what the message calls its value or parent.
+        named = {it: name for name, it in packet.mutable_values().items() if isinstance(it, str)}
+
+        def alter(key: Key, value: Any) -> Any:
+            name = named.get(value) or self._names.get(key)
+            return self._altered(plan, name, value) if name else value
+
+        rebuilt, forger = {}, self._forger_of(packet)
+        document = msgspec.json.decode(packet.data)
+        for name in names:
+            recipe = Recipe(partial(plan.build, name), alter)
+            with suppress(LookupError):
+                rebuilt[name] = forger.rebuilt(document, packet.mutable[name], recipe)
+        return rebuilt
+
+    def _forger_of(self, packet: Packet) -> Forger:
+        """The attacker's forger, which has then learnt the signatures in ``packet``."""
+        attacker = self.attacker
+        if self._forger is None:
+            layout = Layout(packet.signer_keys, attacker.committee.ids)
+            self._forger = Forger(attacker.id, attacker.committee, attacker.draws, layout)
+        if packet.mutable and packet.data != self._learnt:
+            self._learnt = packet.data
+            self._forger.learn(msgspec.json.decode(packet.data))
+        return self._forger
+
+    def _revise(self, round_: tuple[int, int]) -> None:
+        """Choose new random alterations if new fields were seen, and sometimes in a new round."""
+        is_new, self._round = round_ > self._round, max(self._round, round_)
+        is_redrawn = is_new and self.attacker.draws.chance(self._redrawn_ppm)
+        if is_redrawn or len(self._values) > self._planned_fields:
+            # Values that aren't numbers are mostly what is voted on, so they count twice.
+            fields = [*self._values, *(it for it in self._values if not self._numbers(it))]
+            self._plan = Plan(self.attacker, fields, round_[1])
+            self._planned_fields = len(self._values)
+
+    def _is_targeted(self, packet: Packet) -> bool:
+        options = self.attacker.options
+        if options.view not in (None, packet.view):
+            return False
+        return packet.is_of(options.types) if options.types else self._plan.affects(packet.KIND)
+
+    def _learn(self, packet: Packet) -> dict[str, Any]:
+        """Return the values of a packet's mutable fields, and remember them."""
+        values, self._ranges = packet.mutable_values(), packet.ranges or self._ranges
+        self._forger_of(packet)
+        for name, value in values.items():
+            if not isinstance(value, dict | list | None):
+                self._names.setdefault(packet.mutable[name][-1], name)
+            known = self._values.setdefault(name, deque(maxlen=RECENT_VALUES))
+            if value not in known:
+                known.append(value)
+        return values
+
+    def _altered(self, plan: Plan, name: str, value: Any) -> Any:
+        match operation := plan.operation(name, value, has_range=name in self._ranges):
+            case "next" | "previous" | "far" | "min" | "max":
+                limits = self._ranges.get(name)
+                return changed_number(operation, value, plan.offset, limits, self._numbers(name))
+            case "shorter" | "repeated" | "empty":
+                return changed_list(operation, value)
+            case "another":
+                return self._substitute(plan, name, value)
+        return value
+
+    def _numbers(self, name: str) -> list[int]:
+        return [value for value in self._values[name] if type(value) is int]
+
+    def _substitute(self, plan: Plan, name: str, value: Any) -> Any:
+        if isinstance(value, bool):
+            return not value
+        key, substitutes = (name, msgspec.json.encode(value)), plan.substitutes
+        others = [other for other in self._values[name] if other != value]
+        if others and key not in substitutes:
+            other = substitutes[key] = self._recent(others)
+            substitutes.setdefault((name, msgspec.json.encode(other)), other)
+        return substitutes.get(key, value)
+
+    def _recent(self, items: Sequence[T]) -> T:
+        """Pick a random item, preferring later ones."""
+        draws = self.attacker.draws
+        return items[-1 - draws.below(1 + draws.below(len(items)))]
+
+    def _send(self, packet: Packet, to: NodeId, values: dict[str, Any], verb: str) -> list[Effect]:
+        """Send ``packet`` with ``values`` in its mutable fields, and trace the changes. Send
+        nothing if that would forge the signature of another validator."""
+        data, changes = packet.data, []
+        if values:
+            forgery = self._forger_of(packet).forge(data, packet.mutable, values, packet.admits)
+            if forgery is None:
+                return []
+            data = forgery.data
+            for name, (old, new) in forgery.changes.items():
+                changes.append(f"{name} {_shown(new)} instead of {_shown(old)}")
+        text = ", ".join([f"Byzantine: {verb} a {packet.KIND or 'message'} for {to}", *changes])
+        forged = self.attacker.sign(packet, to=to, data=data)
+        return [Milestone(NOTE, packet.view, cause=text), Send(to, forged)]
+
+
+def _shown(value: Any) -> str:
+    return ascii(value)[:60]

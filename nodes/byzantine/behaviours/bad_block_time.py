@@ -1,0 +1,33 @@
+"""As the primary, proposes wrong block times: long past, or in the future."""
+
+from __future__ import annotations
+
+import msgspec
+
+from consensus.messages import Batch
+from nodes.byzantine.attacker import Attacker
+from nodes.byzantine.forging.own_proposals import OwnProposals
+
+
+class BadBlockTime(OwnProposals):
+    """Sets a batch's block time to zero with probability ``chance``, and otherwise ``delay`` ahead
+    (default: three request time-outs beyond the drift bound).
+
+    Rule 8: block time never falls, and a validator postpones a proposal that is ahead of its own
+    clock, so deadlines don't pass early.
+    """
+
+    STOPPED_BY = (8,)
+    AS_PRIMARY = True
+    STEADY = True
+
+    def __init__(self, attacker: Attacker) -> None:
+        super().__init__(attacker)
+        given = attacker.parameters
+        ahead_us = given.clock_drift_us + 3 * given.request_timeout_us
+        self._ahead_us = attacker.options.delay_us or ahead_us
+
+    def proposed(self, batch: Batch) -> Batch:
+        past = self.attacker.draws.chance(self.attacker.options.chance_ppm)
+        time_us = 0 if past else batch.time_us + self._ahead_us
+        return msgspec.structs.replace(batch, time_us=time_us)

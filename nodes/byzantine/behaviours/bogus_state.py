@@ -1,0 +1,94 @@
+"""Serves false pieces to validators that fetch a state."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Any, Final
+
+import msgspec
+
+from consensus.common.backlog import BLOCK
+from consensus.encoding import encode
+from consensus.messages import CertifiedBatch, Message, State
+from consensus.types import NodeId
+from nodes.block import HEADERS
+from nodes.byzantine.base import Rewriter
+from nodes.byzantine.forging.malformed import SHAPE, malformed
+from nodes.snapshots import HEADER
+from nodes.tree_pieces import Piece
+from nodes.wal import decoded
+
+_PIECES: Final = msgspec.msgpack.Decoder(Piece)
+_VALUES: Final = msgspec.msgpack.Decoder()
+
+
+class BogusState(Rewriter):
+    """Falsifies responses to FETCH-STATE with probability ``chance``: a value that is one too high,
+    a missing entry, a header with another time, or undecodable bytes.
+
+    With ``changes = ["shape"]``, it sends several malformed copies of a piece instead, and a piece
+    in place of a block.
+    """
+
+    STOPPED_BY = (22,)
+    CHANGES = (SHAPE,)
+    IDLE = "it served no state, or no response was drawn for forgery"
+
+    def rewrite(self, to: NodeId, message: Message) -> list[Message]:
+        if SHAPE in self.attacker.options.changes:
+            return list(self._malformed(message)) or [message]
+        if not isinstance(message, State) or not message.piece:
+            return [message]
+        draws = self.attacker.draws
+        if not draws.chance(self.attacker.options.chance_ppm):
+            return [message]
+        if not draws.below(8):
+            piece = message.piece[: draws.below(len(message.piece))] + b"\xc1"
+        elif message.path == HEADER and (header := decoded(message.piece, HEADERS)):
+            piece = encode(msgspec.structs.replace(header, time_us=header.time_us + 1))
+        elif (part := decoded(message.piece, _PIECES)) and (part.leaves or part.children):
+            piece = encode(self._changed(part))
+        else:  # the checkpoint's summary, or what another behaviour has garbled
+            piece = message.piece + b"\x00"
+        return [self.attacker.sign(message, piece=piece, signature=b"")]
+
+    def _malformed(self, message: Message) -> Iterable[Message]:
+        attacker = self.attacker
+        is_answer = isinstance(message, State | CertifiedBatch)
+        if not is_answer or not attacker.draws.chance(attacker.options.chance_ppm):
+            return ()
+        if not isinstance(message, CertifiedBatch):
+            return malformed(message)
+        origin, height = (message.chain, message.epoch, message.sender), message.sequence
+        return [attacker.sign(State(*origin, height - 1, f"{BLOCK}{height}", encode(Piece())))]
+
+    def _changed(self, piece: Piece) -> Piece:
+        """Return a well-formed piece with different content."""
+        draws = self.attacker.draws
+        if not piece.leaves:
+            first, *others = piece.children
+            return Piece((), piece.bitmap, (first[::-1], *others))
+        place = draws.below(len(piece.leaves))
+        key, value = piece.leaves[place]
+        more = _one_more(decoded(value, _VALUES))
+        changed = () if more is None else ((key, encode(more)),)
+        return Piece((*piece.leaves[:place], *changed, *piece.leaves[place + 1 :]))
+
+
+def _one_more(value: Any) -> Any:
+    """``value`` with its first integer incremented; None if it contains no integer."""
+    if isinstance(value, bool):
+        return None
+    if isinstance(value, int):
+        return value + 1
+    if isinstance(value, list):
+        for place, item in enumerate(value):
+            more = _one_more(item)
+            if more is not None:
+                return [*value[:place], more, *value[place + 1 :]]
+    if isinstance(value, dict):
+        for name, item in value.items():
+            more = _one_more(item)
+            if more is not None:
+                return {**value, name: more}
+    return None

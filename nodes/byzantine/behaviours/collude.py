@@ -1,0 +1,85 @@
+"""Members of a coalition share their keys, and the one that leads signs for all of them."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from consensus.messages import Batch, Message, Proposal, Statement, Vote
+from consensus.types import NodeId, Sequence, View
+from nodes.byzantine.attacker import Attacker
+from nodes.byzantine.base import Rewriter, remember
+from nodes.byzantine.behaviours.equivocate import another
+
+MAX_REMEMBERED: Final = 256
+"""Maximum number of slots whose conflicting messages are remembered."""
+
+
+class Collude(Rewriter):
+    """While a member leads, it sends two batches to two groups of the others (a validator in both
+    gets both), and sends each group the votes of all members for its batch. The
+    other members stay silent in that view. While no member leads, all behave honestly.
+
+    With at most f members no group has a quorum. If the coalition is as large as the overlap of two
+    quorums, both batches are decided, and rule 34 convicts the members.
+    """
+
+    STOPPED_BY = (1, 34)
+    ATTACKS_WITH = (Statement,)
+    CONFLICTS = True
+    NO_ATTACK = "its key never signed two batches"
+    STEADY = True
+
+    def __init__(self, attacker: Attacker) -> None:
+        super().__init__(attacker)
+        self._variants: Final[dict[tuple[int, View, Sequence], tuple[list[Message], ...]]] = {}
+
+    def rewrite(self, to: NodeId, message: Message) -> list[Message]:
+        if message.sender != self.attacker.id or not self._is_ours(message):
+            return [message]
+        if isinstance(message, Vote) or to in self._members():
+            return []  # the leader votes for all
+        if isinstance(message, Proposal) and message.batch is not None:
+            variants = self._variants_for(message, message.batch)
+            heard = [place for place, group in enumerate(self._groups()) if to in group] or [0]
+            return [forged for place in heard for forged in variants[place]]
+        return [message]
+
+    def _is_ours(self, message: Message) -> bool:
+        """Whether ``message`` is a proposal or vote in a view that a coalition member leads."""
+        if not isinstance(message, Statement):
+            return False
+        return self.attacker.leader(message.view) in self._members()
+
+    def _members(self) -> tuple[NodeId, ...]:
+        return self.attacker.options.members
+
+    def _groups(self) -> tuple[tuple[NodeId, ...], tuple[NodeId, ...]]:
+        """The two groups that get different batches: as configured, or the honest peers halved."""
+        if self.attacker.options.groups:
+            return self.attacker.halves()
+        members = self._members()
+        others = tuple(id_ for id_ in self.attacker.committee.ids if id_ not in members)
+        return others[: len(others) // 2], others[len(others) // 2 :]
+
+    def _variants_for(self, honest: Proposal, batch: Batch) -> tuple[list[Message], ...]:
+        """Two conflicting proposals for a slot, each with the coalition's votes: one per group."""
+        slot = (honest.epoch, honest.view, honest.sequence)
+        if slot not in self._variants:
+            batches = (batch, another(batch) if batch.requests else batch)
+            variants = tuple(self._proposal_and_votes(honest, variant) for variant in batches)
+            remember(self._variants, slot, variants, MAX_REMEMBERED)
+        return self._variants[slot]
+
+    def _proposal_and_votes(self, honest: Proposal, batch: Batch) -> list[Message]:
+        me = self.attacker
+        proposal = me.sign(honest, digest=batch.digest, batch=batch)
+        messages: list[Message] = [proposal]
+        first = me.protocol.votes[0] if me.protocol.proposal_votes else None
+        for kind in me.protocol.votes:
+            for member in self._members():
+                if kind is first and member == me.id:
+                    continue  # its proposal stands for that vote (rule 4)
+                head = (me.chain, honest.epoch, member)
+                vote = kind(*head, honest.view, honest.sequence, batch.digest)
+                messages.append(me.sign_for(vote))
+        return messages

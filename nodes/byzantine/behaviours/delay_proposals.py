@@ -1,0 +1,70 @@
+"""As the primary, holds each proposal back until just before the time-out."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Iterable
+
+from consensus.effects import Broadcast, Effect, Send
+from consensus.events import Boot, Event
+from consensus.messages import Message, Proposal
+from nodes.byzantine.attacker import Attacker
+from nodes.byzantine.base import Behaviour
+from nodes.touched import Act
+
+
+class DelayProposals(Behaviour):
+    """Delays its proposals and new-view messages by ``delay``, keeping their order. The default is
+    three quarters of the request time-out, which leaves a quarter for the votes.
+
+    None of its messages is wrong, and it is never replaced. The protocol only promises that a
+    client waits no longer than the time-outs allow (rule 18).
+    """
+
+    STOPPED_BY = (18, 20)
+    AS_PRIMARY = True
+    STEADY = True
+
+    def __init__(self, attacker: Attacker) -> None:
+        super().__init__(attacker)
+        default_us = attacker.parameters.request_timeout_us * 3 // 4
+        self._proposals: tuple[type[Message], ...] = (Proposal, *attacker.protocol.changes[1:])
+        if attacker.protocol.opaque:  # any message may be a proposal
+            self._proposals = attacker.protocol.messages
+        self._delay_us = attacker.options.delay_us or default_us
+        self._kept: deque[tuple[int, Send | Broadcast]] = deque()
+        """Delayed sends, each with its due time."""
+
+    def is_attack(self, act: Act, message: Message) -> bool:
+        return act == "withheld"  # when it is sent at last, it must not count a second time
+
+    def inbound(self, event: Event) -> Iterable[Event]:
+        if isinstance(event, Boot):
+            self._kept.clear()  # a crash loses unsent messages
+        return (event,)
+
+    def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
+        done = [effect for effect in effects if not self._is_kept(now_us, effect)]
+        if len(done) == len(effects):
+            return [*self._due(now_us), *done]
+        return [*done, *self._due(now_us), *self._next(now_us)]
+
+    def woken(self, now_us: int) -> list[Effect]:
+        return [*self._due(now_us), *self._next(now_us)]
+
+    def _is_kept(self, now_us: int, effect: Effect) -> bool:
+        if not isinstance(effect, Send | Broadcast):
+            return False
+        message = effect.message
+        mine = isinstance(message, self._proposals) and message.sender == self.attacker.id
+        if mine:
+            self._kept.append((now_us + self._delay_us, effect))
+        return mine
+
+    def _due(self, now_us: int) -> Iterable[Effect]:
+        while self._kept and self._kept[0][0] <= now_us:
+            yield self._kept.popleft()[1]
+
+    def _next(self, now_us: int) -> Iterable[Effect]:
+        if self._kept:
+            yield self.alarm(self._kept[0][0] - now_us)

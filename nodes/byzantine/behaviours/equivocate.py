@@ -1,0 +1,100 @@
+"""As the primary, proposes two different batches to two groups, and votes for both."""
+
+from __future__ import annotations
+
+from typing import Final
+
+import msgspec
+
+from consensus.effects import Effect
+from consensus.messages import Batch, Message, NewView, Proposal, ViewChange, Vote
+from consensus.types import Digest, NodeId, Sequence, View
+from nodes.byzantine.attacker import Attacker
+from nodes.byzantine.base import Rewriter, sent
+
+CERTIFICATE: Final = "certificate"
+BOTH: Final = ("order", "time")
+"""The default differences between the two batches."""
+
+
+def another(batch: Batch, changes: tuple[str, ...] = BOTH) -> Batch:
+    """A copy of ``batch`` with ``changes``: ``order`` reverses the requests, ``time`` adds a
+    microsecond, ``request`` drops the last request."""
+    requests = batch.requests[:-1] if "request" in changes else batch.requests
+    return msgspec.structs.replace(
+        batch,
+        time_us=batch.time_us + ("time" in changes),
+        requests=requests[::-1] if "order" in changes else requests,
+    )
+
+
+class Equivocate(Rewriter):
+    """Sends the honest proposal to one group and a conflicting one to the other; a validator in
+    both groups gets both. ``options.changes`` selects the difference. With ``certificate``, the
+    second group gets a NEW-VIEW in which the attacker's VIEW-CHANGE shows nothing prepared.
+
+    The attacker at once votes for each group's version, so too small a quorum would decide both.
+    """
+
+    STOPPED_BY = (1, 33)
+    AS_PRIMARY = True
+    ATTACKS_WITH = (Proposal, NewView)
+    CONFLICTS = True
+    NO_ATTACK = "it led, but never proposed two batches"
+    STEADY = True
+    CHANGES = (*BOTH, "request", CERTIFICATE)
+
+    def __init__(self, attacker: Attacker) -> None:
+        super().__init__(attacker)
+        self._conflicting: dict[tuple[View, Sequence], Digest] = {}
+        self._view_changes: dict[Digest, ViewChange] = {}
+        """The VIEW-CHANGEs for the latest view, by message digest."""
+
+    def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
+        for message in sent(effects):
+            self.hear(message)
+        return super().outbound(now_us, effects)
+
+    def rewrite(self, to: NodeId, message: Message) -> list[Message]:
+        first, second = self.attacker.halves()
+        if isinstance(message, Proposal) and message.batch is not None:
+            shown = self._propose(message, message.batch, to in second)
+            if to in first and to in second:
+                shown = [*self._propose(message, message.batch, False), *shown]
+            return shown
+        if isinstance(message, NewView) and to in second:
+            return [*([message] if to in first else []), *self._open(message)]
+        if to in second and isinstance(message, Vote):
+            conflicting = self._conflicting.get((message.view, message.sequence))
+            if conflicting is not None:
+                return [self.attacker.sign(message, digest=conflicting)]
+        return [message]
+
+    def _propose(self, honest: Proposal, batch: Batch, conflicting: bool) -> list[Message]:
+        if honest.sender != self.attacker.id or not batch.requests:
+            return [honest]
+        shown = batch
+        if conflicting:
+            shown = another(batch, self.attacker.options.changes or BOTH)
+            self._conflicting[honest.view, honest.sequence] = shown.digest
+        proposal = self.attacker.sign(honest, digest=shown.digest, batch=shown)
+        return [proposal, *self.attacker.votes_for(proposal)]
+
+    def hear(self, message: Message) -> None:
+        if isinstance(message, ViewChange) and CERTIFICATE in self.attacker.options.changes:
+            if any(message.view > known.view for known in self._view_changes.values()):
+                self._view_changes.clear()
+            self._view_changes[message.digest_bytes] = message
+
+    def _open(self, honest: NewView) -> list[Message]:
+        """Build a conflicting NEW-VIEW, with its altered VIEW-CHANGE and the attacker's votes."""
+        me = self.attacker
+        changes = [self._view_changes.get(digest) for _, digest in honest.view_changes]
+        own = next((change for change in changes if change and change.sender == me.id), None)
+        if honest.sender != me.id or own is None or not own.prepared or None in changes:
+            return [honest]
+        stripped = me.sign(own, prepared=())
+        shown = [stripped if change is own else change for change in changes if change is not None]
+        other = me.opened(honest.view, shown)
+        votes = [vote for proposal in other.pre_prepares for vote in me.votes_for(proposal)]
+        return [other, stripped, *votes]

@@ -1,0 +1,107 @@
+"""Sends some peers slightly wrong messages in one round of the protocol.
+
+After Winter et al., "Randomized Testing of Byzantine Fault Tolerant Algorithms" (ByzzFuzz, OOPSLA
+2023): most bugs need few wrong messages, and these are close to right ones (small-scope mutations).
+A round is a view and the message types of one phase in it. Nothing is random; the scenario gives
+every value.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, Final
+
+import msgspec
+
+from consensus.encoding import digest_of
+from consensus.messages import Message, Proposal
+from consensus.types import NodeId
+from nodes.byzantine.base import Rewriter
+from nodes.byzantine.behaviours.equivocate import another
+
+
+class MutateRound(Rewriter):
+    """Changes one field in messages of ``options.types`` that name ``options.view``, for
+    ``options.receivers``, and signs them again in its own name."""
+
+    STOPPED_BY = (2, 3, 13, 15)
+
+    def rewrite(self, to: NodeId, message: Message) -> list[Message]:
+        options = self.attacker.options
+        if options.receivers and to not in options.receivers:
+            return [message]
+        if options.types and message.TYPE not in options.types:
+            return [message]
+        if options.view is not None and message.slot()[0] != options.view:
+            return [message]
+        if message.sender != self.attacker.id:
+            return [message]
+        if options.field == DROPPED:
+            return []
+        mutated = MUTATIONS[options.field](message, options.field, options.step)
+        return [message if mutated is None else self.attacker.sign(mutated)]
+
+
+def _number(message: Message, field: str, step: int) -> Message | None:
+    if field not in message.__struct_fields__ or getattr(message, field) is None:
+        return None
+    return _with(message, field, max(0, getattr(message, field) + step))
+
+
+def _digest(message: Message, field: str, _step: int) -> Message | None:
+    """Replace the digest of a vote or CHECKPOINT; ``_batch`` handles proposals."""
+    if field not in message.__struct_fields__ or isinstance(message, Proposal):
+        return None
+    return _with(message, field, digest_of("mutation", getattr(message, field)))
+
+
+def _batch(message: Message, _field: str, _step: int) -> Message | None:
+    """Replace a proposal's batch by a different one with the same requests; None if empty."""
+    if not isinstance(message, Proposal) or message.batch is None:
+        return None
+    if not message.batch.requests:
+        return None
+    batch = another(message.batch)
+    return msgspec.structs.replace(message, digest=batch.digest, batch=batch)
+
+
+def _shorter(message: Message, field: str, _step: int) -> Message | None:
+    """Drop the last item of a tuple field."""
+    if field not in message.__struct_fields__ or not getattr(message, field):
+        return None
+    return _with(message, field, getattr(message, field)[:-1])
+
+
+def _one_signer(message: Message, _field: str, _step: int) -> Message | None:
+    """Replace each embedded list of messages by copies of its first item."""
+    repeated = {
+        name: value[:1] * len(value)
+        for name, value in msgspec.structs.asdict(message).items()
+        if isinstance(value, tuple) and len(value) > 1 and isinstance(value[0], Message)
+    }
+    return msgspec.structs.replace(message, **repeated) if repeated else None
+
+
+def _with(message: Message, field: str, value: Any) -> Message:
+    return msgspec.structs.replace(message, **{field: value})
+
+
+DROPPED: Final = "all"
+"""The value of ``options.field`` that drops the entire message."""
+
+MUTATIONS: Final[dict[str, Callable[[Message, str, int], Message | None]]] = {
+    "view": _number,
+    "sequence": _number,
+    "stable": _number,
+    "digest": _digest,
+    "batch": _batch,
+    "checkpoints": _shorter,
+    "prepared": _shorter,
+    "view_changes": _shorter,
+    "pre_prepares": _shorter,
+    "prepared_view": _number,
+    "signers": _one_signer,
+}
+"""The mutation of each field: (message, field, step) -> new message, or None if inapplicable."""
+MUTABLE: Final = (*MUTATIONS, DROPPED)
+"""The valid values of ``options.field``."""

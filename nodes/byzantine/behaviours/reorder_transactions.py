@@ -1,0 +1,29 @@
+"""As the primary, orders the transactions in its batches as it likes."""
+
+from __future__ import annotations
+
+import msgspec
+
+from consensus.messages import Batch
+from nodes.byzantine.forging.own_proposals import OwnProposals
+
+
+class ReorderTransactions(OwnProposals):
+    """Transactions of ``clients`` and of the types in ``transactions`` come first; all others
+    follow in reverse order, which also reverses the requests of a single client.
+
+    Rule 30 lets each execute once, in any order inside the window. The ledger limits the benefit of
+    reordering, by sealed bids and price priority.
+    """
+
+    STOPPED_BY = (30,)
+    AS_PRIMARY = True
+    STEADY = True
+    IDLE = "it led, and reordering changed none of its batches"
+
+    def proposed(self, batch: Batch) -> Batch:
+        options = self.attacker.options
+        named = bool(options.clients or options.transactions)
+        first = [r for r in batch.requests if named and self.attacker.concerns(r)]
+        rest = [r for r in batch.requests if not (named and self.attacker.concerns(r))]
+        return msgspec.structs.replace(batch, requests=(*first, *reversed(rest)))

@@ -1,0 +1,59 @@
+"""Sends NEW-VIEWs out of turn: for the next primary's view, and for distant views."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from consensus.effects import Broadcast, Effect
+from consensus.messages import Message, NewView, ViewChange
+from consensus.types import NodeId, View
+from nodes.byzantine.attacker import Attacker
+from nodes.byzantine.base import Behaviour, sent
+
+TURNS: Final = (1, 2, 1000)
+"""Possible distances of the distant view, counted in the attacker's turns as primary."""
+
+
+class UsurpView(Behaviour):
+    """Once a quorum requests a view change, sends two well-formed NEW-VIEWs out of turn: one for
+    the requested view, which another validator leads, and one for a distant view that the attacker
+    leads."""
+
+    STOPPED_BY = (15,)
+    NEEDS = (ViewChange, NewView)
+
+    def __init__(self, attacker: Attacker) -> None:
+        super().__init__(attacker)
+        self._view_changes: dict[NodeId, ViewChange] = {}
+        """The latest VIEW-CHANGE of each member, its own included."""
+        self._opened: tuple[int, View] = (0, 0)
+        """The (epoch, view) that the attacker last tried to usurp."""
+
+    def hear(self, message: Message) -> None:
+        if isinstance(message, ViewChange) and message.sender in self.attacker.committee:
+            self._view_changes[message.sender] = message
+
+    def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
+        me = self.attacker
+        for message in sent(effects):
+            if isinstance(message, ViewChange) and message.sender == me.id:
+                self._view_changes[me.id] = message
+        own = self._view_changes.get(me.id)
+        if own is None or (own.epoch, own.view) <= self._opened:
+            return effects
+        committee = me.committee
+        alike = [
+            vc
+            for id_ in committee.ids
+            if (vc := self._view_changes.get(id_)) and (vc.epoch, vc.view) == (own.epoch, own.view)
+        ]
+        if len(alike) < committee.quorum:
+            return effects
+        self._opened = (own.epoch, own.view)
+        ahead = (committee.index(me.id) - own.view - 1) % committee.n + 1
+        ahead += committee.n * (me.draws.pick(TURNS) - 1)
+        views = [own.view] if committee.primary(own.view) != me.id else []
+        to = me.options.receivers or me.peers
+        changes = tuple(alike[: committee.quorum])
+        opened = (me.opened(view, changes) for view in (*views, own.view + ahead))
+        return [*effects, *(Broadcast(to, new_view) for new_view in opened)]

@@ -1,0 +1,53 @@
+"""Sends a batch that doesn't match its digest, or a digest that belongs to no batch."""
+
+from __future__ import annotations
+
+import msgspec
+
+from consensus.encoding import digest_of
+from consensus.messages import (
+    BatchReply,
+    CertifiedBatch,
+    Message,
+    Proposal,
+    Vote,
+)
+from consensus.types import NodeId
+from nodes.byzantine.base import Rewriter
+from nodes.byzantine.behaviours.equivocate import another
+
+
+class WrongDigest(Rewriter):
+    """Sends one group of peers a different batch under the original digest, in proposals and fetch
+    responses. Its votes for peers' proposals carry an invented digest.
+
+    A PRE-PREPARE's signature covers only the digest, so this leaves no evidence. Validators compare
+    the batch with the digest and drop the message (rule 3).
+    """
+
+    STOPPED_BY = (3,)
+    ATTACKS_WITH = (Proposal, BatchReply, CertifiedBatch)
+    NO_ATTACK = "it swapped no batch"
+    STEADY = True
+
+    def rewrite(self, to: NodeId, message: Message) -> list[Message]:
+        if isinstance(message, Proposal | BatchReply | CertifiedBatch):
+            _, deceived = self.attacker.halves()
+            return [_swapped(message) if to in deceived else message]
+        if isinstance(message, Vote) and message.sender == self.attacker.id:
+            return [self._misnamed(message)]
+        return [message]
+
+    def _misnamed(self, vote: Vote) -> Message:
+        if self.attacker.leader(vote.view) == self.attacker.id:
+            return vote  # for its own proposal, of which both groups know the digest
+        wrong = digest_of("nobody's", vote.digest)
+        return self.attacker.sign(vote, digest=wrong)
+
+
+def _swapped(message: Proposal | BatchReply | CertifiedBatch) -> Message:
+    """Replace the message's batch, keeping its digest and signature."""
+    batch = message.batch
+    if batch is None or not batch.requests:
+        return message
+    return msgspec.structs.replace(message, batch=another(batch))

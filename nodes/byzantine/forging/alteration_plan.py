@@ -1,0 +1,96 @@
+"""The choices of ``alter-messages``: which fields and certificates change, how, and for whom."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any, Final
+
+from consensus.types import NodeId, View
+from nodes.byzantine.attacker import Attacker
+from nodes.byzantine.forging.false_certificates import BUILDS
+from nodes.byzantine.forging.signed_parts import Key
+
+REPLAY: Final = "replay"
+ECHO: Final = "echo"
+ANOTHER: Final = "another"
+OPERATIONS: Final[dict[type, tuple[str, ...]]] = {
+    int: ("next", "previous", "far", ANOTHER),
+    list: ("shorter", "repeated", "empty", ANOTHER),
+}
+"""The changes that suit a type of JSON value; any other value can only become ``another``."""
+ENDS: Final = ("min", "max")
+"""Further changes of a number. They are drawn only for a field whose range is declared."""
+FAR: Final = 1000
+"""The approximate amount that the change ``far`` adds to a number."""
+PPM: Final = 1_000_000
+HALF: Final = PPM // 2
+FIELD_COUNTS: Final = (0, 1, 1, 1, 1, 2, 2, 3)
+"""The choices for the number of fields that the attacker alters."""
+AFFECTED: Final = 850_000
+"""Probability (ppm) that a plan applies to a given kind of message."""
+EXTRA: Final = 250_000
+"""Probability (ppm) of each extra deviation: replaying, withholding, adding the true message."""
+DRAWN_BUILDS: Final = (*BUILDS, "own-repeated", "own-added", "", "", "", "")
+"""The choices for one certificate. Some stay true, so that a receiver goes on to the next one."""
+
+
+class Plan:
+    """The alterations that an attacker applies: the fault's ``changes``, or else random ones.
+
+    The same field changes in the same way in every message, because a single false message rarely
+    does harm: a false proposal also needs its sender's votes.
+    """
+
+    def __init__(self, attacker: Attacker, fields: Sequence[str], term: View) -> None:
+        draws, options = attacker.draws, attacker.options
+        self._draws: Final = draws
+        self._is_given: Final = bool(options.changes)
+        self._operations: Final = dict(it.partition("=")[::2] for it in options.changes)
+        count = 0 if self._is_given or not fields else draws.pick(FIELD_COUNTS)
+        self._fields: Final = [draws.pick(fields) for _ in range(count)]
+        self._kinds: Final[dict[str, bool]] = {}
+        self._builds: Final[dict[Key, str]] = {}
+        self.substitutes: Final[dict[tuple[str, bytes], Any]] = {}
+        """The replacement for each field and true value; chosen at random once, and then kept."""
+        ids = attacker.committee.ids
+        self.offset: Final = FAR + (ids.index(attacker.id) - term - FAR) % len(ids)
+        """The amount that the change ``far`` adds, to reach a term that the attacker leads."""
+        self.receivers: Final = options.receivers or (*self._some(attacker.peers), attacker.id)
+        """The nodes that get altered messages. By default they include the attacker itself."""
+        self.replays: Final = REPLAY in options.changes or self.drawn(EXTRA)
+        self.echoes: Final = ECHO in options.changes or self.drawn(HALF)
+        self.withholds: Final = self.drawn(EXTRA)
+        """Whether messages without mutable fields, which may reveal the truth, are dropped."""
+        self.adds_original: Final = self.drawn(EXTRA)
+        """Whether the true message follows the altered one."""
+
+    def drawn(self, ppm: int) -> bool:
+        """Return True with probability ``ppm``; always False if the scenario lists ``changes``."""
+        return not self._is_given and self._draws.chance(ppm)
+
+    def _some(self, peers: tuple[NodeId, ...]) -> tuple[NodeId, ...]:
+        some = tuple(peer for peer in peers if self.drawn(HALF))
+        return some if some and self.drawn(HALF) else peers
+
+    def affects(self, kind: str) -> bool:
+        if kind not in self._kinds:
+            self._kinds[kind] = self._is_given or self._draws.chance(AFFECTED)
+        return self._kinds[kind]
+
+    def operation(self, name: str, value: Any, *, has_range: bool) -> str:
+        """The name of the alteration to apply to the field ``name``; empty to leave it alone."""
+        suitable = OPERATIONS.get(type(value), (ANOTHER,))
+        if type(value) is int and (has_range or self._is_given):
+            suitable += ENDS
+        if name in self._fields and name not in self._operations:
+            self._operations[name] = self._draws.pick(suitable)
+        operation = self._operations.get(name, "")
+        return operation if operation in suitable else ""
+
+    def build(self, name: str, key: Key) -> str:
+        """The build for the certificate under ``key`` in the field ``name``; empty to keep it."""
+        if self._is_given:
+            return self._operations[name] if self._operations.get(name) in BUILDS else ""
+        if key not in self._builds:
+            self._builds[key] = self._draws.pick(DRAWN_BUILDS)
+        return self._builds[key]

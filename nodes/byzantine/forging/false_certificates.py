@@ -1,0 +1,142 @@
+"""Builds false certificates for ``alter-messages``, without forging another validator's vote."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable
+from typing import Any, Final, NamedTuple
+
+from consensus.types import Committee, NodeId
+from nodes.byzantine.attacker import Draws
+from nodes.byzantine.base import remember
+from nodes.byzantine.forging.signed_parts import Entry, Key, Layout, containers, parts
+
+BUILDS: Final = (
+    "own-repeated",
+    "own-alone",
+    "own-added",
+    "own-first",
+    "below-quorum",
+    "reversed",
+    "borrowed",
+    "mixed",
+)
+"""The ways to build a certificate; nodes/byzantine/README.md describes them."""
+RECENT_CERTIFICATES: Final = 6
+"""The number of distinct certificates that are remembered for each shape."""
+RECENT_SIGNATURES: Final = 4096
+"""The number of other validators' signatures that the attacker can reuse."""
+MAX_DEPTH: Final = 12
+"""Parts of a message that are nested more deeply stay as they are."""
+
+
+class Recipe(NamedTuple):
+    """The choices that falsify one message."""
+
+    build: Callable[[Key], str]
+    """Maps the key of a certificate to one of ``BUILDS``, or to "" to keep its entries."""
+    alter: Callable[[Key, Any], Any]
+    """Maps the key and the true value of a plain field to the value to send."""
+
+
+class Certificates:
+    """The signatures and certificates that an attacker has seen, and what it builds from them."""
+
+    def __init__(self, own_id: NodeId, committee: Committee, draws: Draws, layout: Layout) -> None:
+        self._own_id: Final = own_id
+        self._committee: Final = committee
+        self._draws: Final = draws
+        self._layout: Final = layout
+        self._signatures: Final[dict[tuple[NodeId, bytes], None]] = {}
+        self._recent: Final[dict[tuple[Key, ...], deque[dict[Key, Any]]]] = {}
+        """By shape: certificates, each with the fields beside it that its signers have signed."""
+
+    def learn(self, document: Any) -> None:
+        """Remember the signatures and certificates in a message."""
+        for signature in self._layout.signatures(document):
+            self._signatures.pop(signature, None)
+            remember(self._signatures, signature, None, RECENT_SIGNATURES)
+        for holder in containers(document):
+            for key in self._layout.certificates(holder):
+                signed = parts(holder) if key in self._layout.keys else {key: holder[key]}
+                if signed not in (recent := self._alike(holder, key)):
+                    recent.append(signed)
+
+    def occur_in(self, key: Key, value: Any) -> bool:
+        """Whether the field ``key`` is a certificate or contains one."""
+        return any(map(self._layout.certificates, containers({key: value})))
+
+    def is_forged(self, document: Any) -> bool:
+        """Whether a message needs a signature that the attacker can neither make nor copy."""
+        signatures = self._layout.signatures(document)
+        return any(it[0] != self._own_id and it not in self._signatures for it in signatures)
+
+    def falsified(self, value: Any, recipe: Recipe, depth: int = 0) -> Any:
+        """Copy a JSON value, rebuild its certificates, and alter what no other node has signed."""
+        layout, own_id = self._layout, self._own_id
+        signer_key, result = layout.signer_key(value), dict(parts(value))
+        is_foreign = signer_key is not None and value[signer_key] != own_id
+        if not result or is_foreign or depth > MAX_DEPTH:
+            return value
+        certificates = layout.certificates(value)
+        free = [key for key in result if key != signer_key and key not in certificates]
+        for key in certificates:
+            result |= self._rebuilt(value, key, recipe, depth)
+            foreign = [it for signer, it in layout.entries(key, result[key]) if signer != own_id]
+            if foreign and key in layout.keys:
+                free = []
+            elif foreign:  # a field that the votes don't repeat may be what they are about
+                free = [it for it in free if it in parts(foreign[0]) or parts(value[it])]
+        for key in free:
+            if isinstance(value[key], dict | list):
+                result[key] = self.falsified(value[key], recipe, depth + 1)
+            elif isinstance(value, dict) or signer_key is not None:
+                result[key] = recipe.alter(key, value[key])
+        return result if isinstance(value, dict) else [*result.values()]
+
+    def _rebuilt(self, holder: Any, key: Key, recipe: Recipe, depth: int) -> dict[Key, Any]:
+        """The fields of ``holder`` that change if its certificate under ``key`` is rebuilt."""
+        build = recipe.build(key)
+        entries, quorum = self._layout.entries(key, holder[key]), self._committee.quorum
+        if build.startswith("own-"):
+            own = self._own(self._draws.pick(entries), recipe, depth)
+            others = [it for it in entries if it[0] != self._own_id][
+                : max(quorum, len(entries)) - 1
+            ]
+            entries = {
+                "own-repeated": [own] * max(quorum, len(entries)),
+                "own-alone": [own],
+                "own-added": [*others, own],
+                "own-first": [own, *others],
+            }[build]
+        elif build == "below-quorum":
+            entries = entries[: self._committee.safe_quorum - 1]
+        elif build == "reversed":
+            entries.reverse()
+        elif build and (other := self._another(holder, key)):
+            if key in self._layout.keys:
+                return other
+            [borrowed] = self._layout.certificates(other).values()
+            kept = dict(entries[:1] if build == "mixed" else ())
+            entries = [*kept.items(), *(it for it in borrowed if it[0] not in kept)]
+        return {key: dict(entries) if isinstance(holder[key], dict) else [it for _, it in entries]}
+
+    def _own(self, model: Entry, recipe: Recipe, depth: int) -> Entry:
+        """An altered entry in the attacker's name, made from any signer's entry."""
+        own_id, (signer, item) = self._own_id, model
+        if (signer_key := self._layout.signer_key(item)) is not None:
+            item = item.copy()
+            item[signer_key] = own_id
+        return own_id, own_id if item == signer else self.falsified(item, recipe, depth + 1)
+
+    def _another(self, holder: Any, key: Key) -> dict[Key, Any]:
+        """Pick a different certificate of the same shape; empty if none was seen."""
+        same = (parts(holder), {key: holder[key]})
+        others = [it for it in self._alike(holder, key) if it not in same]
+        return self._draws.pick(others) if others else {}
+
+    def _alike(self, holder: Any, key: Key) -> deque[dict[Key, Any]]:
+        """The recent certificates with the same fields, such as prepares and commits."""
+        first = next(iter(parts(holder[key]).values()))
+        shape = (*(parts(holder) if key in self._layout.keys else ()), "", *parts(first))
+        return self._recent.setdefault(shape, deque(maxlen=RECENT_CERTIFICATES))

@@ -1,0 +1,161 @@
+"""Every single change that can be made to a message, found from its declared fields.
+
+A change is written ``type.field=value``, like ``commit.epoch=next`` or
+``view-change.checkpoints.sequence=older``. Fields of nested structs and of list items have a name
+of their own each, so new message types and protocols need no code here.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import cache
+from typing import Any, Final
+
+import msgspec
+from msgspec import inspect
+
+from consensus.declaration import Declaration
+from consensus.encoding import digest_of
+from consensus.messages import CertifiedBatch, Message
+from consensus.types import NodeId
+from nodes.byzantine.attacker import Attacker
+
+ANOTHER: Final = "another"
+OLDER: Final = "older"
+SIGNATURE: Final = "signature"
+"""The name of the signature field; a message is not re-signed after this field is altered."""
+VALUES: Final[dict[type[inspect.Type], tuple[str, ...]]] = {
+    inspect.IntType: ("next", "previous", "far", "empty", ANOTHER, OLDER),
+    inspect.BoolType: ("next",),
+    inspect.StrType: ("next", "empty", ANOTHER, OLDER),
+    inspect.BytesType: ("next", "empty", ANOTHER, OLDER),
+    inspect.VarTupleType: ("next", "previous", "reversed", "repeated", "empty", ANOTHER, OLDER),
+    inspect.UnionType: ("empty", ANOTHER, OLDER),
+    inspect.StructType: (ANOTHER, OLDER),
+}
+"""Names of the replacement values for each field type; see ``_replacement``."""
+
+
+@cache
+def changes_of(kind: Any) -> tuple[str, ...]:
+    """The names of all single-field corruptions that apply to the message type ``kind``."""
+    tag = kind.TYPE
+    found: dict[str, None] = {}
+
+    def visit(declared: inspect.Type, name: str) -> None:
+        # No encoding gives an empty tuple for one of fixed length.
+        has_pair = any(isinstance(it, inspect.TupleType) for it in getattr(declared, "types", ()))
+        if name != tag and not has_pair:
+            found.update(dict.fromkeys(f"{name}={v}" for v in VALUES.get(type(declared), ())))
+        match declared:
+            case inspect.StructType(fields=fields):
+                for field in fields:
+                    if field.name != "padding":  # no receiver reads it
+                        visit(field.type, f"{name}.{field.name}")
+            case inspect.VarTupleType(item_type=inspect.StructType() | inspect.TupleType() as item):
+                visit(item, name)
+            case inspect.TupleType(item_types=items):
+                for place, part in enumerate(items):
+                    visit(part, f"{name}.{place}")
+            case inspect.UnionType(types=types):
+                for option in types:
+                    if isinstance(option, inspect.StructType | inspect.IntType):
+                        visit(option, name)
+
+    visit(inspect.type_info(kind), tag)
+    return tuple(found)
+
+
+def changes_in(protocol: Declaration) -> tuple[str, ...]:
+    """The names of all single-field corruptions of any message type of ``protocol``."""
+    certified: Any = CertifiedBatch[protocol.certificate]  # type: ignore[name-defined]
+    kinds = (certified if kind is CertifiedBatch else kind for kind in protocol.types.values())
+    return sum(map(changes_of, kinds), ())
+
+
+def changed(
+    message: Message, change: str, attacker: Attacker, others: Message | None, own: Message | None
+) -> Message | None:
+    """Apply one change and re-sign the parts that the attacker had signed; None if inapplicable.
+
+    The value ``another`` comes from ``others``, a peer's latest message of this type. ``older``
+    comes from ``own``, an earlier message of the attacker.
+    """
+    name, _, value = change.partition("=")
+    path = tuple(name.split(".")[1:])
+    far = attacker.committee.n  # a later view has the same primary
+    if path[-1].endswith("_us"):
+        far = attacker.parameters.clock_drift_us + 3 * attacker.parameters.request_timeout_us
+
+    def instead(before: Any) -> Any:
+        if value in (ANOTHER, OLDER):
+            return _read(others if value == ANOTHER else own, path)
+        return _replacement(before, value, attacker.committee.ids, far)
+
+    try:
+        done: Message = _with(message, path, instead, attacker)
+    except (LookupError, AttributeError):  # an empty list, nothing there, or no such donor
+        return None
+    return None if done == message else done
+
+
+def _replacement(value: Any, how: str, ids: tuple[NodeId, ...], far: int) -> Any:
+    """A corrupted ``value`` of the same type; ``how`` is "next", "previous", "empty" or such."""
+    match value:
+        case bool():
+            return not value
+        case int():
+            return {"next": value + 1, "previous": value - 1, "far": value + far}.get(how, 0)
+        case str() if how == "next":  # any string becomes a validator's name
+            return ids[(ids.index(value) + 1) % len(ids)] if value in ids else ids[0]
+        case bytes() if how == "next":
+            return digest_of("nobody's", value)
+        case tuple() if how != "empty":
+            kept = {"next": (*value, value[-1]), "previous": value[:-1], "reversed": value[::-1]}
+            return kept.get(how, value[:1] * len(value))
+        case str() | bytes() | tuple():
+            return type(value)()
+    return None
+
+
+def _with(
+    value: Any, path: tuple[str, ...], instead: Callable[[Any], Any], attacker: Attacker
+) -> Any:
+    """A copy of ``value`` whose field at ``path`` is replaced by ``instead(old value)``."""
+    if not path:
+        return instead(value)
+    if isinstance(value, tuple):
+        place, rest = _place(value, path, attacker)
+        return (*value[:place], _with(value[place], rest, instead, attacker), *value[place + 1 :])
+    name = path[0]
+    before = getattr(value, name)
+    after = _with(before, path[1:], instead, attacker)
+    fields = {name: after}
+    if "digest" in value.__struct_fields__ and getattr(before, "digest", None) == value.digest:
+        fields["digest"] = getattr(after, "digest", value.digest)  # match the new batch
+    done = msgspec.structs.replace(value, **fields)
+    mine = isinstance(value, Message) and value.sender == attacker.id
+    return attacker.sign(done) if mine and path != (SIGNATURE,) else done
+
+
+def _place(
+    items: tuple[Any, ...], path: tuple[str, ...], attacker: Attacker
+) -> tuple[int, tuple[str, ...]]:
+    """Return the index of the item to alter in ``items``, and the rest of ``path``. In a list,
+    prefer an item that the attacker can re-sign, else the last."""
+    if not isinstance(items[-1], msgspec.Struct | tuple):
+        return int(path[0]), path[1:]
+    mine = [i for i, item in enumerate(items) if getattr(item, "sender", "") == attacker.id]
+    return (mine[0] if mine else len(items) - 1), path
+
+
+def _read(value: Any, path: tuple[str, ...]) -> Any:
+    """Read the field of ``value`` at ``path``, taking the last item of each list."""
+    while path:
+        if not isinstance(value, tuple):
+            value, path = getattr(value, path[0]), path[1:]
+        elif isinstance(value[-1], msgspec.Struct | tuple):
+            value = value[-1]
+        else:
+            value, path = value[int(path[0])], path[1:]
+    return value

@@ -1,0 +1,109 @@
+"""Base class for Byzantine primaries that replace the batches they propose."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Final
+
+from consensus.events import Event, Receive
+from consensus.messages import (
+    Batch,
+    Certificate,
+    CertifiedBatch,
+    Message,
+    Proposal,
+    Vote,
+)
+from consensus.types import NodeId, Sequence, View
+from nodes.byzantine.attacker import Attacker
+from nodes.byzantine.base import Rewriter, remember
+
+MAX_REMEMBERED: Final = 256
+"""Maximum number of slots whose substitute batch is remembered."""
+
+_Slot = tuple[int, View, Sequence]
+"""Identifies a slot: (epoch, view, sequence)."""
+
+
+class _Substitute:
+    """The batch that was proposed at one slot in place of the honest one."""
+
+    def __init__(self, proposal: Proposal, votes: list[Message]) -> None:
+        self.messages: Final[list[Message]] = [proposal, *votes]
+        self.proposal: Final = proposal
+        self.votes: Final[dict[NodeId, Message]] = {votes[-1].sender: votes[-1]}
+        """The final-phase votes for the substitute batch, by sender."""
+        self.shown = False
+        """Whether the wrapped node has received the decision."""
+
+
+class OwnProposals(Rewriter):
+    """Base class of Byzantine leaders that propose an altered batch in place of the honest one.
+
+    All peers get one version, so there is no equivocation. The wrapped node, which proposed the
+    original, receives each decision as a certified batch so that it keeps up.
+    """
+
+    def __init__(self, attacker: Attacker) -> None:
+        super().__init__(attacker)
+        self._substitutes: Final[dict[_Slot, _Substitute]] = {}
+
+    def proposed(self, batch: Batch) -> Batch:
+        """Return the batch to propose in place of the non-empty ``batch``."""
+        raise NotImplementedError
+
+    def inbound(self, event: Event) -> Iterable[Event]:
+        yield event
+        deciding = self.attacker.protocol.votes[-1]
+        if not isinstance(event, Receive) or not isinstance(event.message, deciding):
+            return
+        vote = event.message
+        substitute = self._substitutes.get((vote.epoch, vote.view, vote.sequence))
+        if substitute is None or substitute.shown or vote.digest != substitute.proposal.digest:
+            return
+        committee = self.attacker.committee
+        substitute.votes[vote.sender] = vote
+        votes = tuple(substitute.votes[id_] for id_ in committee.ids if id_ in substitute.votes)
+        if len(votes) >= committee.quorum:
+            substitute.shown = True
+            certificate = self.attacker.protocol.certificate
+            shown = _decided(certificate, substitute.proposal, votes[: committee.quorum], vote)
+            yield Receive(event.now_us, shown)
+
+    def rewrite(self, to: NodeId, message: Message) -> list[Message]:
+        if message.sender != self.attacker.id:
+            return [message]
+        if isinstance(message, Proposal) and message.batch is not None:
+            substitute = self._substitute(message, message.batch)
+            return [message] if substitute is None else substitute.messages
+        if isinstance(message, Vote):
+            replaced = (message.epoch, message.view, message.sequence) in self._substitutes
+            return [] if replaced else [message]
+        return [message]
+
+    def _substitute(self, honest: Proposal, batch: Batch) -> _Substitute | None:
+        slot = (honest.epoch, honest.view, honest.sequence)
+        known = self._substitutes.get(slot)
+        if known is not None or not batch.requests:
+            return known
+        other = self.proposed(batch)
+        if other.digest == batch.digest:
+            return None
+        me = self.attacker
+        proposal = me.sign(honest, digest=other.digest, batch=other)
+        votes = me.votes_for(proposal)
+        if me.protocol.proposal_votes and len(votes) > 1:
+            votes = votes[1:]  # the proposal stands for the first
+        remember(self._substitutes, slot, _Substitute(proposal, votes), MAX_REMEMBERED)
+        return self._substitutes[slot]
+
+
+def _decided(
+    kind: type[Certificate], proposal: Proposal, votes: tuple[Message, ...], last: Vote
+) -> CertifiedBatch:
+    """Build an unsigned ``CertifiedBatch`` for ``proposal``, in the last voter's name."""
+    assert proposal.batch is not None
+    where = (last.epoch, last.view, last.sequence, proposal.digest)
+    certificate = kind(*where, votes)  # type: ignore[call-arg]
+    head = (last.chain, last.epoch, last.sender)
+    return CertifiedBatch(*head, last.sequence, proposal.batch, certificate)

@@ -1,0 +1,134 @@
+"""The wrapper that passes a node's events and effects through a behaviour, and counts its acts."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from operator import is_
+from typing import Any, Protocol
+
+import msgspec
+
+from consensus.effects import Effect, Send, SetTimer, TimerKey
+from consensus.events import Event, TimerFired
+from consensus.types import NodeId
+from nodes.byzantine.alterations import alterations, difference, sendings
+from nodes.byzantine.base import SENDING, Behaviour
+from nodes.entry import EntryRequest
+from nodes.node import Node
+from nodes.touched import DISTORTED, IGNORED, Deeds, Touched
+
+
+class HostileNode(Node, Protocol):
+    """A Byzantine wrapper around the honest node ``inner``, which may be replaced."""
+
+    inner: Node
+    touched: Touched
+    """The effect counters of the fault that installed this wrapper."""
+
+    def timers(self) -> tuple[TimerKey, ...]:
+        """The keys of the wrapper's own armed timers."""
+        ...
+
+
+Disguise = Callable[[Node], HostileNode]
+"""A function that wraps a node in a Byzantine behaviour; called again after each restart."""
+
+
+class Byzantine:
+    """A ``Node`` that filters the events and effects of ``inner`` through ``behaviour``."""
+
+    def __init__(self, inner: Node, behaviour: Behaviour) -> None:
+        self.inner = inner
+        self.behaviour = behaviour
+        self.touched = Touched()
+        self._armed = False
+
+    @property
+    def id(self) -> NodeId:
+        return self.inner.id
+
+    def handle(self, event: Event) -> list[Effect]:
+        """Pass the filtered event to the wrapped node and return its rewritten effects."""
+        behaviour = self.behaviour
+        committee = getattr(self.inner, "committee", None)
+        if committee is not None and committee is not behaviour.attacker.committee:
+            behaviour.attacker = behaviour.attacker.for_committee(committee)
+        proposer = getattr(self.inner, "proposer", "")
+        if proposer != behaviour.attacker.proposer:
+            behaviour.attacker = msgspec.structs.replace(behaviour.attacker, proposer=proposer)
+        if self._armed and isinstance(event, TimerFired) and event.key == behaviour.alarm_key:
+            self._armed = False
+            due = behaviour.woken(event.now_us)
+            if not self.touched.counts:  # else they may be messages that were counted as withheld
+                self._count(True, [], due)
+            self._record(event.now_us, [], due, is_ignored=False)
+            return self._track_alarm(due)
+        effects: list[Effect] = []
+        heard = False
+        for passed in behaviour.inbound(event):
+            heard = heard or passed is event
+            effects.extend(self.inner.handle(passed))
+        behaviour.is_leader = behaviour.AS_PRIMARY and is_leading(self.inner)
+        done = behaviour.outbound(event.now_us, effects)
+        is_entrusted = not heard and type(getattr(event, "message", None)) is EntryRequest
+        if is_entrusted and behaviour.AS_PRIMARY and not behaviour.is_leader:
+            self.touched.add(IGNORED)  # an entry node needn't lead to keep a request out
+        self._count(heard, effects, done)
+        is_ignored = not heard and (is_entrusted or behaviour.is_leader)
+        self._record(event.now_us, effects, done, is_ignored=is_ignored)
+        return self._track_alarm(done)
+
+    def _record(
+        self, local_us: int, honest: list[Effect], done: list[Effect], *, is_ignored: bool
+    ) -> None:
+        """Add what the behaviour did at one event to the deeds of the validators."""
+        behaviour, deeds, leads = self.behaviour, self.touched.nodes, is_leading(self.inner)
+        own = deeds.setdefault(self.id, Deeds(self.id))
+        at_us = self.touched.virtual_us(self.id, local_us)
+        own.has_led = own.has_led or leads
+        if is_ignored:
+            own.add("ignored", at_us, is_attack=True, leads=leads)
+        for _, message in sendings(done):
+            if behaviour.conflicts(message):  # in a coalition, the key may be another member's
+                signer = deeds.setdefault(message.sender, Deeds(message.sender))
+                signer.add("conflicting", at_us, is_attack=True, leads=leads and signer is own)
+        # A behaviour may send its own votes in place of the node's broadcasts, and do no harm. But
+        # the node sends a vote to a single peer only if that peer lacks it.
+        lacked = [effect.message for effect in honest if isinstance(effect, Send)]
+        for act, message in alterations(honest, done):
+            is_attack = behaviour.is_attack(act, message)
+            if is_attack or act == "changed" or (act == "withheld" and message in lacked):
+                own.add(act, at_us, is_attack=is_attack, leads=leads)
+
+    def _count(self, heard: bool, honest: list[Effect], done: list[Effect]) -> None:
+        """Add the events ignored and messages altered by the behaviour to the fault's counters."""
+        touched = self.touched
+        if not touched.chances or not heard:
+            leads = not self.behaviour.AS_PRIMARY or self.behaviour.is_leader
+            touched.chances += leads
+            if leads and not heard:
+                touched.add(IGNORED)
+        if done is not honest and (len(done) != len(honest) or not all(map(is_, done, honest))):
+            distorted = difference(honest, done)
+            if distorted:
+                touched.add(DISTORTED, distorted)
+        if not touched.counts:
+            sent = (effect.message for effect in honest if isinstance(effect, SENDING))
+            touched.unchanged.update(message.KIND or message.TYPE for message in sent)
+
+    def _track_alarm(self, effects: list[Effect]) -> list[Effect]:
+        for effect in effects:
+            if type(effect) is SetTimer and effect.key == self.behaviour.alarm_key:
+                self._armed = True
+        return effects
+
+    def timers(self) -> tuple[TimerKey, ...]:
+        """The key of the behaviour's timer, if it is armed."""
+        return (self.behaviour.alarm_key,) if self._armed else ()
+
+
+def is_leading(node: Any) -> bool:
+    """Whether a validator is the leader of a view that it has entered."""
+    while hasattr(node, "inner"):  # the wrappers of other faults
+        node = node.inner
+    return getattr(node, "leader", "") == node.id and bool(node.status()[1])
