@@ -16,7 +16,9 @@ _packages.check_on_first_use()
 __version__: Final = "0.11.0"
 
 __all__ = [
+    "Block",
     "Capacity",
+    "Check",
     "Costs",
     "Node",
     "Party",
@@ -28,6 +30,8 @@ __all__ = [
     "Sweep",
     "Table",
     "Variation",
+    "ViewChange",
+    "Vote",
     "capacity",
     "costs",
     "load",
@@ -52,6 +56,7 @@ if TYPE_CHECKING:
     from chainsim.exit_codes import Refused
     from chainsim.external.node import Node
     from scenarios.schema import Scenario
+    from scenarios.users_checks import Block, Check, ViewChange, Vote
 else:
     _MODULES = {
         **dict.fromkeys(
@@ -59,6 +64,7 @@ else:
         ),
         **dict.fromkeys(("Run", "Sweep", "Variation"), "chainsim.api.results"),
         **dict.fromkeys(("capacity", "costs", "seats"), "chainsim.api.planning"),
+        **dict.fromkeys(("Block", "Check", "ViewChange", "Vote"), "scenarios.users_checks"),
         "Capacity": "chainsim.api.capacity",
         "Costs": "chainsim.api.costs",
         "Seats": "chainsim.api.seats",

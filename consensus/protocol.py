@@ -324,7 +324,7 @@ _WITHHOLDS: Final = ContextVar("withholds", default=False)
 
 @contextmanager
 def without_users_code() -> Iterator[None]:
-    """Treat every protocol ``module:Name`` as one that can't be imported, in a block or decorated
+    """Treat every user's ``module:Name`` as one that can't be imported, in a block or decorated
     function. Readers of a stored run use this, because its folder may name any module."""
     token = _WITHHOLDS.set(True)
     try:
@@ -334,7 +334,7 @@ def without_users_code() -> Iterator[None]:
 
 
 def is_withheld(name: str) -> bool:
-    """Whether ``without_users_code`` keeps the protocol ``name`` from being imported."""
+    """Whether ``without_users_code`` keeps ``name`` from being imported."""
     return _WITHHOLDS.get() and ":" in name and command_of(name) is None
 
 
@@ -397,19 +397,35 @@ def find_protocol(name: str) -> Callable[[Environment], ConsensusProtocol]:
         raise ConfigurationError("an external protocol runs only in a simulation, with --exec")
     if ":" not in name:
         raise ConfigurationError(f'unknown protocol "{name}"')
+    return _as_factory(name, import_named(name, "protocol"))
+
+
+def import_named(name: str, kind: str) -> Any:
+    """Import a user's ``"package.module:Name"``, which errors call a ``kind``, such as "check".
+
+    Raises ``ConfigurationError`` if that fails, and under ``without_users_code``.
+    """
     if is_withheld(name):
-        raise ConfigurationError(f"the protocol {name} is not imported while a stored run is read")
-    return _imported(name)
+        raise ConfigurationError(f"the {kind} {name} is not imported while a stored run is read")
+    return _resolved(name, kind)
 
 
 def _imported(name: str) -> Callable[[Environment], ConsensusProtocol]:
+    return _as_factory(name, _resolved(name, "protocol"))
+
+
+def _resolved(name: str, kind: str) -> Any:
     module, _, path = name.partition(":")
     try:
         found: Any = import_module(module)
         for attribute in path.split("."):
             found = getattr(found, attribute)
     except Exception as error:  # the module's own code runs here, and may raise anything
-        raise ConfigurationError(f"can't import the protocol {name}: {error}") from error
+        raise ConfigurationError(f"can't import the {kind} {name}: {error}") from error
+    return found
+
+
+def _as_factory(name: str, found: Any) -> Callable[[Environment], ConsensusProtocol]:
     if not callable(found):
         raise ConfigurationError(f'"{name}" is not a protocol: it is not callable')
     factory: Callable[[Environment], ConsensusProtocol] = found

@@ -123,6 +123,8 @@ class Expect(Table, frozen=True, kw_only=True):
     """Expected final balances."""
     metric: tuple[ExpectMetric, ...] = ()
     """Expected values of metrics."""
+    checks: tuple[str, ...] | None = None
+    """Your own checks, as ``module:Class``. A failure of one is a violation of safety."""
     refusals: Literal["report", "named", "ignore"] = "report"
     """Treatment of refused transactions whose code the scenario doesn't expect. ``report``: list
     them, and fail the run unless they come from a script, transfers or trades. ``named``: any of

@@ -30,6 +30,7 @@ from chainsim.results.run_folder import require_room
 from chainsim.runs.baseline import SHARED
 from chainsim.stopping import Abandoned, is_interrupted, left_s, shorten_limit, time_limit
 from scenarios.schema import Scenario
+from scenarios.users_code import users_code
 
 SAVED: Final = 10
 """Maximum number of failure groups that are saved as runs after a sweep."""
@@ -58,13 +59,19 @@ def explore(
             for row, base in bases
         ]
         scenarios = [job.base for job in jobs]
-        require_importable(scenarios, plan.jobs)
+        drawn = [name for job in jobs for name in job.model.behaviours]
+        require_importable(scenarios, plan.jobs, drawn)
         for scenario in scenarios:  # failing runs are saved only after the sweep
             require_room(plan.out, scenario.name, max(plan.last, LONG_SEED))
         done: list[tuple[Job, SweepReport, Sweep]] = []
         reserved_s = 0.0
         with workers(
-            plan.jobs, plan.where, twice=plan.twice, say=observer.note, scenarios=scenarios
+            plan.jobs,
+            plan.where,
+            twice=plan.twice,
+            say=observer.note,
+            scenarios=scenarios,
+            drawn=drawn,
         ) as pool:
             for job, (row, _) in zip(jobs, bases, strict=True):
                 run = _search if job.goal else _sweep
@@ -132,7 +139,7 @@ def _sweep(
     journal = Journal(folder_of(out, job), job, resume=plan.resume)
     if journal.code == UNKNOWN:
         observer.note(
-            "The protocol has no file, or its file has changed since Python imported it. So this "
+            "Your code has no file, or its file has changed since Python imported it. So this "
             "sweep runs all seeds, and can't be resumed."
         )
     elif plan.resume and (notice := _resumption_notice(journal, job, plan, title)):
@@ -159,7 +166,9 @@ def _sweep(
 def _resumption_notice(journal: Journal, job: Job, plan: Plan, title: str) -> str:
     """Says why ``--resume`` uses no saved result, or that another version saved them."""
     if journal.changed:
-        what = "protocol's code" if journal.changed == "program" else "scenario's schema"
+        kinds = dict.fromkeys(users_code(job.base, job.model.behaviours).values())
+        owners = " or ".join(f"{kind}'s" for kind in kinds)
+        what = f"{owners} code" if journal.changed == "program" else "scenario's schema"
         return f"The {what} has changed, so all seeds of this sweep run again."
     if journal.has_results(plan.first, plan.last):
         if journal.version == __version__:
@@ -172,7 +181,7 @@ def _resumption_notice(journal: Journal, job: Job, plan: Plan, title: str) -> st
     if any(plan.first <= seed < plan.last for seed in journal.failed_seeds):
         return (
             f"All seeds of {title} run again. The saved batches had failures, and --resume "
-            "repeats those in case the protocol has been fixed."
+            "repeats those in case your code has been fixed."
         )
     if not journal.is_new:
         reason = "its journal has no result for this range of seeds"

@@ -36,7 +36,7 @@ from chainsim.api.loading import Source
 from chainsim.api.results import Run, Sweep, Variation, VariationInterrupted
 from chainsim.api.stress import Options, StressJob, StressTest
 from chainsim.api.sweep_plan import MAX_VALIDATORS, Plan
-from chainsim.api.values import Settings, as_text, overrides
+from chainsim.api.values import Settings, as_text, overrides, plain
 from chainsim.exit_codes import Refused
 from chainsim.explore.sweep.workers import require_importable
 from chainsim.external import commands
@@ -264,7 +264,7 @@ def sweep(
     time: str | timedelta | None = None,
     sizes: Iterable[int] = (),
     kinds: Iterable[str] = (),
-    behaviours: Iterable[str] = (),
+    behaviours: Iterable[str | type] = (),
     worst: str | None = None,
     attackers: int | Iterable[str] | None = None,
     no_evidence: bool = False,
@@ -286,9 +286,9 @@ def sweep(
         jobs=whole_number("jobs", jobs, MAX_JOBS),
         strategy=strategy,
         limit_s=time_limit_s(time),
-        sizes=_joined(sizes),
-        kinds=_joined(kinds),
-        behaviours=_joined(behaviours),
+        sizes=_joined(sizes, "sizes"),
+        kinds=_joined(kinds, "kinds"),
+        behaviours=_joined(behaviours, "behaviours"),
         worst=worst,
         attackers=_attackers(attackers),
         no_evidence=no_evidence,
@@ -319,9 +319,11 @@ def _choices(path: str, choices: object) -> dict[str, object]:
 def _attackers(attackers: int | Iterable[str] | None) -> str | None:
     """Converts the ``attackers`` argument of ``sweep`` to the text of ``--attackers``."""
     if isinstance(attackers, Iterable):
-        return _joined(attackers)
+        return _joined(attackers, "attackers")
     return None if attackers is None else str(whole_number("attackers", attackers, MAX_VALIDATORS))
 
 
-def _joined(items: Iterable[object]) -> str:
-    return items if isinstance(items, str) else ",".join(map(str, items))
+def _joined(items: Iterable[object], argument: str) -> str:
+    return (
+        items if isinstance(items, str) else ",".join(str(plain(item, argument)) for item in items)
+    )

@@ -67,7 +67,20 @@ def plain(value: object, path: str) -> Any:
         return str(value)
     if isinstance(value, os.PathLike):
         return str(Path(value).absolute())
+    if isinstance(value, type):
+        return importable_name(value, path)
     return _container(value, path)
+
+
+def importable_name(code: object, path: str) -> str:
+    """The ``"package.module:Name"`` of a class or function. Raises ``Refused`` if it has none."""
+    module, name = getattr(code, "__module__", ""), getattr(code, "__qualname__", "")
+    if not module or not all(part.isidentifier() for part in name.split(".")):
+        raise Refused(
+            f"{path}: {code!r} can't be imported by name, so no replay could find it: define it "
+            "at the top of a module"
+        )
+    return f"{module}:{name}"
 
 
 def _container(value: object, path: str) -> Any:

@@ -63,6 +63,7 @@ from chainsim.checks.safety.state_roots import StateRoots
 from chainsim.checks.safety.true_votes import TrueVotes
 from chainsim.checks.safety.validity import Validity
 from chainsim.checks.sometimes import COVERAGE, Sometimes
+from chainsim.checks.users import UsersCheck
 from chainsim.trace.backlog import Backlog
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Installed, Violation
@@ -154,9 +155,9 @@ class CheckSuite:
     """Runs the safety, liveness and other checks on one run's trace and collects their verdicts."""
 
     def __init__(self, context: CheckContext, names: Iterable[str] = tuple(CHECKS)) -> None:
-        known = CHECKS | ELECTIONS | ON_REQUEST
+        """``names`` are those of built-in checks, or ``module:Class`` for a user's."""
         self.cluster: Final = ClusterState(context)
-        self.checks: Final = tuple(self._create(known[name], context) for name in names)
+        self.checks: Final = tuple(self._create(name, context) for name in dict.fromkeys(names))
         followers = [check.on_block for check in self.checks if isinstance(check, ChainProperty)]
         audited = [check for check in self.checks if isinstance(check, MoneyProperty)]
         self.audit: Audit | None = None
@@ -169,7 +170,10 @@ class CheckSuite:
         self._behind: Final = LeftBehind(context.honest, context.parameters, self._forget)
         self._backlog = Backlog()
 
-    def _create(self, check: type[Check], context: CheckContext) -> Check:
+    def _create(self, name: str, context: CheckContext) -> Check:
+        check = (CHECKS | ELECTIONS | ON_REQUEST).get(name)
+        if check is None:
+            return UsersCheck(context, name)
         if context.protocol.opaque:
             if check.needs:
                 return NotApplicable(context, check)

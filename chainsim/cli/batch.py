@@ -63,7 +63,7 @@ def command(
         if ExitCode.INTERRUPTED in codes:
             suites.append(junit.unfinished(name, "skipped", "not run, because of an interruption"))
             continue
-        own_protocol.LOADED.set(scenario.consensus.protocol)
+        own_protocol.note_loaded(scenario)
         try:
             summary = run(source, scenario)
         except (RunFailed, KeyboardInterrupt) as error:

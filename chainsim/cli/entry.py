@@ -43,7 +43,7 @@ def _guarded(arguments: list[str]) -> int:
         return ExitCode.USAGE
     keep_exit_codes_of_children()
     output.tolerate_narrow_encodings()
-    own_protocol.LOADED.set("")
+    own_protocol.LOADED.set({})
     own_protocol.COMMAND.set(None)
     import rich_click as click
     from click.exceptions import Exit, NoArgsIsHelpError
@@ -113,7 +113,7 @@ def disk_full_message(error: Exception) -> str:
 
 
 def internal_error(error: Exception) -> str:
-    """Saves the traceback of a bug in chainsim or a custom protocol; returns a short message."""
+    """Saves the traceback of a bug in chainsim or a user's code; returns a short message."""
     from chainsim.results.run_folder import TIMELINE
 
     folder: Path | None = getattr(error, "folder", None)  # set by RunFailed

@@ -1,4 +1,4 @@
-"""Support for custom protocols: the import path, and messages for their exceptions."""
+"""Support for a user's own code: the import path, and messages for its exceptions."""
 
 from __future__ import annotations
 
@@ -7,13 +7,20 @@ import traceback
 from contextlib import suppress
 from contextvars import ContextVar
 from pathlib import Path
-from types import TracebackType
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
-from chainsim._packages import PACKAGES
+if TYPE_CHECKING:
+    from scenarios.schema import Scenario
+    from scenarios.users_code import UsersCode
 
-LOADED: Final[ContextVar[str]] = ContextVar("protocol", default="")
-"""``consensus.protocol`` of the scenario that the command loaded last."""
+MISUSES: Final = {
+    "protocol": "it violates ConsensusProtocol (consensus/protocol.py)",
+    "behaviour": "it made an invalid message or effect",
+}
+"""The ways in which a user's code can cause an exception in chainsim's. A check only reads."""
+
+LOADED: Final[ContextVar[UsersCode]] = ContextVar("code")
+"""The user's code in the scenario that the command loaded last."""
 
 COMMAND: Final[ContextVar[str | None]] = ContextVar("command", default=None)
 """The value of ``--exec``."""
@@ -27,43 +34,38 @@ def allow_local_imports() -> None:
             sys.path.append(here)
 
 
+def note_loaded(scenario: Scenario) -> None:
+    """Remember the user's code in a scenario, to which ``error_message`` attributes exceptions."""
+    from scenarios.users_code import users_code
+
+    LOADED.set(users_code(scenario))
+
+
 def error_message(error: Exception) -> str:
-    """A message attributing ``error`` to the loaded custom protocol; empty if none is loaded."""
+    """A message attributing ``error`` to the user's loaded code; empty if that had no part."""
+    from chainsim.checks.users import ReturnedVerdict
     from chainsim.external import ChildFailure
+    from chainsim.runs.users_errors import origin_of
     from consensus.errors import IncomparableClaims
     from consensus.external import command_of
 
-    name = LOADED.get()
-    if isinstance(error, ChildFailure | IncomparableClaims):
+    if isinstance(error, ChildFailure | IncomparableClaims | ReturnedVerdict):
         return str(error)
-    if command_of(name) is not None:
-        return ""
-    module, own, _ = name.partition(":")
-    if not own:
-        return ""
+    code = {name: kind for name, kind in LOADED.get({}).items() if command_of(name) is None}
     what = f"{type(error).__name__}: {error}"
-    theirs = _last_frame_in(module, error.__traceback__)
-    if theirs is not None:
-        return f"The protocol {name} raised {what}\n  {_location(theirs)}"
+    if origin := origin_of(error, code):
+        place = _location(origin.function, origin.file, origin.line)
+        return f"The {origin.culprit} raised {what}\n  {place}"
+    suspect = next((name for name in code if code[name] in MISUSES), None)
+    if suspect is None:
+        return ""
     last = traceback.extract_tb(error.__traceback__)[-1]
     return (
-        f"A run of the protocol {name} ended in {what}\n  {_location(last)}\n"
-        "Either it violates ConsensusProtocol (consensus/protocol.py), or this is a bug in "
-        "chainsim."
+        f"A run of the {code[suspect]} {suspect} ended in {what}\n"
+        f"  {_location(last.name, last.filename, last.lineno)}\n"
+        f"Either {MISUSES[code[suspect]]}, or this is a bug in chainsim."
     )
 
 
-def _last_frame_in(module: str, trace: TracebackType | None) -> traceback.FrameSummary | None:
-    """The innermost traceback frame in the protocol's module or package."""
-    package = module.partition(".")[0]
-    found = None
-    frames = traceback.walk_tb(trace)
-    for (frame, _), place in zip(frames, traceback.extract_tb(trace), strict=True):
-        here = frame.f_globals.get("__name__", "")
-        if here == module or (package not in PACKAGES and here.partition(".")[0] == package):
-            found = place
-    return found
-
-
-def _location(place: traceback.FrameSummary) -> str:
-    return f"in {place.name} ({place.filename}, line {place.lineno})"
+def _location(function: str, file: str, line: int | None) -> str:
+    return f"in {function} ({file}, line {line})"

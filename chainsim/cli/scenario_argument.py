@@ -89,7 +89,7 @@ def load_recorded(folder: Path, *, to_run: bool = False) -> Scenario:
 
 
 def _noted(scenario: Scenario) -> Scenario:
-    own_protocol.LOADED.set(scenario.consensus.protocol)
+    own_protocol.note_loaded(scenario)
     return scenario
 
 

@@ -102,7 +102,8 @@ class Simulation(Setup):
             DigestGuard(self.context).listen(self.world.recorder)
         audited = genesis is not None or has_assets(scenario)  # a deployment may inherit assets
         usual = checks_of(self.context.protocol, has_assets=audited)
-        self.suite: Final = CheckSuite(self.context, (*usual, *further))
+        own = scenario.expect.checks or ()
+        self.suite: Final = CheckSuite(self.context, (*usual, *further, *own))
         self.measurement: Final = Measurement(
             scenario,
             self.world,

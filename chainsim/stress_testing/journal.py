@@ -19,6 +19,7 @@ from chainsim.stress_testing.outages.planned import Target
 from chainsim.stress_testing.outages.variants import Variants
 from chainsim.text.quantities import plural
 from scenarios.loader import resolved_toml
+from scenarios.users_code import code_in, users_code
 
 FORMAT: Final = 1
 STARTS: Final = "starts.jsonl"
@@ -56,8 +57,8 @@ class Journal:
 
     def __init__(self, folder: Path, variants: Variants, *, resume: bool) -> None:
         """If ``folder`` has a test of other inputs, the journal takes a numbered one beside it."""
-        protocols = {scenario.consensus.protocol for scenario in variants.scenarios.values()}
-        code = {protocol: running_digest(protocol) for protocol in protocols}
+        names = code_in(variants.scenarios.values())
+        code = {name: running_digest(name) for name in names}
         resume = resume and UNKNOWN not in code.values()
         header = _Header(FORMAT, __version__, _digest(variants, code))
         self._rows: Final[dict[tuple[Point, int, bool], Row]] = {}
@@ -127,12 +128,13 @@ def _own_folder(first: Path, header: _Header) -> Path:
 
 def _digest(variants: Variants, code: dict[str, str]) -> str:
     """A hash of one scenario for each setting. A resolved scenario contains its data files, and
-    ``code`` has the digest of each protocol."""
+    ``code`` has the digest of each protocol, behaviour and check of the user's."""
     markets = {}
     for point, outage in variants.outages.items():
         markets[outage.settings] = variants.scenarios[point]
     digest = sha256()
     for scenario in markets.values():
         digest.update(resolved_toml(scenario).encode())
-        digest.update(code[scenario.consensus.protocol].encode())
+        for name in users_code(scenario):
+            digest.update(code[name].encode())
     return digest.hexdigest()

@@ -22,12 +22,15 @@ schedules and transactions in ``chainsim.testing.strategies``.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from chainsim.api.loading import Source
 from chainsim.api.values import Settings
 from chainsim.testing.base import ProtocolFactory, make_scenario
 from chainsim.testing.control import CheckFailed, Cluster, ClusterFailure, Injected, NotReached
 from chainsim.testing.errors import NoVerdict, WrongUse
 from chainsim.testing.orders import Order
+from scenarios.users_checks import Check
 
 __all__ = [
     "CheckFailed",
@@ -50,6 +53,7 @@ def cluster(
     scenario: Source | None = None,
     settings: Settings = (),
     messages: bool = False,
+    checks: Iterable[type[Check] | str] = (),
 ) -> Cluster:
     """A network of validators r0, r1 … with a central bank and four dealers as clients.
 
@@ -59,9 +63,9 @@ def cluster(
     a shipped name, a file, TOML text, or a ``Scenario``, which always keeps its own seed.
     Without ``seed``, so do the others, and the network of ``n`` has the seed 1.
     ``settings`` are as for ``chainsim.run``. ``messages`` records each message for
-    ``transcript``. Raises ``WrongUse``.
+    ``transcript``. ``checks`` are your own, in addition to the scenario's. Raises ``WrongUse``.
 
     >>> cluster(n=7, seed=3, settings={"network.loss": 0.1}).nodes
     ('r0', 'r1', 'r2', 'r3', 'r4', 'r5', 'r6')
     """
-    return Cluster(make_scenario(n, seed, scenario, settings, protocol), messages=messages)
+    return Cluster(make_scenario(n, seed, scenario, settings, protocol, checks), messages=messages)

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import json
 import warnings
-from collections.abc import Callable
-from typing import Any, Final
+from collections.abc import Callable, Iterable
+from typing import Final
 
 from chainsim.api.loading import Source, for_full_runs, load
-from chainsim.api.values import Settings, overrides
+from chainsim.api.values import Settings, importable_name, overrides
 from chainsim.exit_codes import Refused
 from chainsim.external import commands
 from chainsim.external.node import Node
@@ -55,6 +55,7 @@ def make_scenario(
     scenario: Source | None,
     settings: Settings,
     protocol: str | ProtocolFactory | None,
+    checks: Iterable[object] = (),
 ) -> Scenario:
     """Load the scenario for the arguments of ``cluster()``. Raises ``WrongUse``."""
     try:
@@ -69,7 +70,10 @@ def make_scenario(
             loaded = scenario
         else:
             loaded = load(_text(n) if scenario is None else scenario, changes, seed, report=_warn)
-        return for_full_runs(loaded, _warn)
+        loaded = for_full_runs(loaded, _warn)
+        if not checks:
+            return loaded
+        return load(loaded, overrides({"expect.checks": [*(loaded.expect.checks or ()), *checks]}))
     except Refused as error:
         raise WrongUse(str(error)) from None
 
@@ -87,17 +91,8 @@ def _text(n: int) -> str:
 
 
 def protocol_name(protocol: str | ProtocolFactory) -> str:
-    """Return a protocol's name for scenario files; ``"package.module:Name"`` for a factory.
-
-    Raises ``WrongUse`` if the factory can't be imported by name, which a replay requires.
-    """
-    if isinstance(protocol, str):
-        return protocol
-    module: Any = getattr(protocol, "__module__", None)
-    name: Any = getattr(protocol, "__qualname__", None)
-    if not module or not name or not all(part.isidentifier() for part in name.split(".")):
-        raise WrongUse(
-            f"{protocol!r} can't be imported by name, so no replay could find it: define the "
-            "protocol (or a function that makes it) at the top of a module"
-        )
-    return f"{module}:{name}"
+    """Return a protocol's name for scenario files. Raises ``WrongUse`` if a factory has none."""
+    try:
+        return protocol if isinstance(protocol, str) else importable_name(protocol, "protocol")
+    except Refused as error:
+        raise WrongUse(str(error)) from None

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from consensus.errors import ConfigurationError
+from consensus.protocol import is_withheld
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.receipts import SYSTEM_TYPES
 from nodes.ledger.transactions import BODIES
@@ -23,6 +25,7 @@ from scenarios.plan.owners import named_owners, owner_of
 from scenarios.schema import Scenario, declared, ledger_nodes, seats
 from scenarios.syntax.conversion import entries, whole
 from scenarios.units import UnitError, parse_amount
+from scenarios.users_checks import reads_consensus
 from scenarios.workload.bodies import CODES
 from scenarios.workload.script import Script, Step
 
@@ -30,6 +33,7 @@ from scenarios.workload.script import Script, Step
 def expect_problems(scenario: Scenario, genesis: Genesis | None) -> Iterator[ScenarioError]:
     """Report unknown names and inconsistent bounds in ``[expect]``."""
     yield from _names(scenario)
+    yield from _checks(scenario)
     yield from _placement(scenario)
     yield from _receipts(scenario.expect)
     if genesis is not None:
@@ -45,6 +49,18 @@ def _names(scenario: Scenario) -> Iterator[ScenarioError]:
     events = (*SOMETIMES, *MILESTONES, *declared(scenario).milestones, *FAULTS)
     for path, event in entries("expect.sometimes", expect.sometimes, str):
         yield from unknown(path, "event", event, events)
+
+
+def _checks(scenario: Scenario) -> Iterator[ScenarioError]:
+    for path, name in entries("expect.checks", scenario.expect.checks, str):
+        if is_withheld(name):
+            continue
+        try:
+            if reads_consensus(name) and declared(scenario).opaque:
+                problem = f"{name} reads votes or view changes, which this protocol doesn't show"
+                yield ScenarioError(path, f"{problem}; only on_block works with it")
+        except ConfigurationError as error:
+            yield ScenarioError(path, str(error))
 
 
 def _placement(scenario: Scenario) -> Iterator[ScenarioError]:

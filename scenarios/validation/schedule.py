@@ -28,7 +28,10 @@ def schedule_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     for field in ("workload", "faults"):
         if getattr(scenario, field):
             yield ScenarioError(field, "a run with [schedule] has only its steps; remove this")
-    if replace(scenario.expect, safety="holds") != Expect():
+    if scenario.expect.checks:
+        problem = "a run with [schedule] has no ledger, so it can't apply your checks"
+        yield ScenarioError("expect.checks", f"{problem}; remove them")
+    if replace(scenario.expect, safety="holds", checks=None) != Expect():
         yield ScenarioError("expect", "a run with [schedule] judges only safety; remove the rest")
 
     ids = [validator.id for validator in seats(scenario)]

@@ -83,7 +83,11 @@ def with_general_expectations(base: Scenario) -> Scenario:
     """The scenario without expectations of particular results, such as balances."""
     own = base.expect
     kept = Expect(
-        safety=own.safety, liveness=own.liveness, within=own.within, refusals=own.refusals
+        safety=own.safety,
+        liveness=own.liveness,
+        within=own.within,
+        refusals=own.refusals,
+        checks=own.checks,
     )
     return msgspec.structs.replace(base, expect=kept)
 

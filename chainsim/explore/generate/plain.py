@@ -63,9 +63,12 @@ def plain_cluster(
         cpu=FREE_CPU,
         disk=replace(base.disk, fsync=stream.pick(model.fsyncs or (base.disk.fsync,))),
         observers=(),
-        genesis=GenesisSpec(include="clients"),
+        # A user's check may rely on the scenario's parties and opening balances.
+        genesis=base.genesis if base.expect.checks else GenesisSpec(include="clients"),
         workload=(Requests(rate=max(1, rate), start=1_000, stop=2_000),),
-        expect=Expect(safety=base.expect.safety, liveness=base.expect.liveness),
+        expect=Expect(
+            safety=base.expect.safety, liveness=base.expect.liveness, checks=base.expect.checks
+        ),
     )
     scenario = without_lost_entry_nodes(scenario)
     if errors := problems(replace(scenario, duration=HOUR_US)):

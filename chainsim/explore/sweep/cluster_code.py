@@ -28,9 +28,9 @@ class Code(NamedTuple):
     chainsim: str
     """The result of ``fingerprint``."""
     protocols: tuple[str, ...]
-    """The names of the user's protocols."""
+    """The names of the user's protocols, behaviours and checks."""
     modules: Fingerprint
-    """The ``joint_fingerprint`` of these protocols."""
+    """The ``joint_fingerprint`` of these."""
 
 
 @cache

@@ -17,10 +17,11 @@ from chainsim.explore.generate.model import FaultModel, former_sizes
 from chainsim.explore.sweep.chunks import CHUNK, Chunk
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.journal_file import NAME, JournalFile
-from chainsim.explore.sweep.protocol_code import UNKNOWN, program_digest, running_digest
+from chainsim.explore.sweep.protocol_code import UNKNOWN, joint_digest, program_digest
 from chainsim.explore.sweep.strategies import STRATEGIES
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
+from scenarios.users_code import users_code
 
 FORMAT: Final = 2
 """The version of a line. Version 1 holds at most four failures and counts misses of
@@ -53,7 +54,7 @@ class Header(msgspec.Struct, frozen=True, kw_only=True):
     schema: int = 0
     """The schema of the base, which ``job`` leaves out; 0 in the journals up to 0.6.0."""
     code: str = ""
-    """The ``running_digest`` of the protocol; empty in the journals up to 0.9.0."""
+    """The ``joint_digest`` of the user's code; empty in the journals up to 0.9.0."""
 
 
 def base_text(base: Scenario) -> str:
@@ -92,8 +93,8 @@ class Journal:
 
     def __init__(self, folder: Path, job: Job, *, resume: bool) -> None:
         self.path: Final = folder / NAME
-        self.code: Final = running_digest(job.base.consensus.protocol)
-        """The digest of the user's protocol; empty for a built-in one."""
+        self.code: Final = joint_digest(users_code(job.base, job.model.behaviours))
+        """The digest of the user's protocol, behaviours and checks; empty if there are none."""
         self._header: Final = Header(
             version=__version__,
             job=job_digest(job),
@@ -176,7 +177,7 @@ class Journal:
         elif header.schema and header.schema != self._header.schema:
             self.changed = "schema"
         for line in () if self.changed else self._file.entries(Line):
-            if self._header.program and line.chunk.failures:
+            if self.code and line.chunk.failures:
                 # The failure may have been fixed in a file that the digest doesn't cover.
                 self.failed_seeds.update(line.chunk.failing)
                 continue

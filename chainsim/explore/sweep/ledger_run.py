@@ -102,7 +102,7 @@ def _judged(scenario: Scenario, without: str, blocks: Callable[[_Run], Blocks]) 
             found = run.execute(blocks(run))
     except Exception as error:
         before = () if run is None else unexpected(scenario, run.suite.so_far())
-        return replace(outcome, found=(broken(error), *before))
+        return replace(outcome, found=(broken(error, scenario), *before))
     return replace(
         outcome,
         digest=run.chain.tip.hex(),
@@ -150,7 +150,7 @@ class _Run:
             genesis=genesis,
         )
         names = (*CHECKS, Replayed.name) if self._restores else CHECKS
-        self.suite: Final = CheckSuite(context, names)
+        self.suite: Final = CheckSuite(context, (*names, *(scenario.expect.checks or ())))
         Register(self.suite)  # feeds the check ``obligations``
         self.coverage: Final = Transactions()
 

@@ -13,6 +13,7 @@ from chainsim.checks import SPECIFICATION, Check, CheckResult
 from chainsim.checks.base import Stall
 from chainsim.checks.safety.agreement import Agreement
 from chainsim.checks.safety.claims import Claims
+from chainsim.checks.users import ReturnedVerdict
 from chainsim.explore.sweep.coverage import Coverage
 from chainsim.explore.sweep.effect import Effect, effect_of
 from chainsim.explore.sweep.reach import Reach
@@ -25,6 +26,7 @@ from chainsim.runs.baseline import BaselineUse, is_comparison
 from chainsim.runs.build import Simulation, build
 from chainsim.runs.digest_guard import ForeignDigest
 from chainsim.runs.patience import NoProgress, impatient
+from chainsim.runs.users_errors import origin_of
 from chainsim.simulation.status import Progress
 from chainsim.stopping import Abandoned, checkpoint
 from chainsim.trace.recorder import Recorder
@@ -32,6 +34,7 @@ from consensus.protocol import declaration_of
 from scenarios.loader import resolved_toml
 from scenarios.market.genesis import has_assets
 from scenarios.schema import Scenario
+from scenarios.users_code import users_code
 
 BROKEN: Final = "internal-error"
 """The check name reported when a run raises an exception."""
@@ -217,7 +220,7 @@ def run_scenario(
             assert simulation is not None
             unjudged = _unjudged(scenario, _judged_so_far(simulation))
             return outcome(found=unexpected(scenario, before), undecided=True, unjudged=unjudged)
-        return outcome(found=(broken(error), *unexpected(scenario, before)))
+        return outcome(found=(broken(error, scenario), *unexpected(scenario, before)))
     simulation.discard()
     found = unexpected(scenario, result.checks)
     if result.nondeterminism:
@@ -239,7 +242,7 @@ def outcome_of_steps(finished: Finished) -> Outcome:
     """The outcome of a run of the protocol alone."""
     kernel = finished.kernel
     checks = kernel.judge.results()
-    errors = (broken(finished.error),) if finished.error else ()
+    errors = (broken(finished.error, kernel.scenario),) if finished.error else ()
     return Outcome(
         seed=kernel.scenario.seed,
         digest=finished.digest,
@@ -273,15 +276,15 @@ def in_sweep(outcome: Outcome, seed: int, scenario: Scenario) -> Outcome:
     return msgspec.structs.replace(outcome, seed=seed, scenario=toml)
 
 
-def broken(error: Exception) -> Found:
+def broken(error: Exception, scenario: Scenario) -> Found:
     """Describe an exception that ended a run as a violation."""
     if isinstance(error, ChildFailure):
         return Found(CHILD_FAILURE, "error", str(error), category=error.kind)
-    if isinstance(error, ForeignDigest):
+    if isinstance(error, ForeignDigest | ReturnedVerdict):
         return Found(BROKEN, "error", str(error), category="interface")
     if isinstance(error, EndlessLoop):
         return Found(BROKEN, "error", str(error)[:DETAIL], category=ENDLESS)
-    place = _where(error)
+    place = _where(error, scenario)
     return Found(BROKEN, "error", f"{place}: {error}"[:DETAIL], category=place)
 
 
@@ -315,10 +318,13 @@ def fault_kinds(scenario: Scenario) -> tuple[str, ...]:
     return tuple(sorted({getattr(fault, "behaviour", fault.kind) for fault in scenario.faults}))
 
 
-def _where(error: Exception) -> str:
-    frames = traceback.extract_tb(error.__traceback__)
-    last = frames[-1]
-    place = f"{last.name} ({last.filename.rpartition('/')[2]}:{last.lineno})"
+def _where(error: Exception, scenario: Scenario) -> str:
+    """The type of an exception, and its last line in the user's code, or else in any code."""
+    last = traceback.extract_tb(error.__traceback__)[-1]
+    function, file, line = last.name, last.filename, last.lineno
+    if origin := origin_of(error, users_code(scenario)):
+        _, function, file, line = origin
+    place = f"{function} ({file.rpartition('/')[2]}:{line})"
     return f"{type(error).__name__} in {place}"
 
 

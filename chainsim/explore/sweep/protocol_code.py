@@ -2,7 +2,7 @@
 
 It covers the protocol's module, the modules of its base classes, and the user's modules that these
 import. For a command, it covers the files that the command names, and the imports of a Python
-program among them.
+program among them. A user's behaviour or check is treated like the class of a protocol.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ import shlex
 import shutil
 import sys
 import warnings
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from hashlib import sha256
 from importlib import invalidate_caches
@@ -25,7 +25,7 @@ from chainsim.explore.sweep.imports import Module, is_users, locate, users_files
 from chainsim.external import ChildFailure, commands
 from chainsim.external.imported_files import is_edited
 from consensus.external import command_of
-from consensus.protocol import PROTOCOLS, find_protocol
+from consensus.protocol import PROTOCOLS, find_protocol, import_named
 
 UNKNOWN: Final = "unknown"
 """Takes the place of the digest of code that has no file, or whose file this process has outlived.
@@ -56,7 +56,7 @@ def _file_digest(file: Path | None) -> str:
 
 
 def _files_of_class(protocol: str) -> Mapping[str, Path | None]:
-    factory = find_protocol(protocol)
+    factory = import_named(protocol, "class")
     roots = [_loaded(protocol.partition(":")[0])]
     for base in getattr(factory, "__mro__", ()):
         module = _loaded(base.__module__)
@@ -129,7 +129,7 @@ def running_digest(protocol: str) -> str:
     if command_of(protocol) is None:
         if _is_outdated(protocol, before, fingerprint):
             warnings.warn(
-                f"a file of the protocol {protocol} has changed since Python imported it, so the "
+                f"a file of {protocol} has changed since Python imported it, so the "
                 "results may be those of the old code; restart Python to test the new code",
                 stacklevel=2,
             )
@@ -142,6 +142,12 @@ def running_digest(protocol: str) -> str:
     if UNKNOWN in fingerprint.values():
         return UNKNOWN
     return sha256(msgspec.json.encode(fingerprint)).hexdigest()
+
+
+def joint_digest(names: Iterable[str]) -> str:
+    """The ``running_digest`` of several protocols, behaviours and checks together."""
+    digests = [running_digest(name) for name in names]
+    return UNKNOWN if UNKNOWN in digests else "".join(digests)
 
 
 def _is_outdated(protocol: str, before: _Seen | None, now: Fingerprint) -> bool:

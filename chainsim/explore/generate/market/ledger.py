@@ -37,6 +37,7 @@ from scenarios.market.implied import uncounted_series, with_workloads
 from scenarios.plan.submissions import context_of, of_workload
 from scenarios.rng import PPM, Stream
 from scenarios.schema import Scenario
+from scenarios.users_checks import reads_consensus
 from scenarios.validation.rules import problems
 from scenarios.workload.base import Submission
 from scenarios.workload.market import Market
@@ -55,7 +56,10 @@ def has_market(scenario: Scenario) -> bool:
 
 def seeded(base: Scenario, seed: int) -> Scenario:
     """Return ``base`` with ``seed`` and no faults; a market scenario also gets random policies."""
-    scenario = replace(base, seed=seed, faults=(), expect=Expect(refusals="ignore"))
+    # A ledger alone has no votes, and a check that counts them would raise a false alarm.
+    checks = tuple(name for name in base.expect.checks or () if not reads_consensus(name))
+    expect = Expect(refusals="ignore", checks=checks or None)
+    scenario = replace(base, seed=seed, faults=(), expect=expect)
     return with_drawn_policies(scenario) if has_market(scenario) else scenario
 
 

@@ -1,0 +1,146 @@
+"""Runs a user's own check: shows it blocks, votes and view changes, and records its failures."""
+
+from __future__ import annotations
+
+from collections import Counter
+from functools import partial
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.checks.base import AtHeight, CheckResult, Text
+from chainsim.checks.context import CheckContext
+from chainsim.checks.money.audit import Audit
+from chainsim.checks.results import ChainProperty, all_receipts
+from chainsim.text.quantities import plural
+from chainsim.trace.recorder import Recorder
+from chainsim.trace.records import Executed, Reached, Signed
+from consensus.types import Sequence
+from nodes.block import Block
+from scenarios import users_checks
+from scenarios.users_checks import Holdings, ViewChange, Vote, find_check, hooks_of
+
+NOUNS: Final = {"on_block": "block", "on_vote": "vote", "on_view_change": "view-change step"}
+STARTED: Final = "view-change-started"
+ENTERED: Final = "new-view-entered"
+
+
+class ReturnedVerdict(TypeError):
+    """A method of a user's check returned or yielded a value, which would go unnoticed."""
+
+
+class UsersCheck(ChainProperty):
+    """Adapts the ``chainsim.Check`` called ``name`` to the suite. Its exceptions end the run."""
+
+    def __init__(self, context: CheckContext, name: str) -> None:
+        super().__init__(context)
+        assert context.genesis is not None
+        self.name = name  # type: ignore[misc]
+        self._check: Final = find_check(name)()
+        self._hooks: Final = hooks_of(type(self._check))
+        self._calls: Final = Counter[str]()
+        self._has_raised = False
+        # The suite's audit may book several blocks at once, and is idle in a run without assets.
+        self._audit: Final = Audit(context, context.genesis, (), trusts_queue=True)
+        self._early: Final[dict[Sequence, tuple[Executed, Block]]] = {}
+        """Blocks that were reported before their predecessors, by height."""
+        self._height: Sequence = 0
+        self._asked: Final[set[tuple[str, str]]] = set()
+
+    def listen(self, recorder: Recorder) -> None:
+        if "on_vote" in self._hooks:
+            types = [vote.TYPE for vote in self.context.protocol.votes]
+            recorder.subscribe(Signed, self._on_vote, types)
+        if "on_view_change" in self._hooks:
+            recorder.subscribe(Reached, self._on_view, (STARTED, ENTERED))
+
+    def on_block(self, record: Executed, block: Block) -> None:
+        if "on_block" not in self._hooks:
+            return
+        self._early[record.sequence] = record, block
+        while self._height + 1 in self._early:
+            self._height += 1
+            self._show_block(*self._early.pop(self._height))
+
+    def _show_block(self, record: Executed, block: Block) -> None:
+        self._audit.on_block(record, block)
+        books = self._audit.books
+        # A check may keep a block to compare it with a later one, so it gets copies.
+        holdings = Holdings(
+            parties=books.parties.copy(),
+            accounts_of=books.accounts_of,  # later accounts have no balance in this copy
+            balances=books.balances.copy(),
+            supply=dict(books.supply),
+            asked=self._asked,
+        )
+        shown = users_checks.Block(
+            at_us=record.at_us,
+            height=record.sequence,
+            digest=record.batch_digest.hex(),
+            receipts=all_receipts(block),
+            series=tuple(books.securities),
+            _holdings=holdings,
+        )
+        self._call("on_block", shown, record)
+
+    def _on_vote(self, record: Signed) -> None:
+        vote = Vote(
+            at_us=record.at_us,
+            validator=record.node,
+            type=record.type,
+            view=record.view,
+            height=record.sequence,
+            digest=record.digest.hex(),
+        )
+        self._call("on_vote", vote, record)
+
+    def _on_view(self, record: Reached) -> None:
+        if record.view == 0:  # QBFT returns to round 0 after a block, which replaces no leader
+            return
+        change = ViewChange(
+            at_us=record.at_us,
+            validator=record.node,
+            view=record.view,
+            height=record.sequence,
+            entered=record.event == ENTERED,
+        )
+        self._call("on_view_change", change, record)
+
+    def _call(self, hook: str, event: object, record: AtHeight) -> None:
+        # After an exception the suite still catches up, to report what other checks have found.
+        if self._has_raised or record.node not in self.context.honest:
+            return
+        self._calls[hook] += 1
+        self._check._on_failure = partial(self._fail, record)  # noqa: SLF001  (hidden from users)
+        self._has_raised = True
+        if getattr(self._check, hook)(event) is not None:
+            raise ReturnedVerdict(
+                f"{hook} of the check {self.name} must not return or yield a value; "
+                "call self.fail(message) to report a violation"
+            )
+        self._has_raised = False
+
+    def _fail(self, record: AtHeight, message: object) -> None:
+        self.fail_at(record, Text("{}", str(message)))  # as an argument, it is never translated
+
+    def empty(self) -> str:
+        if not self._calls:
+            return f"the run had no {' or '.join(NOUNS[hook] for hook in self._hooks)}"
+        if self._early:
+            return f"no honest validator has reported block {self._height + 1}"
+        books = self._audit.books
+        assets = {*books.genesis.currencies, *books.securities, *books.supply}
+        known = {"party": books.parties.keys(), "account": books.accounts.keys(), "asset": assets}
+        for kind, name in sorted(self._asked, key=str):
+            if name not in known[kind]:
+                return f'it asked about the {kind} "{name}", which the ledger never had'
+        return ""
+
+    def held(self) -> str:
+        return ", ".join(plural(self._calls[hook], NOUNS[hook]) for hook in self._hooks)
+
+    def result(self) -> CheckResult:
+        result = super().result()
+        if result.judged:
+            return result
+        return replace(result, doubt=f"the check {self.name} has no verdict: {result.detail}")

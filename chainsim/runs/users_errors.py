@@ -1,0 +1,53 @@
+"""Finds the line of a user's protocol, behaviour or check at which an exception arose."""
+
+from __future__ import annotations
+
+import traceback
+from typing import Final, NamedTuple
+
+from chainsim._packages import PACKAGES
+from scenarios.users_code import UsersCode
+
+_KEPT: Final = "_chainsim_origin"
+
+
+class Origin(NamedTuple):
+    """The innermost line of a user's code in a traceback."""
+
+    culprit: str
+    """The code that was running, such as "check mine:Cap"."""
+    function: str
+    file: str
+    line: int | None
+
+
+def origin_of(error: Exception, code: UsersCode) -> Origin | None:
+    """The origin of ``error`` in ``code``; None if none of that code was running."""
+    origin: Origin | None = getattr(error, _KEPT, None)
+    running = ""
+    for frame, line in traceback.walk_tb(error.__traceback__):
+        module = frame.f_globals.get("__name__", "")
+        candidates = [name for name in code if _belongs_to(module, name)]
+        # One module may have several of the classes, and a method may be inherited from another.
+        owner = type(frame.f_locals.get("self"))
+        owners_name = f"{owner.__module__}:{owner.__qualname__}"
+        if owners_name in code and module.partition(".")[0] not in PACKAGES:
+            running = owners_name
+        elif not candidates:
+            continue
+        name = running or candidates[0]
+        place = frame.f_code
+        origin = Origin(f"{code[name]} {name}", place.co_name, place.co_filename, line)
+    return origin
+
+
+def keep_origin(error: Exception, code: UsersCode) -> None:
+    """Store the origin in an exception that leaves a worker, and so loses its traceback."""
+    vars(error)[_KEPT] = origin_of(error, code)
+
+
+def _belongs_to(module: str, name: str) -> bool:
+    """Whether ``module`` is that of the class ``name``, or in the same package of the user's."""
+    home = name.partition(":")[0]
+    package = home.partition(".")[0]
+    return module == home or (package not in PACKAGES and module.partition(".")[0] == package)

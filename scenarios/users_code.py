@@ -1,0 +1,34 @@
+"""The protocol, behaviours and checks of a scenario that a user wrote, named ``module:Class``."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable
+from typing import TypeAlias
+
+from consensus.protocol import PROTOCOLS
+from scenarios.faults.byzantine import ByzantineFault
+from scenarios.schema import Scenario
+
+UsersCode: TypeAlias = dict[str, str]
+"""For each name, the word for what it names: protocol, behaviour or check."""
+
+
+def users_code(scenario: Scenario, drawn: Iterable[str] = ()) -> UsersCode:
+    """The user's code in a scenario, and among the behaviours ``drawn`` by a sweep of it. The
+    protocol may be a command."""
+    code = {}
+    if scenario.consensus.protocol not in PROTOCOLS:
+        code[scenario.consensus.protocol] = "protocol"
+    planned = [fault.behaviour for fault in scenario.faults if isinstance(fault, ByzantineFault)]
+    for behaviour in (*planned, *drawn):
+        if ":" in behaviour:
+            code[behaviour] = "behaviour"
+    return code | dict.fromkeys(scenario.expect.checks or (), "check")
+
+
+def code_in(scenarios: Iterable[Scenario], drawn: Collection[str] = ()) -> UsersCode:
+    """The ``users_code`` of several scenarios together."""
+    code: UsersCode = {}
+    for scenario in scenarios:
+        code |= users_code(scenario, drawn)
+    return code
