@@ -62,6 +62,7 @@ from scenarios.syntax.minor_units import (
 )
 from scenarios.syntax.toml_writer import to_toml
 from scenarios.validation.backlog import backlog_warnings
+from scenarios.validation.behaviours import behaviour_warnings
 from scenarios.validation.closed_days import closed_day_warnings
 from scenarios.validation.collateral import collateral_warnings
 from scenarios.validation.country_codes import code_warnings
@@ -74,7 +75,6 @@ from scenarios.validation.permissions import permission_warnings
 from scenarios.validation.placement import city_warnings
 from scenarios.validation.rules import problems
 from scenarios.validation.scripted_rates import scripted_rate_warnings
-from scenarios.validation.targeted_requests import target_warnings
 from scenarios.workload import WORKLOADS, Workload
 from scenarios.workload.log import Log
 from scenarios.workload.requests import Requests
@@ -208,7 +208,7 @@ def load_text(
         read += scripted_rate_warnings(scenario)
         read += rollover_warnings(scenario, programmes.auctions)
         read += first_week_warnings(scenario, programmes.auctions)
-        read += target_warnings(scenario)
+        read += behaviour_warnings(scenario)
         timetable = timetable_of(scenario, drawn=False)
         read += closed_day_warnings(scenario, timetable)
         for item in read:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Callable
-from string import ascii_lowercase, ascii_uppercase, digits
+from string import ascii_letters, ascii_uppercase, digits
 from typing import Final
 
 import msgspec
@@ -16,10 +16,11 @@ from chainsim.dashboard.live_run import LiveRun
 from chainsim.results.story.names import city_name
 from chainsim.text.names import shown_node
 from consensus.declaration import Declaration
+from consensus.external import Packet
 from consensus.types import NodeId, max_faulty
-from nodes.byzantine import BEHAVIOURS, COALITION, Twins
+from nodes.byzantine import BEHAVIOURS, Behaviour
 from scenarios.faults import FAULTS, Fault
-from scenarios.faults.byzantine import ALTER, NAMES, ON_OPAQUE, ByzantineFault
+from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Partition
 from scenarios.rng import PPM
 from scenarios.schema import Scenario, declared, seats
@@ -78,30 +79,34 @@ def market_faults(scenario: Scenario) -> tuple[LiveFault, ...]:
     return CRASH, ISOLATE, *of_cities
 
 
-def _behaviour(letter: str, name: str) -> LiveFault:
+def _behaviour(letter: str, kind: type[Behaviour]) -> LiveFault:
     """The menu entry for a Byzantine behaviour, labelled with its module's docstring."""
-    module = sys.modules[BEHAVIOURS[name].__module__ if name in BEHAVIOURS else Twins.__module__]
-    first = (module.__doc__ or "").partition("\n")[0]
-    return LiveFault(letter, f"{name}: {first.rstrip('.')}", _of("byzantine", behaviour=name))
+    first = (sys.modules[kind.__module__].__doc__ or "").partition("\n")[0]
+    label = f"{kind.NAME}: {first.rstrip('.')}"
+    return LiveFault(letter, label, _of("byzantine", behaviour=kind.NAME))
 
 
-SOLO_BEHAVIOURS: Final = tuple(name for name in NAMES if name not in (COALITION, ALTER))
-"""Behaviours of a single validator; a coalition must be declared in a scenario file."""
+SOLO_BEHAVIOURS: Final = tuple(
+    kind for kind in BEHAVIOURS.values() if not kind.NEEDS_PARTNER and Packet not in kind.NEEDS
+)
+"""The behaviours that one validator can take up during a run. Partners, and the forgery of an
+external protocol's packets, must be declared in a scenario file."""
 
 LIVE_BEHAVIOURS: Final[tuple[LiveFault, ...]] = tuple(
-    _behaviour(letter, name) for letter, name in zip(ascii_lowercase, SOLO_BEHAVIOURS, strict=False)
+    _behaviour(ascii_letters[place], kind) for place, kind in enumerate(SOLO_BEHAVIOURS)
 )
+"""The menu of behaviours. Capital letters follow the small ones."""
 
 
 def behaviours_for(protocol: Declaration) -> tuple[LiveFault, ...]:
     """The entries of ``LIVE_BEHAVIOURS`` that apply to a protocol; none if it has only crashes."""
     if protocol.fault_model == "crash":
         return ()
-    entries = zip(SOLO_BEHAVIOURS, LIVE_BEHAVIOURS, strict=False)
+    entries = zip(SOLO_BEHAVIOURS, LIVE_BEHAVIOURS, strict=True)
     return tuple(
         msgspec.structs.replace(entry, label=protocol.say(entry.label))
-        for name, entry in entries
-        if name in ON_OPAQUE or not protocol.opaque
+        for kind, entry in entries
+        if not (protocol.opaque and kind.READS_MESSAGES)
     )
 
 

@@ -45,6 +45,7 @@ from consensus.declaration import Declaration
 from consensus.lazy import lazy
 from consensus.protocol import known
 from consensus.types import Committee, Member
+from nodes.byzantine import traits_of
 from scenarios.schema import Scenario, ledger_nodes
 from scenarios.workload import Submission
 
@@ -275,7 +276,7 @@ def _listen(recorder: Recorder, observed: Observed) -> None:
     observed.timeline.listen(recorder)
     observed.log.listen(recorder)
     recorder.subscribe(MessageMoved, messages.on_message)
-    if any(fault.behaviour == "twins" for fault in observed.summary.faults):
+    if any(traits_of(fault.behaviour).HAS_TWIN for fault in observed.summary.faults):
         recorder.subscribe(Handled, messages.on_handled)
     recorder.subscribe(MessageMoved, workload.on_message)
     recorder.subscribe(Worked, workload.on_work)

@@ -34,7 +34,7 @@ def fault_lines(scenario: Scenario, requests: Requests) -> tuple[FaultLine, ...]
         if isinstance(fault, Partition):
             return replace(line, groups=_sides(fault, validators))
         if isinstance(fault, ByzantineFault):
-            if fault.behaviour == "censor":
+            if fault.traits.CENSORS:
                 line = replace(line, censored=censored_in(line, fault, requests, censorship))
             return replace(line, behaviour=fault.behaviour)
         if isinstance(fault, Crash):

@@ -28,7 +28,15 @@ from consensus.external import NOTE
 from consensus.messages import Message
 from consensus.protocol import find_protocol, is_external
 from consensus.types import NodeId, View
-from nodes.byzantine import COALITION, Accessory, Attacker, Disguise, Draws, Options, disguise
+from nodes.byzantine import (
+    Accessory,
+    Attacker,
+    Disguise,
+    Draws,
+    Options,
+    disguise,
+    traits_of,
+)
 from nodes.hostile_clients import ATTACKS, ClientAttacker, Rogue, Tactics
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.memo import Memo
@@ -148,7 +156,8 @@ class Setup:
 
     def _adversary(self, id_: NodeId, behaviour: str, options: Options, draws: Draws) -> Disguise:
         """Builds a Byzantine behaviour that can sign only for its validator or its accomplices."""
-        members = options.members if behaviour == COALITION else ()
+        kind = traits_of(behaviour)
+        members = options.members if kind.SHARES_KEYS else ()
         attacker = Attacker(
             id=id_,
             chain=self.genesis.hash,
@@ -163,7 +172,7 @@ class Setup:
                 Accessory(other, partial(self._keys_of, other)) for other in members if other != id_
             ),
         )
-        return disguise(behaviour, attacker, partial(self.nodes.validator, id_, is_twin=True))
+        return disguise(kind, attacker, partial(self.nodes.validator, id_, is_twin=True))
 
     def _keys_of(self, id_: NodeId) -> tuple[Signer, ...]:
         """A validator's current signing keys, oldest first."""

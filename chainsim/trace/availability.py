@@ -416,8 +416,8 @@ class Availability:
             return Health("cut off", forwards=forwards, follows=source is not None)
         if source not in self.working:
             return Health("badly connected", lags=True)
-        if behaviours := [it.behaviour for it in faults if isinstance(it, ByzantineFault)]:
-            return Health("censoring" if "censor" in behaviours else "Byzantine")
+        if behaviours := [it.traits for it in faults if isinstance(it, ByzantineFault)]:
+            return Health("censoring" if any(kind.CENSORS for kind in behaviours) else "Byzantine")
         if node in self.links.machines:
             return Health("slow")
         unreliable = {peer for link in self.links.lines if node in link for peer in link}

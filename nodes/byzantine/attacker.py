@@ -97,7 +97,7 @@ class Attacker(msgspec.Struct, frozen=True, kw_only=True):
     proposer: NodeId = ""
     """The last block's original proposer, in protocols where it determines the next leader."""
     accessories: tuple[Accessory, ...] = ()
-    """Accomplices whose keys the attacker holds; used only by ``collude``."""
+    """Accomplices whose keys the attacker holds; none unless the behaviour ``SHARES_KEYS``."""
 
     @property
     def peers(self) -> tuple[NodeId, ...]:

@@ -5,11 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any, ClassVar, Final, TypeVar
 
+from consensus.declaration import Declaration
 from consensus.effects import Broadcast, Effect, Send, SetTimer, TimerKey
 from consensus.events import Event, Receive
 from consensus.messages import Message, Statement
 from consensus.types import NodeId
 from nodes.byzantine.attacker import Attacker
+from nodes.byzantine.sampling import Sampling
 from nodes.touched import Act
 
 SENDING: Final = (Send, Broadcast)
@@ -20,12 +22,52 @@ T = TypeVar("T")
 
 
 class Behaviour:
-    """Base class of Byzantine behaviours. By default it changes nothing."""
+    """Base class of Byzantine behaviours. By default it changes nothing.
 
+    Validation, sweeps, outputs and the manual know a behaviour only by the traits below. The first
+    line of its module's docstring describes it in the manual and on the dashboard.
+    """
+
+    # What a scenario may ask of it
+    NAME: ClassVar[str] = ""
+    """The value of ``behaviour`` in a scenario."""
+    OPTIONS: ClassVar[tuple[str, ...]] = ()
+    """The fields of the fault that it reads. A scenario that sets another one gets a warning."""
+    CHANGES: ClassVar[tuple[str, ...]] = ()
+    """The valid values of ``options.changes``, unless ``valid_changes`` computes them."""
+    NEEDS: ClassVar[tuple[type[Message], ...]] = ()
+    """The message types that a protocol must have for this behaviour to apply."""
+    READS_MESSAGES: ClassVar[bool] = True
+    """Whether it must understand the validators' messages, which rules out opaque protocols."""
+    NEEDS_PARTNER: ClassVar[bool] = False
+    """Whether its fault must select at least two validators."""
+    SAMPLING: ClassVar[Sampling] = Sampling()
+    """How sweeps draw it."""
+
+    # What it does
+    SHARES_KEYS: ClassVar[bool] = False
+    """Whether the validators of one fault are a coalition, and hold each other's keys."""
+    HAS_TWIN: ClassVar[bool] = False
+    """Whether a second copy of the validator runs with the same key."""
+    CENSORS: ClassVar[bool] = False
+    """Whether it keeps the requests that ``clients`` and ``transactions`` select out of blocks."""
+    MUTES: ClassVar[bool] = False
+    """Whether the validator sends nothing at all, unless ``types`` limits the behaviour."""
+    ONLY_DECEIVES_CLIENTS: ClassVar[bool] = False
+    """Whether it sends false results to clients, and leaves the ledger intact."""
     STOPPED_BY: ClassVar[tuple[int, ...]] = ()
     """The PBFT rules that make this behaviour harmless."""
     AS_PRIMARY: ClassVar[bool] = False
     """Whether the behaviour acts only while its node is the leader."""
+    STEADY: ClassVar[bool] = False
+    """Whether the behaviour treats each repetition of a message alike, without counting it or
+    drawing what to send. The simulator may then skip idle time."""
+
+    # How a run reports it
+    DEED: ClassVar[str] = ""
+    """What the story says that the validator did, such as "signed conflicting votes"."""
+    ALTERS_OR_DROPS: ClassVar[bool] = False
+    """Whether its options decide between these two acts, so that the story names the actual one."""
     IDLE: ClassVar[str] = ""
     """A reason that is true whenever the behaviour handled events without any effect. By default,
     the kinds of message that it left unchanged are reported."""
@@ -35,13 +77,6 @@ class Behaviour:
     """Whether only such a message is an attack that conflicts with an earlier one of its signer."""
     NO_ATTACK: ClassVar[str] = ""
     """Replaces ``IDLE`` as the reason why a validator that had its chance did not attack."""
-    STEADY: ClassVar[bool] = False
-    """Whether the behaviour treats each repetition of a message alike, without counting it or
-    drawing what to send. The simulator may then skip idle time."""
-    NEEDS: ClassVar[tuple[type[Message], ...]] = ()
-    """The message types that a protocol must have for this behaviour to apply."""
-    CHANGES: ClassVar[tuple[str, ...]] = ()
-    """The valid values of ``options.changes``, unless they depend on the protocol."""
 
     def __init__(self, attacker: Attacker) -> None:
         self.attacker = attacker
@@ -49,6 +84,18 @@ class Behaviour:
         """With ``AS_PRIMARY``: whether the node leads, after the event that it has just handled."""
         self._signed: Final[dict[object, bytes]] = {}
         """With ``CONFLICTS``: the first content that was sent for each signer and step."""
+
+    @classmethod
+    def fits(cls, protocol: Declaration) -> bool:
+        """Whether the behaviour can attack ``protocol``."""
+        if protocol.opaque and cls.READS_MESSAGES:
+            return False
+        return set(cls.NEEDS) <= set(protocol.messages)
+
+    @classmethod
+    def valid_changes(cls, protocol: Declaration, asked: tuple[str, ...]) -> tuple[str, ...]:
+        """The values that the entries of a scenario's ``changes``, ``asked``, must be among."""
+        return cls.CHANGES
 
     def is_attack(self, act: Act, message: Message) -> bool:
         """Whether this act on ``message`` is what the behaviour is named for."""

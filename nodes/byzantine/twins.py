@@ -1,4 +1,4 @@
-"""Two copies of one validator with the same key, each connected to a part of the others.
+"""The wrapper that runs two copies of a validator, each connected to a part of the others.
 
 After Bano et al., "Twins: BFT Systems Made Robust" (2020): each copy is honest, so equivocation,
 double votes and amnesia follow from the protocol itself.
@@ -6,7 +6,7 @@ double votes and amnesia follow from the protocol itself.
 
 from __future__ import annotations
 
-from typing import ClassVar, Final
+from typing import Final
 
 from consensus.effects import Broadcast, CancelTimer, Compute, Effect, Send, SetTimer, TimerKey
 from consensus.events import Boot, Event, LinkChanged, Receive, TimerFired
@@ -36,11 +36,6 @@ class Twins:
     that was named. The disk belongs to the first copy. The second has none and forgets everything
     at a crash, as a cloned machine would.
     """
-
-    STOPPED_BY: ClassVar[tuple[int, ...]] = (1, 24)
-    AS_PRIMARY: ClassVar[bool] = False
-    IDLE: ClassVar[str] = "its second copy sent nothing"
-    NO_ATTACK: ClassVar[str] = ""
 
     def __init__(self, first: Node, second: Node, attacker: Attacker) -> None:
         self.inner = first

@@ -2,17 +2,16 @@
 
 from __future__ import annotations
 
-from itertools import chain
 from typing import Annotated, Any, Final
 
 import msgspec
 
 from consensus.declaration import Declaration
-from nodes.byzantine import BEHAVIOURS, COALITION
+from nodes.byzantine import BEHAVIOURS, Behaviour, traits_of
+from nodes.byzantine.behaviours.alter_messages import AlterMessages
 from nodes.byzantine.behaviours.mutate_round import MUTABLE
-from nodes.byzantine.forging.alteration_plan import ECHO, ENDS, OPERATIONS, REPLAY
-from nodes.byzantine.forging.false_certificates import BUILDS
-from nodes.byzantine.forging.one_change import changes_in
+from nodes.byzantine.behaviours.stall_view import StallView
+from nodes.byzantine.behaviours.wrong_field import WrongField
 from nodes.ledger.transactions import BODIES
 from scenarios.errors import did_you_mean
 from scenarios.faults.base import NodeFault, Selector, Whole
@@ -20,21 +19,16 @@ from scenarios.faults.primitives import Hostile, HostileInRound, Primitive
 from scenarios.market.genesis_spec import PartyId
 from scenarios.units import Duration, Probability
 
-ALTER = "alter-messages"
-STALL = "stall-view"
-_NEWER = ("replay-proofs", ALTER, STALL)
-NAMES = (*sorted(BEHAVIOURS.keys() - _NEWER), "twins", *_NEWER)
-"""All behaviours. The dashboard's keys follow this order, so new ones come last."""
-IN_ROUND = "mutate-round"
-ONE_FIELD = "wrong-field"
-ON_OPAQUE = ("silent", "withhold", "delay-proposals", "false-reply", "twins", ALTER, STALL)
-"""The behaviours that needn't understand the messages between validators."""
+ALTER: Final = AlterMessages.NAME
+STALL: Final = StallView.NAME
+ONE_FIELD: Final = WrongField.NAME
 
 
 class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
     """Makes validators run a Byzantine ``behaviour``, each signing only with its own key.
 
-    Without timing fields, the behaviour lasts for the whole run and survives crashes.
+    Without timing fields, the behaviour lasts for the whole run and survives crashes. Each
+    behaviour reads only some of the other fields; docs/reference/adversary.md lists them.
     """
 
     PHRASE = "{who} cheated"
@@ -42,26 +36,17 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
     ALWAYS_BY_DEFAULT = True
 
     behaviour: str
-    """One of nodes/byzantine: accomplice, silent, withhold, equivocate, wrong-digest,
-    conflicting-votes, stale-replay, future-flood, delay-proposals, censor, reorder-transactions,
-    bogus-view-change, bogus-new-view, bogus-checkpoint, bogus-state, false-reply, false-proofs,
-    bad-block-time, wrong-allotment, random-mutation, mutate-round, wrong-field, usurp-view, twins,
-    collude, replay-proofs, alter-messages, stall-view."""
+    """The name of a behaviour, such as silent, equivocate or censor."""
     groups: tuple[tuple[Selector, ...], ...] = ()
-    """The two groups of peers that get different messages (equivocate, wrong-digest, collude,
-    twins). Left out: two halves; for twins, new ones over time. For twins also several pairs,
-    whose groups may be empty or overlap: the first pair is for view 0, each next one for the
-    next view, the last one for all later views too."""
+    """The two groups of peers that get different messages. Left out: two halves; for twins, new
+    ones over time. For twins also several pairs, whose groups may be empty or overlap: the first
+    pair is for view 0, each next one for the next view, the last one for all later views too."""
     receivers: tuple[Selector, ...] = ()
-    """The peers affected (withhold, future-flood, mutate-round, wrong-field, usurp-view,
-    alter-messages). Left out: all."""
+    """The peers affected. Left out: all."""
     types: tuple[str, ...] = ()
-    """The message types affected (silent, withhold, false-proofs, mutate-round, alter-messages,
-    stall-view). Left out: the behaviour's own choice."""
+    """The message types affected. Left out: the behaviour's own choice."""
     chance: Probability = 250_000
-    """The probability of acting (stale-replay, bogus-view-change, bogus-checkpoint, bogus-state,
-    false-proofs, random-mutation, wrong-field, replay-proofs, stall-view), or of one of two wrong
-    times (bad-block-time)."""
+    """The probability of acting, or of one of two wrong times (bad-block-time)."""
     clients: tuple[PartyId, ...] = ()
     """Parties whose transactions are left out (censor), put first (reorder-transactions) or
     answered falsely (false-reply). Left out: the first client that sends one, none, all."""
@@ -85,7 +70,7 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
     own-repeated, own-alone, own-added, own-first, below-quorum, reversed, borrowed and mixed."""
 
     view: Whole | None = None
-    """Only messages that name this view (mutate-round, alter-messages)."""
+    """Only messages that name this view."""
     field: str = "digest"
     """The message field to alter (mutate-round): view, sequence, stable, digest, batch,
     checkpoints, prepared, view_changes, pre_prepares, prepared_view; signers, which repeats the
@@ -93,37 +78,32 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
     step: Annotated[int, msgspec.Meta(ge=-8, le=8)] = 1
     """The amount added to a numeric field (mutate-round)."""
 
+    @property
+    def traits(self) -> type[Behaviour]:
+        """The class that declares what the behaviour does."""
+        return traits_of(self.behaviour)
+
+    def given_options(self) -> tuple[str, ...]:
+        """The behaviour's options that differ from their defaults."""
+        others = (*NodeFault.__struct_fields__, "behaviour")
+        options = (field for field in msgspec.structs.fields(self) if field.name not in others)
+        return tuple(field.name for field in options if getattr(self, field.name) != field.default)
+
     def check(self) -> None:
-        if self.behaviour not in NAMES:
-            raise ValueError(f'unknown behaviour "{self.behaviour}"; one of {", ".join(NAMES)}')
+        if self.behaviour not in BEHAVIOURS:
+            names = ", ".join(BEHAVIOURS)
+            raise ValueError(f'unknown behaviour "{self.behaviour}"; one of {names}')
         self._check_groups()
-        if self.behaviour == COALITION and len(self.nodes) < 2:
-            raise ValueError("the behaviour collude needs at least two validators in `nodes`")
         if self.delay == 0:
             raise ValueError("the field `delay` must be above zero")
         for kind in self.transactions:
             if kind not in BODIES:
                 raise ValueError(f'unknown transaction "{kind}"{did_you_mean(kind, BODIES)}')
-        self._check_changes()
-
         if self.field not in MUTABLE:
             raise ValueError(f'`field` must be one of {", ".join(MUTABLE)}, not "{self.field}"')
 
-    def _check_changes(self) -> None:
-        if not self.changes or self.behaviour == ONE_FIELD:
-            return  # which fields there are depends on the protocol
-        if self.behaviour == ALTER:  # only the protocol's messages name their fields
-            for change in (it for it in self.changes if it not in (REPLAY, ECHO)):
-                name, values = change.partition("=")[0], chain(*OPERATIONS.values(), ENDS, BUILDS)
-                _check_known((change,), (REPLAY, ECHO, *(f"{name}={it}" for it in values)))
-            return
-        known = BEHAVIOURS[self.behaviour].CHANGES if self.behaviour in BEHAVIOURS else ()
-        if not known:
-            raise ValueError(f"{self.behaviour} does not take the field `changes`")
-        _check_known(self.changes, known)
-
     def _check_groups(self) -> None:
-        by_view = self.behaviour == "twins" and len(self.groups) > 2
+        by_view = self.traits.HAS_TWIN and len(self.groups) > 2
         if by_view and len(self.groups) % 2:
             raise ValueError("the field `groups` must list two groups for each view")
         if not by_view and self.groups and (len(self.groups) != 2 or not all(self.groups)):
@@ -134,24 +114,28 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
         return self if own == self.types else msgspec.structs.replace(self, types=own)
 
     def check_messages(self, protocol: Declaration) -> None:
-        if protocol.opaque and self.behaviour not in ON_OPAQUE:
+        kind = self.traits
+        if protocol.opaque and kind.READS_MESSAGES:
+            others = (name for name, other in BEHAVIOURS.items() if not other.READS_MESSAGES)
             raise ValueError(
                 f"{self.behaviour} must read messages, but this protocol's are opaque; "
-                f"use one of {', '.join(ON_OPAQUE)}"
+                f"use one of {', '.join(others)}"
             )
-        needs = BEHAVIOURS[self.behaviour].NEEDS if self.behaviour in BEHAVIOURS else ()
-        if not set(needs) <= set(protocol.messages):
-            missing = ", ".join(kind.TYPE for kind in needs)
+        if not kind.fits(protocol):
+            missing = ", ".join(message.TYPE for message in kind.NEEDS)
             raise ValueError(f"{self.behaviour} needs {missing}, which this protocol lacks")
         protocol.check_types(self.types)
-        if self.behaviour == ONE_FIELD and self.changes:
-            _check_known(self.changes, changes_in(protocol))
+        if self.changes:
+            known = kind.valid_changes(protocol, self.changes)
+            if not known:
+                raise ValueError(f"{self.behaviour} does not take the field `changes`")
+            _check_known(self.changes, known)
 
     def makes_hostile(self) -> bool:
         return True
 
     def inability(self) -> str:
-        return "silent" if self.behaviour == "silent" and not self.types else ""
+        return "silent" if self.traits.MUTES and not self.types else ""
 
     def primitives(self) -> tuple[Primitive, ...]:
         fields: dict[str, Any] = {
@@ -166,7 +150,7 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
             "delay_us": self.delay or 0,
             "changes": self.changes,
         }
-        if self.behaviour not in (IN_ROUND, ALTER):
+        if {"view", "field", "step"}.isdisjoint(self.traits.OPTIONS):
             return (Hostile(**fields),)
         return (HostileInRound(**fields, view=self.view, field=self.field, step=self.step),)
 

@@ -102,6 +102,13 @@ def hostile_count(scenario: Scenario, members: Collection[str] | None = None) ->
     return highest, path
 
 
+def selected_count(scenario: Scenario, selector: str) -> int:
+    """The number of ledger nodes that a selector picks at one time."""
+    if (ids := selected(scenario, selector)) is not None:
+        return len(ids)
+    return _unnamed(selector, max_faulty(len(seats(scenario)), declared(scenario).fault_bound))
+
+
 def _unnamed(selector: str, f: int) -> int:
     """The number of validators that a ``primary`` or ``random:`` selector picks."""
     if selector == "primary":

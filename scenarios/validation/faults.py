@@ -16,7 +16,7 @@ from scenarios.market.genesis_merge import merged
 from scenarios.plan.attackers import client_parties
 from scenarios.schema import Scenario, declared, followers, ledger_nodes, light_observers, seats
 from scenarios.syntax.conversion import entries, whole
-from scenarios.validation.fault_budget import budget_problems
+from scenarios.validation.fault_budget import budget_problems, selected_count
 
 
 def fault_problems(scenario: Scenario) -> Iterator[ScenarioError]:
@@ -65,6 +65,10 @@ def _byzantine_targets(scenario: Scenario) -> Iterator[ScenarioError]:
     for path, fault in entries("faults", scenario.faults, ByzantineFault):
         if not whole(fault):
             continue
+        first, *others = fault.selectors()
+        if fault.traits.NEEDS_PARTNER and not others and selected_count(scenario, first) < 2:
+            problem = f"the behaviour {fault.behaviour} needs at least two validators"
+            yield ScenarioError(path, f"{problem}; list them in `nodes`, or select a larger group")
         for selector in fault.selectors():
             plain = ":" not in selector and selector != "primary"
             if plain and selector not in ids:

@@ -18,7 +18,7 @@ from consensus.encoding import encode
 from consensus.pbft.evidence import KINDS
 from consensus.records import HaltedRecord
 from nodes import durable, wal
-from nodes.byzantine import BEHAVIOURS, Attacker, Twins
+from nodes.byzantine import BEHAVIOURS, Attacker
 from nodes.hostile_clients import ClientAttacker
 from scenarios.faults import FAULTS
 from scenarios.metrics import METRICS
@@ -47,6 +47,14 @@ def registry_table(registry: Mapping[str, type], heading: str) -> str:
         alone = per_module[kind.__module__] == 1
         rows.append((f"`{name}`", first_sentence(kind.__module__) if alone else summary(kind)))
     return table((heading, "description"), rows)
+
+
+def behaviours() -> str:
+    rows = []
+    for name, kind in sorted(BEHAVIOURS.items()):
+        options = ", ".join(f"`{option}`" for option in kind.OPTIONS)
+        rows.append((f"`{name}`", first_sentence(kind.__module__), options or "none"))
+    return table(("behaviour", "description", "options"), rows)
 
 
 def summary(kind: type) -> str:
@@ -232,7 +240,7 @@ GENERATED: dict[str, Callable[[], str]] = {
         for name, summary, rows in workload_reference.sections()
     ),
     "market-features": market_features,
-    "behaviours": lambda: registry_table({**BEHAVIOURS, "twins": Twins}, "behaviour"),
+    "behaviours": behaviours,
     "fault-examples": faults.examples,
     "given-to-validators": lambda: given(Attacker),
     "given-to-clients": lambda: given(ClientAttacker),

@@ -14,8 +14,7 @@ from chainsim.runs.recorded import summarise
 from chainsim.trace.recorder import Recorder
 from consensus.protocol import declaration_of
 from consensus.types import max_faulty
-from nodes.byzantine import BEHAVIOURS, COALITION
-from scenarios.faults.byzantine import NAMES
+from nodes.byzantine import BEHAVIOURS
 from scenarios.rng import Stream
 from tests.properties.settlement_markets import Table
 from tests.properties.sites import BANKS, CITIES, CLOSES, OPENS, PROTOCOLS, site_market
@@ -54,8 +53,8 @@ def attack_market(seed: int) -> Table:
 
 def _behaviour(market: Table, turn: int) -> str:
     """The behaviour whose turn it is, among those that apply to the market's protocol."""
-    messages = set(declaration_of(market["consensus"]["protocol"]).messages)
-    possible = [it for it in NAMES if it == "twins" or set(BEHAVIOURS[it].NEEDS) <= messages]
+    protocol = declaration_of(market["consensus"]["protocol"])
+    possible = [name for name, kind in BEHAVIOURS.items() if kind.fits(protocol)]
     return possible[turn % len(possible)]
 
 
@@ -69,7 +68,9 @@ def _members(draw: Stream, ids: list[str], count: int) -> list[str]:
 def _attack(draw: Stream, market: Table, ids: list[str], behaviour: str) -> Table:
     """One behaviour on a single validator, on f of them, or on one too many."""
     tolerated = max_faulty(len(ids))
-    count = max(draw.pick((1, tolerated, tolerated + 1)), 2 if behaviour == COALITION else 1)
+    count = max(
+        draw.pick((1, tolerated, tolerated + 1)), 2 if BEHAVIOURS[behaviour].NEEDS_PARTNER else 1
+    )
     attack: Table = {"behaviour": behaviour, "nodes": _members(draw, ids, count)}
     match behaviour:
         case "equivocate":
@@ -93,9 +94,9 @@ def _forking(draw: Stream, ids: list[str]) -> list[Table]:
     members = _members(draw, ids, max(2, enough - draw.pick((0, 0, 0, 1))))
     honest = [id_ for id_ in ids if id_ not in members]
     sides = [honest[: len(honest) // 2], honest[len(honest) // 2 :]]
-    recipe = draw.pick(("accomplices", "accomplices", COALITION, "twins"))
-    if recipe == COALITION:
-        return [{"behaviour": COALITION, "nodes": members}]
+    recipe = draw.pick(("accomplices", "accomplices", "collude", "twins"))
+    if recipe == "collude":
+        return [{"behaviour": "collude", "nodes": members}]
     groups = [members[1:] + side for side in sides]
     if recipe == "twins":
         return [{"behaviour": "twins", "nodes": members, "groups": [members + it for it in sides]}]

@@ -13,7 +13,7 @@ from chainsim.explore.generate.environment import with_faults
 from chainsim.simulation import empty_sample
 from chainsim.simulation.latency import model_of
 from chainsim.testing.generator import validated
-from nodes.byzantine import BEHAVIOURS, COALITION
+from nodes.byzantine import BEHAVIOURS
 from scenarios import schema
 from scenarios.faults import When
 from scenarios.faults.byzantine import ByzantineFault
@@ -137,7 +137,7 @@ def _as_long_run(scenario: Scenario) -> Scenario:
             fault = Isolate(node=node, when=when, for_=scenario.consensus.request_timeout)
         case _:
             steady = [name for name, behaviour in BEHAVIOURS.items() if behaviour.STEADY]
-            behaviour = stream.pick([name for name in steady if name != COALITION])
+            behaviour = stream.pick([name for name in steady if not BEHAVIOURS[name].NEEDS_PARTNER])
             fault = ByzantineFault(node=node, behaviour=behaviour)
     return with_faults(scenario, [fault])
 

@@ -8,8 +8,8 @@ from itertools import cycle
 import pytest
 
 from chainsim.exit_codes import ExitCode
-from nodes.byzantine import BEHAVIOURS, COALITION
-from scenarios.faults.byzantine import ALTER, NAMES
+from nodes.byzantine import BEHAVIOURS
+from scenarios.faults.byzantine import ALTER
 from tests.cases import sized
 from tests.simulation.byzantine_cases import (
     BRIEF,
@@ -24,7 +24,7 @@ from tests.simulation.runs import Run
 
 def test_every_byzantine_behaviour_has_a_damage_test() -> None:
     attacks = {name.partition(",")[0] for name in DAMAGE}
-    assert set(NAMES) == {*BEHAVIOURS, "twins"} == {*attacks, *ELSEWHERE}
+    assert set(BEHAVIOURS) == {*attacks, *ELSEWHERE}
     assert not attacks & set(ELSEWHERE)
 
 
@@ -32,8 +32,8 @@ def test_every_byzantine_behaviour_has_a_damage_test() -> None:
 
 RIGHT = [
     (behaviour, node, n, seed)
-    for behaviour, backup in zip(NAMES, cycle((("v2", 4, 2), ("v1", 5, 3), ("v1", 7, 4))))
-    if behaviour not in (COALITION, ALTER)
+    for behaviour, backup in zip(BEHAVIOURS, cycle((("v2", 4, 2), ("v1", 5, 3), ("v1", 7, 4))))
+    if behaviour not in ("collude", ALTER)
     for node, n, seed in (("v0", 4, 1), backup)
     if sized((node == "v0") == (behaviour == "twins" or BEHAVIOURS[behaviour].AS_PRIMARY), True)
 ]

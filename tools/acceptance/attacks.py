@@ -6,7 +6,7 @@ from collections import Counter
 from functools import partial
 from typing import Any
 
-from scenarios.faults.byzantine import NAMES
+from nodes.byzantine import BEHAVIOURS
 from tests.properties.attack_relations import examine
 from tools.acceptance.command import Scale, Verdict
 from tools.journal import Journal, Step
@@ -35,5 +35,5 @@ def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
     rows = [Verdict("seeds that break a relation", "0", f"{broken} of {len(runs)}", not broken)]
     for name, count in applied.items():
         rows.append(Verdict(f"cases of {name}", "some", str(count), bool(count or scale.sample)))
-    unused = set(NAMES).difference(*(run["attacks"] for run in runs))
+    unused = set(BEHAVIOURS).difference(*(run["attacks"] for run in runs))
     return [*rows, Verdict("behaviours that never attacked", "any", str(sorted(unused)), True)]

@@ -5,6 +5,7 @@ Drawn faults end or leave an honest quorum, so every run must regain liveness.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from itertools import count
 from typing import Final, TypeAlias
 
@@ -13,36 +14,16 @@ import msgspec
 from consensus.declaration import Declaration
 from consensus.protocol import declaration_of
 from consensus.types import FaultBound, max_faulty
-from nodes.byzantine import BEHAVIOURS, IN_COMPANY
+from nodes.byzantine import BEHAVIOURS, traits_of
+from nodes.byzantine.sampling import Drawn
 from scenarios.explore_spec import Explore
-from scenarios.faults.byzantine import ALTER, ON_OPAQUE, STALL
 from scenarios.market.genesis import has_assets
 from scenarios.market.genesis_merge import merged
 from scenarios.market.genesis_spec import PARTY_ROLES
 from scenarios.places.sites import without_lost_entry_nodes
-from scenarios.schema import Scenario, UniformLatency, Validator, declared
+from scenarios.schema import Scenario, UniformLatency, Validator, declared, selected
 
 BYZANTINE: Final = "byzantine"
-BY_ROUND: Final = ("mutate-round", STALL)
-"""Behaviours that only ``byzzfuzz`` or ``stale`` draws, because they act in single rounds."""
-RARE: Final = ("future-flood",)
-"""Behaviours that are drawn rarely, because floods make a run slow."""
-
-LATER: Final = (
-    "bad-block-time",
-    "censor",
-    "delay-proposals",
-    "false-reply",
-    "reorder-transactions",
-    "wrong-digest",
-)
-"""Behaviours drawn from a separate stream; they occasionally replace the main behaviour without
-shifting any other draw."""
-SECONDARY: Final = ("usurp-view", "wrong-field", "replay-proofs", ALTER)
-"""Behaviours that a Byzantine validator may have in addition to its main one."""
-UNCOMMON: Final = (*RARE, *LATER, *SECONDARY)
-UNDRAWN: Final = ("wrong-allotment",)
-"""Behaviours that exploring doesn't draw, because most runs have no auction."""
 
 FaultModel: TypeAlias = Explore
 """Limits and odds for random faults: a scenario's ``[explore]`` table."""
@@ -110,22 +91,19 @@ def former_sizes(scenario: Scenario, sizes: tuple[int, ...]) -> tuple[int, ...]:
 
 
 def behaviours_of(model: FaultModel) -> tuple[str, ...]:
-    """Return the Byzantine behaviours that may be drawn, uncommon ones last. Those that need
-    accomplices are excluded, because they exceed the fault budget."""
-    apart = (*IN_COMPANY, *BY_ROUND, *UNDRAWN, *UNCOMMON)
-    alone = tuple(name for name in BEHAVIOURS if name not in apart)
-    return model.behaviours or (*alone, "twins", *UNCOMMON)
+    """Return the behaviours that may be drawn for a single validator, the usual ones first."""
+    ways = (Drawn.USUALLY, Drawn.RARELY, Drawn.SOMETIMES, Drawn.IN_ADDITION)
+    return model.behaviours or tuple(name for way in ways for name in drawn_as(way, BEHAVIOURS))
+
+
+def drawn_as(way: Drawn, names: Iterable[str]) -> tuple[str, ...]:
+    """Keep the behaviours that sweeps draw in this way."""
+    return tuple(name for name in names if traits_of(name).SAMPLING.drawn is way)
 
 
 def possible(names: tuple[str, ...], protocol: Declaration) -> tuple[str, ...]:
-    """Keep the behaviours whose required message types exist in the protocol."""
-    if protocol.opaque:
-        names = tuple(name for name in names if name in ON_OPAQUE)
-    return tuple(
-        name
-        for name in names
-        if name not in BEHAVIOURS or set(BEHAVIOURS[name].NEEDS) <= set(protocol.messages)
-    )
+    """Keep the behaviours that fit the protocol."""
+    return tuple(name for name in names if traits_of(name).fits(protocol))
 
 
 class Cast(msgspec.Struct, frozen=True):
@@ -198,7 +176,10 @@ def resized(scenario: Scenario, n: int) -> Scenario:
 
 def hostile_in(scenario: Scenario) -> tuple[str, ...]:
     """Return the validators that the scenario's faults name as Byzantine, in scenario order."""
-    named = {id_ for fault in scenario.faults if fault.makes_hostile() for id_ in fault.selectors()}
+    named: set[str] = set()
+    for fault in scenario.faults:
+        if fault.makes_hostile():
+            named.update(*(selected(scenario, selector) or () for selector in fault.selectors()))
     return tuple(validator.id for validator in scenario.validators if validator.id in named)
 
 

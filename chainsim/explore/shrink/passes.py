@@ -15,6 +15,7 @@ from chainsim.explore.generate.faults.fault_changes import changed_fault, with_c
 from chainsim.explore.generate.faults.rare_faults import without_idle_intruder
 from chainsim.explore.generate.faults.reconfiguration import without_idle_observers
 from consensus.types import max_faulty
+from nodes.byzantine import traits_of
 from scenarios.faults import Fault
 from scenarios.keys import Keys
 from scenarios.market.genesis import has_assets, make_genesis
@@ -154,7 +155,7 @@ def fewer_views(scenario: Scenario) -> Iterator[Scenario]:
     """Yield copies of the scenario that partition duplicated validators in fewer views."""
     for index, fault in enumerate(scenario.faults):
         groups = getattr(fault, "groups", ())
-        if getattr(fault, "behaviour", "") != "twins" or len(groups) <= 2:
+        if not traits_of(getattr(fault, "behaviour", "")).HAS_TWIN or len(groups) <= 2:
             continue
         for kept in range(2, len(groups), 2):
             if all(groups[:kept]) or kept > 2:

@@ -63,7 +63,7 @@ def _censors(requests: Requests, faults: Sequence[Fault]) -> Iterator[_Censor]:
     history, by_index = requests.history, dict(enumerate(faults))
     for period in history.faults:
         fault = by_index.get(period.index)
-        if not isinstance(fault, ByzantineFault) or fault.behaviour != "censor":
+        if not isinstance(fault, ByzantineFault) or not fault.traits.CENSORS:
             continue
         is_aimed = fault.clients or fault.transactions
         parties = fault.clients if is_aimed else _first_sender(requests, period.from_us)

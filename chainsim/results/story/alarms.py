@@ -15,6 +15,7 @@ from chainsim.results.summary import CheckLine, RunSummary, Subject
 from chainsim.results.verdict import concerns, recorded_losses
 from chainsim.text.prose import MAX_NAMED, first_few
 from chainsim.text.quantities import plural
+from nodes.byzantine import traits_of
 from scenarios.metrics import METRICS
 
 BROKEN: Final = {it.name: it.phrase for it in sorted(RANKS, key=RANKS.__getitem__) if it.phrase}
@@ -163,7 +164,8 @@ def has_only_false_receipts(summary: RunSummary) -> bool:
     # With any other hostile fault, such as a lost disk, a true receipt may have been undone.
     behaviours = {fault.behaviour for fault in summary.effective_faults if fault.hostile}
     return (
-        behaviours == {"false-reply"}
+        bool(behaviours)
+        and all(traits_of(name).ONLY_DECEIVES_CLIENTS for name in behaviours)
         and failed - {"durability"} == {"client-history"}
         and any(check.name == "agreement" and check.judged for check in checks)
     )

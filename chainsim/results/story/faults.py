@@ -14,10 +14,12 @@ from chainsim.results.story.names import Names
 from chainsim.results.summary import FaultLine, RunSummary
 from chainsim.text.prose import MAX_NAMED, listed
 from chainsim.text.quantities import percent, plural, seconds
-from nodes.byzantine import COALITION
+from consensus.messages import Vote
+from nodes.byzantine import traits_of
+from nodes.byzantine.behaviours.withhold import Withhold
 from nodes.touched import Deeds
 from scenarios.faults.base import several
-from scenarios.faults.byzantine import ALTER, IN_ROUND
+from scenarios.faults.byzantine import ALTER
 from scenarios.faults.clock import Drift, Jump, Skew
 from scenarios.faults.network import Link, Mangle, Partition
 from scenarios.faults.process import Crash, Restart
@@ -25,38 +27,6 @@ from scenarios.schema import Scenario, conduct
 from scenarios.units import PPM
 
 MAX_SENTENCES: Final = 7
-
-DEEDS: Final = {
-    "accomplice": "voted for both sides of a conflict",
-    "alter-messages": "sent altered messages",
-    "bad-block-time": "put false times on proposals",
-    "bogus-checkpoint": "signed false summaries of the ledger",
-    "bogus-new-view": "tried to take over as leader with an invalid message",
-    "bogus-state": "served forged pieces of the ledger",
-    "bogus-view-change": "sent false calls for a new leader",
-    "censor": "censored requests",
-    "collude": "colluded to sign conflicting proposals and votes",
-    "conflicting-votes": "signed conflicting votes",
-    "delay-proposals": "delayed proposals on purpose",
-    "equivocate": "sent conflicting proposals to different validators",
-    "false-proofs": "sent forged proofs to an observer",
-    "false-reply": "sent false results to users",
-    "future-flood": "flooded the others with messages for future decisions",
-    "mutate-round": "sent altered messages",
-    "random-mutation": "sent randomly altered messages",
-    "reorder-transactions": "reordered transactions on purpose",
-    "replay-proofs": "forged the proofs inside messages",
-    "silent": "stayed silent on purpose",
-    "stale-replay": "sent old messages again",
-    "stall-view": "stalled decisions on purpose",
-    "twins": "ran as two copies with the same key",
-    "usurp-view": "tried to become the leader out of turn",
-    "withhold": "withheld messages from some validators",
-    "wrong-allotment": "forged the allotment of an auction",
-    "wrong-digest": "swapped the contents of proposals",
-    "wrong-field": "sent altered copies of messages",
-}
-"""The phrase for a Byzantine validator's act, by the name of its behaviour."""
 
 _PROPOSALS: Final = {
     "add-validator": "{who} {was} proposed as a validator",
@@ -126,7 +96,7 @@ def _merged(lines: Sequence[FaultLine]) -> FaultLine:
 
 
 def _as_done(line: FaultLine) -> Iterator[FaultLine]:
-    """Yield a Byzantine fault as its validators carried it out: a line for each phrase of ``DEEDS``
+    """Yield a Byzantine fault as its validators carried it out: a line for each ``Behaviour.DEED``
     that fits some of them, from their first act to their last. Other faults stay as they are."""
     if not line.deeds:
         yield line
@@ -145,8 +115,8 @@ def _as_done(line: FaultLine) -> Iterator[FaultLine]:
 
 def _fitting(behaviour: str, deeds: Deeds) -> str:
     """The behaviour whose phrase says what a validator did; usually its own."""
-    if not deeds.attacked or behaviour == IN_ROUND:  # that behaviour either alters or drops
-        return "withhold" if _only_withheld(deeds) else ALTER
+    if not deeds.attacked or traits_of(behaviour).ALTERS_OR_DROPS:
+        return Withhold.NAME if _only_withheld(deeds) else ALTER
     return behaviour
 
 
@@ -196,8 +166,10 @@ def _deed(line: FaultLine, names: Names, scenario: Scenario | None) -> str:
     """The phrase for a fault; the ``scenario`` adds settings that tell it from similar faults."""
     # Up to release 0.9.0, a run counted all altered messages of a fault together. That doesn't show
     # a conflict, or which members of a group acted, unless they act as one.
-    is_group = len(line.nodes) > 1 and line.behaviour not in ("", COALITION)
-    if not line.deeds and (is_group or line.behaviour == "accomplice"):
+    traits = traits_of(line.behaviour)
+    is_group = len(line.nodes) > 1 and bool(line.behaviour) and not traits.SHARES_KEYS
+    only_votes = set(traits.ATTACKS_WITH) == {Vote}
+    if not line.deeds and (is_group or only_votes):
         template = f"{{who}} {{was}} set to cheat ({line.behaviour}); who did what was not recorded"
         return names.fault(line, template, with_leader=True)
     if line.censored:
@@ -206,8 +178,8 @@ def _deed(line: FaultLine, names: Names, scenario: Scenario | None) -> str:
         victims = names.of(entry.party for entry in line.censored)
         return f"{names.fault(line, '{who}', with_leader=True)} censored {count} of {victims}"
     template = _PROPOSALS.get(line.kind, "")
-    if line.behaviour in DEEDS:
-        template = "{who} " + DEEDS[line.behaviour]
+    if traits.DEED:
+        template = "{who} " + traits.DEED
     if scenario is None or not 0 <= line.index < len(scenario.faults):
         return names.fault(line, template, with_leader=True)
     detail = ""

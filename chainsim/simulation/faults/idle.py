@@ -6,7 +6,7 @@ from enum import IntEnum, auto
 from typing import Final
 
 from chainsim.text.names import names
-from nodes.byzantine import BEHAVIOURS, Twins
+from nodes.byzantine import traits_of
 from nodes.ledger.governance.validators import IN_PROGRESS
 from nodes.ledger.receipts import Receipt
 from nodes.touched import Deeds, Touched
@@ -57,7 +57,7 @@ def reason(primitive: Primitive, touched: Touched, processes: Processes) -> str:
 
 
 def _of_behaviour(primitive: Hostile, touched: Touched, processes: Processes) -> str:
-    kind = BEHAVIOURS.get(primitive.behaviour, Twins)
+    kind = traits_of(primitive.behaviour)
     if touched.chances and kind.IDLE:
         return kind.IDLE
     if kind.AS_PRIMARY and not touched.chances and processes is not Processes.LEADING:
@@ -69,7 +69,7 @@ def _of_behaviour(primitive: Hostile, touched: Touched, processes: Processes) ->
 
 def no_attack(primitive: Hostile, deeds: Deeds, processes: Processes) -> str:
     """Explain why one validator never did what its Byzantine behaviour is named for."""
-    kind = BEHAVIOURS.get(primitive.behaviour, Twins)
+    kind = traits_of(primitive.behaviour)
     if processes in _STOPPED:
         return _STOPPED[processes]
     if kind.AS_PRIMARY and not deeds.has_led and processes is not Processes.LEADING:

@@ -335,7 +335,7 @@ class Interpreter:
             transactions=hostile.transactions,
             delay_us=hostile.delay_us,
             changes=hostile.changes,
-            members=tuple(h.id for h in window.hosts),
+            members=tuple(h.id for h in window.hosts if h.kind == "validator"),
         )
         if isinstance(hostile, HostileInRound):
             options = msgspec.structs.replace(

@@ -16,8 +16,7 @@ from chainsim.simulation.links import LinkRule, chance
 from chainsim.simulation.mangling import Clogged, Flapping, Holding, Mangler, Ranks
 from chainsim.trace.records import FaultTouched
 from consensus.types import NodeId
-from nodes.byzantine import BEHAVIOURS, Disguise, HostileNode
-from nodes.byzantine.base import Behaviour
+from nodes.byzantine import Disguise, HostileNode, traits_of
 from nodes.touched import STOPPED, Deeds, Touched
 from scenarios.faults import Fault
 from scenarios.faults.primitives import (
@@ -137,7 +136,7 @@ class Window:
         """Whether the fault acts the same way at every moment, apart from ``is_random``."""
         if any(self.of(Freeze)) or any(self.of(Pace)):
             return False
-        behaviours = [BEHAVIOURS.get(it.behaviour, Behaviour) for it in self.of(Hostile)]
+        behaviours = [traits_of(it.behaviour) for it in self.of(Hostile)]
         if self.disguises and not (behaviours and all(it.STEADY for it in behaviours)):
             return False
         return all(rule.cut or type(action) is Link for action, rule in self.rules)

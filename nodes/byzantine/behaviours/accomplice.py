@@ -7,6 +7,7 @@ from consensus.messages import Message, Statement, Vote
 from consensus.types import Digest, NodeId, Sequence, View
 from nodes.byzantine.attacker import Attacker
 from nodes.byzantine.base import Rewriter, remember
+from nodes.byzantine.sampling import Drawn, Sampling
 
 MAX_REMEMBERED = 4_096
 """Maximum number of answered proposals and votes that are remembered."""
@@ -20,6 +21,9 @@ class Accomplice(Rewriter):
     accomplices each side of an equivocation gets a quorum (rule 34).
     """
 
+    NAME = "accomplice"
+    DEED = "voted for both sides of a conflict"
+    SAMPLING = Sampling(Drawn.NEVER)  # it matters only beyond f Byzantine validators
     STOPPED_BY = (1, 34)
     ATTACKS_WITH = (Vote,)
     CONFLICTS = True

@@ -13,21 +13,32 @@ from collections import deque
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
+from itertools import chain
 from typing import Any, Final
 
 import msgspec
 
-from consensus.declaration import LEADER_ELECTED
+from consensus.declaration import LEADER_ELECTED, Declaration
 from consensus.effects import Effect, Milestone, Send
 from consensus.external import NOTE, Packet
 from consensus.messages import Message
 from consensus.types import NodeId, View
 from nodes.byzantine.attacker import Attacker
 from nodes.byzantine.base import Behaviour, T
-from nodes.byzantine.forging.alteration_plan import EXTRA, FAR, PPM, Plan
-from nodes.byzantine.forging.false_certificates import Recipe
+from nodes.byzantine.forging.alteration_plan import (
+    ECHO,
+    ENDS,
+    EXTRA,
+    FAR,
+    OPERATIONS,
+    PPM,
+    REPLAY,
+    Plan,
+)
+from nodes.byzantine.forging.false_certificates import BUILDS, Recipe
 from nodes.byzantine.forging.forger import Forger, changed_list, changed_number
 from nodes.byzantine.forging.signed_parts import Key, Layout, differences
+from nodes.byzantine.sampling import Drawn, Sampling
 
 RECENT_VALUES: Final = 6
 """The number of distinct values that are remembered for each field."""
@@ -49,8 +60,20 @@ class AlterMessages(Behaviour):
     """Sends chosen peers altered messages, replays of its own earlier messages, and copies of its
     own last message that carry the field values which a peer has just sent."""
 
+    NAME = "alter-messages"
+    DEED = "sent altered messages"
+    OPTIONS = ("receivers", "types", "changes", "view")
+    SAMPLING = Sampling(Drawn.IN_ADDITION)
+    READS_MESSAGES = False
     IDLE = "its changes altered no mutable field, and it replayed no message"
     NEEDS = (Packet,)
+
+    @classmethod
+    def valid_changes(cls, protocol: Declaration, asked: tuple[str, ...]) -> tuple[str, ...]:
+        # Only the protocol's messages name their fields, so any name is accepted.
+        names = [change.partition("=")[0] for change in asked if change not in (REPLAY, ECHO)]
+        values = tuple(chain(*OPERATIONS.values(), ENDS, BUILDS))
+        return REPLAY, ECHO, *(f"{name}={value}" for name in names for value in values)
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)

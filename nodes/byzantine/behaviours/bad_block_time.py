@@ -7,6 +7,7 @@ import msgspec
 from consensus.messages import Batch
 from nodes.byzantine.attacker import Attacker
 from nodes.byzantine.forging.own_proposals import OwnProposals
+from nodes.byzantine.sampling import ALWAYS, Drawn, Sampling
 
 
 class BadBlockTime(OwnProposals):
@@ -17,6 +18,12 @@ class BadBlockTime(OwnProposals):
     clock, so deadlines don't pass early.
     """
 
+    NAME = "bad-block-time"
+    DEED = "put false times on proposals"
+    OPTIONS = ("chance", "delay")
+    SAMPLING = Sampling(
+        Drawn.SOMETIMES, chances_ppm=(0, ALWAYS // 2, ALWAYS), delay_quarters=(1, 16, 64)
+    )
     STOPPED_BY = (8,)
     AS_PRIMARY = True
     STEADY = True

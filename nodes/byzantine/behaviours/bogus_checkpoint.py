@@ -26,6 +26,9 @@ class BogusCheckpoint(Rewriter):
     the probability ``chance``, it also adds to a vote or STATUS a forged checkpoint far ahead, with
     or without a forged proof."""
 
+    NAME = "bogus-checkpoint"
+    DEED = "signed false summaries of the ledger"
+    OPTIONS = ("groups", "chance")
     STOPPED_BY = (10, 22)
 
     def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:

@@ -8,6 +8,7 @@ from consensus.messages import NULL_DIGEST, Message, NewView, ViewChange
 from consensus.types import NodeId, View
 from nodes.byzantine.attacker import Attacker
 from nodes.byzantine.base import Rewriter
+from nodes.byzantine.sampling import Sampling
 
 MAX_REMEMBERED = 64
 """Maximum number of views whose forgery is remembered."""
@@ -23,6 +24,9 @@ class BogusNewView(Rewriter):
     """
 
     NEEDS = (NewView,)
+    NAME = "bogus-new-view"
+    DEED = "tried to take over as leader with an invalid message"
+    SAMPLING = Sampling(weight=2, first_view=1)  # view 0 has no NEW-VIEW to forge
     STOPPED_BY = (15, 33)
     AS_PRIMARY = True
     ATTACKS_WITH = (NewView,)

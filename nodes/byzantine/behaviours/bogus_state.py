@@ -14,6 +14,7 @@ from consensus.types import NodeId
 from nodes.block import HEADERS
 from nodes.byzantine.base import Rewriter
 from nodes.byzantine.forging.malformed import SHAPE, malformed
+from nodes.byzantine.sampling import ALWAYS, Sampling
 from nodes.snapshots import HEADER
 from nodes.tree_pieces import Piece
 from nodes.wal import decoded
@@ -30,6 +31,10 @@ class BogusState(Rewriter):
     in place of a block.
     """
 
+    NAME = "bogus-state"
+    DEED = "served forged pieces of the ledger"
+    OPTIONS = ("chance", "changes")
+    SAMPLING = Sampling(chances_ppm=(ALWAYS,))  # a transfer has few pieces
     STOPPED_BY = (22,)
     CHANGES = (SHAPE,)
     IDLE = "it served no state, or no response was drawn for forgery"

@@ -18,6 +18,7 @@ from consensus.messages import (
 from consensus.types import NodeId, Sequence, View
 from nodes.byzantine.attacker import Attacker
 from nodes.byzantine.base import Rewriter, remember, sent
+from nodes.byzantine.sampling import SELDOM_TO_ALWAYS, Sampling
 
 AHEAD = 10
 """Distance of a forged stable checkpoint from the real one, in slots."""
@@ -37,6 +38,10 @@ class BogusViewChange(Rewriter):
     """
 
     NEEDS = (ViewChange,)
+    NAME = "bogus-view-change"
+    DEED = "sent false calls for a new leader"
+    OPTIONS = ("chance",)
+    SAMPLING = Sampling(chances_ppm=SELDOM_TO_ALWAYS)
     STOPPED_BY = (13, 19)
 
     def __init__(self, attacker: Attacker) -> None:

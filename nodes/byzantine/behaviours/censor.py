@@ -9,6 +9,7 @@ import msgspec
 from consensus.events import Event, Receive
 from consensus.messages import Request
 from nodes.byzantine.base import Behaviour
+from nodes.byzantine.sampling import Drawn, Sampling
 
 
 class Censor(Behaviour):
@@ -18,6 +19,11 @@ class Censor(Behaviour):
     The node is otherwise honest. Only the per-client deadline reveals it (rules 18 and 21).
     """
 
+    NAME = "censor"
+    DEED = "censored requests"
+    OPTIONS = ("clients", "transactions")
+    SAMPLING = Sampling(Drawn.SOMETIMES)
+    CENSORS = True
     STOPPED_BY = (18, 21)
     AS_PRIMARY = True
     STEADY = True

@@ -9,6 +9,7 @@ from consensus.types import NodeId, Sequence, View
 from nodes.byzantine.attacker import Attacker
 from nodes.byzantine.base import Rewriter, remember
 from nodes.byzantine.behaviours.equivocate import another
+from nodes.byzantine.sampling import Drawn, Sampling
 
 MAX_REMEMBERED: Final = 256
 """Maximum number of slots whose conflicting messages are remembered."""
@@ -23,6 +24,12 @@ class Collude(Rewriter):
     quorums, both batches are decided, and rule 34 convicts the members.
     """
 
+    NAME = "collude"
+    DEED = "colluded to sign conflicting proposals and votes"
+    OPTIONS = ("groups",)
+    SAMPLING = Sampling(Drawn.IN_COALITION)
+    SHARES_KEYS = True
+    NEEDS_PARTNER = True
     STOPPED_BY = (1, 34)
     ATTACKS_WITH = (Statement,)
     CONFLICTS = True

@@ -19,6 +19,8 @@ class ConflictingVotes(Rewriter):
     contribute to a quorum.
     """
 
+    NAME = "conflicting-votes"
+    DEED = "signed conflicting votes"
     STOPPED_BY = (4, 5, 33)
     STEADY = True
 

@@ -10,6 +10,7 @@ from consensus.events import Boot, Event
 from consensus.messages import Message, Proposal
 from nodes.byzantine.attacker import Attacker
 from nodes.byzantine.base import Behaviour
+from nodes.byzantine.sampling import Drawn, Sampling
 from nodes.touched import Act
 
 
@@ -21,6 +22,11 @@ class DelayProposals(Behaviour):
     client waits no longer than the time-outs allow (rule 18).
     """
 
+    NAME = "delay-proposals"
+    DEED = "delayed proposals on purpose"
+    OPTIONS = ("delay",)
+    SAMPLING = Sampling(Drawn.SOMETIMES, delay_quarters=(2, 3, 5))  # within and beyond the time-out
+    READS_MESSAGES = False
     STOPPED_BY = (18, 20)
     AS_PRIMARY = True
     STEADY = True

@@ -11,6 +11,7 @@ from consensus.messages import Batch, Message, NewView, Proposal, ViewChange, Vo
 from consensus.types import Digest, NodeId, Sequence, View
 from nodes.byzantine.attacker import Attacker
 from nodes.byzantine.base import Rewriter, sent
+from nodes.byzantine.sampling import Sampling
 
 CERTIFICATE: Final = "certificate"
 BOTH: Final = ("order", "time")
@@ -36,6 +37,10 @@ class Equivocate(Rewriter):
     The attacker at once votes for each group's version, so too small a quorum would decide both.
     """
 
+    NAME = "equivocate"
+    DEED = "sent conflicting proposals to different validators"
+    OPTIONS = ("groups", "changes")
+    SAMPLING = Sampling(weight=2, varies=("groups", "changes"), groups_overlap=True)
     STOPPED_BY = (1, 33)
     AS_PRIMARY = True
     ATTACKS_WITH = (Proposal, NewView)

@@ -14,6 +14,7 @@ from nodes.block import HEADERS
 from nodes.byzantine.attacker import Attacker
 from nodes.byzantine.base import Rewriter
 from nodes.byzantine.forging.malformed import SHAPE, malformed
+from nodes.byzantine.sampling import Drawn, Sampling
 from nodes.ledger.receipts import Receipt
 from nodes.ledger.records import Balance
 from nodes.ledger.state import value_bytes
@@ -31,6 +32,10 @@ class FalseProofs(Rewriter):
     come one block at a time.
     """
 
+    NAME = "false-proofs"
+    DEED = "sent forged proofs to an observer"
+    OPTIONS = ("types", "chance", "changes")
+    SAMPLING = Sampling(Drawn.NEVER)  # it needs a light observer
     STOPPED_BY = (29,)
     CHANGES = (SHAPE,)
     IDLE = "it served no light observer, or no response was drawn for forgery"

@@ -10,6 +10,7 @@ from consensus.messages import Message, Proposal, Reply, Request
 from consensus.types import NodeId
 from nodes.byzantine.attacker import Attacker
 from nodes.byzantine.base import Behaviour, remember
+from nodes.byzantine.sampling import Drawn, Sampling
 from nodes.ledger.codes import OK
 from nodes.ledger.request_execution import Result
 
@@ -26,6 +27,12 @@ class FalseReply(Behaviour):
     the lowest of their views (rule 31), so f such validators cannot deceive it, but f+1 can.
     """
 
+    NAME = "false-reply"
+    DEED = "sent false results to users"
+    OPTIONS = ("clients", "transactions")
+    SAMPLING = Sampling(Drawn.SOMETIMES)
+    READS_MESSAGES = False
+    ONLY_DECEIVES_CLIENTS = True
     STOPPED_BY = (31,)
     STEADY = True
 

@@ -9,6 +9,7 @@ from consensus.messages import NULL_BATCH, Message, Statement
 from consensus.types import Sequence, View
 from nodes.byzantine.attacker import Attacker
 from nodes.byzantine.base import Behaviour, sent
+from nodes.byzantine.sampling import Drawn, Sampling
 
 EVERY: Final = 16
 """Number of events that the node handles between bursts."""
@@ -28,6 +29,10 @@ class FutureFlood(Behaviour):
     that keeps early messages without a limit runs out of memory (rule 32).
     """
 
+    NAME = "future-flood"
+    DEED = "flooded the others with messages for future decisions"
+    OPTIONS = ("receivers",)
+    SAMPLING = Sampling(Drawn.RARELY)
     STOPPED_BY = (32,)
 
     def __init__(self, attacker: Attacker) -> None:

@@ -18,12 +18,18 @@ from consensus.messages import Message, Proposal
 from consensus.types import NodeId
 from nodes.byzantine.base import Rewriter
 from nodes.byzantine.behaviours.equivocate import another
+from nodes.byzantine.sampling import Drawn, Sampling
 
 
 class MutateRound(Rewriter):
     """Changes one field in messages of ``options.types`` that name ``options.view``, for
     ``options.receivers``, and signs them again in its own name."""
 
+    NAME = "mutate-round"
+    DEED = "sent altered messages"
+    OPTIONS = ("receivers", "types", "view", "field", "step")
+    SAMPLING = Sampling(Drawn.NEVER)  # the strategy byzzfuzz aims it at single rounds
+    ALTERS_OR_DROPS = True
     STOPPED_BY = (2, 3, 13, 15)
 
     def rewrite(self, to: NodeId, message: Message) -> list[Message]:

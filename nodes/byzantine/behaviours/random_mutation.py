@@ -13,6 +13,7 @@ from consensus.messages import Checkpoint, Message, Statement, Vote
 from consensus.types import NodeId
 from nodes.byzantine.attacker import Attacker
 from nodes.byzantine.base import Rewriter
+from nodes.byzantine.sampling import SELDOM_TO_ALWAYS, Sampling
 
 MAX_REMEMBERED = 64
 """Maximum number of received messages kept as sources for splicing."""
@@ -23,6 +24,10 @@ RECENT_VOTES = 8
 class RandomMutation(Rewriter):
     """Applies a random mutation to a message for one peer, with probability ``chance``."""
 
+    NAME = "random-mutation"
+    DEED = "sent randomly altered messages"
+    OPTIONS = ("chance",)
+    SAMPLING = Sampling(weight=2, chances_ppm=SELDOM_TO_ALWAYS)
     STOPPED_BY = (2, 3, 29, 32)
 
     def __init__(self, attacker: Attacker) -> None:

@@ -6,6 +6,7 @@ import msgspec
 
 from consensus.messages import Batch
 from nodes.byzantine.forging.own_proposals import OwnProposals
+from nodes.byzantine.sampling import Drawn, Sampling
 
 
 class ReorderTransactions(OwnProposals):
@@ -16,6 +17,10 @@ class ReorderTransactions(OwnProposals):
     reordering, by sealed bids and price priority.
     """
 
+    NAME = "reorder-transactions"
+    DEED = "reordered transactions on purpose"
+    OPTIONS = ("clients", "transactions")
+    SAMPLING = Sampling(Drawn.SOMETIMES)
     STOPPED_BY = (30,)
     AS_PRIMARY = True
     STEADY = True

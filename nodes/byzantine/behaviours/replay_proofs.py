@@ -23,6 +23,7 @@ from nodes.byzantine.attacker import Attacker
 from nodes.byzantine.base import Rewriter, remember, sent
 from nodes.byzantine.forging.embedded import Archive, lists_in, with_list
 from nodes.byzantine.forging.one_change import changed, changes_in
+from nodes.byzantine.sampling import Drawn, Sampling
 from nodes.effects import BlockExecuted
 
 MAX_REMEMBERED: Final = 256
@@ -57,6 +58,10 @@ class ReplayProofs(Rewriter):
     stable.
     """
 
+    NAME = "replay-proofs"
+    DEED = "forged the proofs inside messages"
+    OPTIONS = ("chance",)
+    SAMPLING = Sampling(Drawn.IN_ADDITION)
     STOPPED_BY = (2, 5, 10, 13, 17, 27)
 
     def __init__(self, attacker: Attacker) -> None:

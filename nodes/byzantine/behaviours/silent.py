@@ -4,11 +4,18 @@ from __future__ import annotations
 
 from consensus.effects import Broadcast, Effect, Send
 from nodes.byzantine.base import Behaviour
+from nodes.byzantine.sampling import Sampling
 
 
 class Silent(Behaviour):
     """Sends no message at all, or none of ``options.types``."""
 
+    NAME = "silent"
+    DEED = "stayed silent on purpose"
+    OPTIONS = ("types",)
+    SAMPLING = Sampling(varies=("types",))
+    READS_MESSAGES = False
+    MUTES = True
     STOPPED_BY = (18,)
     STEADY = True
     IDLE = "it had no such message to send"

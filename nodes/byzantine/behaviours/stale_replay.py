@@ -9,6 +9,7 @@ from consensus.messages import Message
 from consensus.types import View
 from nodes.byzantine.attacker import Attacker
 from nodes.byzantine.base import Behaviour, sent
+from nodes.byzantine.sampling import SELDOM_TO_ALWAYS, Sampling
 
 MAX_REMEMBERED = 512
 """Maximum number of messages kept for replay; a new one then replaces a random one."""
@@ -21,6 +22,10 @@ class StaleReplay(Behaviour):
     relabels them with the current epoch or view; only the attacker's own can then be re-signed.
     """
 
+    NAME = "stale-replay"
+    DEED = "sent old messages again"
+    OPTIONS = ("chance", "changes")
+    SAMPLING = Sampling(varies=("changes",), chances_ppm=SELDOM_TO_ALWAYS)
     STOPPED_BY = (2, 30)
     CHANGES = ("epoch", "view")
 

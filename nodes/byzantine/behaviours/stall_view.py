@@ -11,6 +11,7 @@ from consensus.external import NOTE, Packet
 from consensus.messages import Message, Reply, Request
 from nodes.byzantine.attacker import Attacker
 from nodes.byzantine.base import SENDING, Behaviour
+from nodes.byzantine.sampling import Drawn, Sampling
 
 
 class StallView(Behaviour):
@@ -21,6 +22,11 @@ class StallView(Behaviour):
     at each message of a type that it has never sent as a follower.
     """
 
+    NAME = "stall-view"
+    DEED = "stalled decisions on purpose"
+    OPTIONS = ("types", "chance", "delay")
+    SAMPLING = Sampling(Drawn.NEVER)  # the strategy stale draws it
+    READS_MESSAGES = False
     STOPPED_BY = (18,)
     AS_PRIMARY = True
     IDLE = "it led, but stopped at none of its messages"

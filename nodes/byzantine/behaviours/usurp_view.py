@@ -9,6 +9,7 @@ from consensus.messages import Message, NewView, ViewChange
 from consensus.types import NodeId, View
 from nodes.byzantine.attacker import Attacker
 from nodes.byzantine.base import Behaviour, sent
+from nodes.byzantine.sampling import Drawn, Sampling
 
 TURNS: Final = (1, 2, 1000)
 """Possible distances of the distant view, counted in the attacker's turns as primary."""
@@ -19,6 +20,10 @@ class UsurpView(Behaviour):
     the requested view, which another validator leads, and one for a distant view that the attacker
     leads."""
 
+    NAME = "usurp-view"
+    DEED = "tried to become the leader out of turn"
+    OPTIONS = ("receivers",)
+    SAMPLING = Sampling(Drawn.IN_ADDITION)
     STOPPED_BY = (15,)
     NEEDS = (ViewChange, NewView)
 

@@ -5,12 +5,18 @@ from __future__ import annotations
 from consensus.messages import Message
 from consensus.types import NodeId
 from nodes.byzantine.base import Rewriter
+from nodes.byzantine.sampling import Sampling
 
 
 class Withhold(Rewriter):
     """Drops messages of ``options.types`` (default: votes) for ``options.receivers`` (default:
     all). If the protocol hides its message types, every message counts as a vote."""
 
+    NAME = "withhold"
+    DEED = "withheld messages from some validators"
+    OPTIONS = ("receivers", "types")
+    SAMPLING = Sampling(varies=("receivers", "types"))
+    READS_MESSAGES = False
     STOPPED_BY = (1, 17)
     STEADY = True
     IDLE = "it had no such message to send"

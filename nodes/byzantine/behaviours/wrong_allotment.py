@@ -8,6 +8,7 @@ import msgspec
 
 from consensus.messages import Batch, Request, signed
 from nodes.byzantine.forging.own_proposals import OwnProposals
+from nodes.byzantine.sampling import Drawn, Sampling
 from nodes.ledger.transactions import AuctionAllot, decode
 
 OFF: Final = 1
@@ -23,6 +24,9 @@ class WrongAllotment(OwnProposals):
     is, and that the allotment doesn't follow from the close: E_SIG, E_ALLOT_MISMATCH.
     """
 
+    NAME = "wrong-allotment"
+    DEED = "forged the allotment of an auction"
+    SAMPLING = Sampling(Drawn.NEVER)  # most runs have no auction
     STOPPED_BY = (3,)
     AS_PRIMARY = True
     STEADY = True

@@ -15,6 +15,7 @@ from consensus.messages import (
 from consensus.types import NodeId
 from nodes.byzantine.base import Rewriter
 from nodes.byzantine.behaviours.equivocate import another
+from nodes.byzantine.sampling import Drawn, Sampling
 
 
 class WrongDigest(Rewriter):
@@ -25,6 +26,10 @@ class WrongDigest(Rewriter):
     the batch with the digest and drop the message (rule 3).
     """
 
+    NAME = "wrong-digest"
+    DEED = "swapped the contents of proposals"
+    OPTIONS = ("groups",)
+    SAMPLING = Sampling(Drawn.SOMETIMES)
     STOPPED_BY = (3,)
     ATTACKS_WITH = (Proposal, BatchReply, CertifiedBatch)
     NO_ATTACK = "it swapped no batch"

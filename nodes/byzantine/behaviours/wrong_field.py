@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from consensus.declaration import Declaration
 from consensus.effects import Broadcast, Effect
 from consensus.messages import Message
 from nodes.byzantine.attacker import Attacker
 from nodes.byzantine.base import SENDING, Behaviour, receivers
-from nodes.byzantine.forging.one_change import changed, changes_of
+from nodes.byzantine.forging.one_change import changed, changes_in, changes_of
+from nodes.byzantine.sampling import Drawn, Sampling
 
 
 class WrongField(Behaviour):
@@ -17,7 +19,15 @@ class WrongField(Behaviour):
     follows, so the validator takes part as usual.
     """
 
+    NAME = "wrong-field"
+    DEED = "sent altered copies of messages"
+    OPTIONS = ("receivers", "chance", "changes")
+    SAMPLING = Sampling(Drawn.IN_ADDITION)
     STOPPED_BY = (2, 3, 5, 10, 13, 15, 17, 22, 29, 32)
+
+    @classmethod
+    def valid_changes(cls, protocol: Declaration, asked: tuple[str, ...]) -> tuple[str, ...]:
+        return changes_in(protocol)
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)

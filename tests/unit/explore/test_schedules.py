@@ -12,7 +12,6 @@ import chainsim
 from chainsim.explore.generate.budget import CantDraw
 from chainsim.explore.generate.model import (
     BYZANTINE,
-    SECONDARY,
     FaultModel,
     cast_of,
     hostile_in,
@@ -25,6 +24,7 @@ from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.strategies import STRATEGIES, run_seed
 from consensus.protocol import DEFAULT, declaration_of
+from nodes.byzantine.sampling import Drawn
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Mangle, Priorities
 from tests.cases import sized
@@ -32,6 +32,10 @@ from tests.unit.explore.support import quick_base, shipped_base
 
 SEEDS = range(60)
 SCHEDULES = ("twins", "byzzfuzz", "pct")
+
+
+def is_additional(fault) -> bool:
+    return fault.traits.SAMPLING.drawn is Drawn.IN_ADDITION
 
 
 def test_no_source_file_but_the_registry_compares_the_name_of_a_strategy() -> None:
@@ -110,12 +114,12 @@ def test_byzzfuzz_generates_few_faults_and_confines_each_to_one_round() -> None:
         byzantine = [fault for fault in scenario.faults if isinstance(fault, ByzantineFault)]
         cuts = [fault for fault in scenario.faults if isinstance(fault, Mangle)]
         assert len(byzantine) + len(cuts) == len(scenario.faults) > 0
-        assert len([fault for fault in byzantine if fault.behaviour not in SECONDARY]) <= PROCESS
+        assert len([fault for fault in byzantine if not is_additional(fault)]) <= PROCESS
         assert len(cuts) <= 2 * NETWORK
         assert len(hostile_in(scenario)) <= 1
         assert all(cut.view is not None and isinstance(cut.type, str) for cut in cuts)
         for fault in byzantine:
-            if fault.behaviour in SECONDARY:
+            if is_additional(fault):
                 continue
             (kind,) = fault.types
             assert fault.field in known[kind]

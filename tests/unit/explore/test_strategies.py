@@ -8,9 +8,7 @@ import pytest
 from chainsim.explore.generate.faults.drawing import DRAWERS, NO_DRAWER, drawn_kinds
 from chainsim.explore.generate.faults.rare_faults import RARE
 from chainsim.explore.generate.model import (
-    BY_ROUND,
     BYZANTINE,
-    UNDRAWN,
     FaultModel,
     cast_of,
     hostile_in,
@@ -20,7 +18,7 @@ from chainsim.explore.generate.model import (
 from chainsim.explore.generate.strategies import timed
 from chainsim.explore.sweep.strategies import STRATEGIES, WITH_NETWORK
 from consensus.types import max_faulty, quorum_size
-from nodes.byzantine import BEHAVIOURS, COALITION, IN_COMPANY
+from nodes.byzantine import BEHAVIOURS
 from scenarios.faults import FAULTS
 from scenarios.faults.byzantine import ALTER
 from scenarios.loader import load, load_text, resolved_toml
@@ -74,10 +72,9 @@ def test_the_random_strategy_reaches_every_fault_kind_behaviour_and_size() -> No
         scenario = shipped_draw("random", seed)
         seen |= {getattr(fault, "behaviour", fault.kind) for fault in scenario.faults}
         sizes.add(len(scenario.validators))
-    alone = set(IN_COMPANY) - {COALITION, "false-proofs"}
     assert sizes == {4, 5, 6, 7, 10}
-    drawn = {*DRAWERS, *RARE, *BEHAVIOURS, "twins"}
-    assert seen == drawn - {*alone, *BY_ROUND, *UNDRAWN, ALTER}
+    drawn = {*DRAWERS, *RARE, *BEHAVIOURS}
+    assert seen == drawn - {"accomplice", "mutate-round", "stall-view", "wrong-allotment", ALTER}
 
 
 def test_every_fault_kind_has_one_generator_or_a_stated_reason_for_having_none() -> None:

@@ -15,7 +15,6 @@ from chainsim.results.history import History
 from chainsim.runs.build import build
 from chainsim.trace.recorder import Recorder
 from consensus.types import Committee, Member
-from scenarios.faults.byzantine import ALTER, ON_OPAQUE
 from scenarios.schema import declared
 from tests.simulation import elections as raft
 from tests.unit.dashboard.support import live, screen
@@ -79,7 +78,8 @@ def test_dashboard_offers_only_behaviours_that_work_on_opaque_messages() -> None
     assert "b Byzantine" in screen(app, 130, 38)
     app.press("b")
     frame = screen(app, 200, 60)
-    assert all(f"{name}: " in frame for name in ON_OPAQUE if name != ALTER)
+    offered = ("silent", "withhold", "delay-proposals", "false-reply", "twins", "stall-view")
+    assert all(f"{name}: " in frame for name in offered)
     assert "equivocate" not in frame
 
 

@@ -13,7 +13,6 @@ from consensus.messages import Commit
 from consensus.types import Committee, Member
 from nodes.byzantine import (
     BEHAVIOURS,
-    COALITION,
     Accessory,
     Attacker,
     Behaviour,
@@ -129,7 +128,7 @@ liveness = "ignore"
 AGAINST_PBFT = {name: kind for name, kind in BEHAVIOURS.items() if Packet not in kind.NEEDS}
 
 
-@pytest.mark.parametrize("behaviour", AGAINST_PBFT)
+@pytest.mark.parametrize("behaviour", [name for name in AGAINST_PBFT if name != "twins"])
 def test_only_colluding_attackers_hold_other_members_keys(behaviour: str) -> None:
     scenario = load_text(BASE.format(n=4) + BYZANTINE.format(behaviour=behaviour))
     simulation = build(scenario)
@@ -147,7 +146,7 @@ def test_only_colluding_attackers_hold_other_members_keys(behaviour: str) -> Non
         assert public(given.keys()) == public((simulation.keys.validator(id_),))
         held = {accessory.id: public(accessory.keys()) for accessory in given.accessories}
         theirs = public((simulation.keys.validator(other),))
-        assert held == ({other: theirs} if behaviour == COALITION else {})
+        assert held == ({other: theirs} if behaviour == "collude" else {})
 
 
 def public(keys: tuple[Signer, ...]) -> list[bytes]:
@@ -207,8 +206,8 @@ def test_rule_27_byzantine_validator_still_signs_valid_messages_after_key_rotati
     assert max(epochs) >= 1
 
 
-@pytest.mark.parametrize("kind", [*AGAINST_PBFT.values(), Twins])
-def test_every_behaviour_lists_the_rules_that_stop_it(kind: type[Behaviour | Twins]) -> None:
+@pytest.mark.parametrize("kind", AGAINST_PBFT.values())
+def test_every_behaviour_lists_the_rules_that_stop_it(kind: type[Behaviour]) -> None:
     assert kind.STOPPED_BY
     assert set(kind.STOPPED_BY) <= set(range(1, 35))
     assert list(kind.STOPPED_BY) == sorted(kind.STOPPED_BY)

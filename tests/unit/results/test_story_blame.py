@@ -5,7 +5,6 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.results.story.facts import story_of
-from chainsim.results.story.faults import DEEDS
 from chainsim.results.story.wording import sentences_of
 from chainsim.results.verdict import full_verdict
 from chainsim.runs.baseline import BESIDE
@@ -181,7 +180,7 @@ def test_a_new_validator_joins_when_the_change_takes_effect_and_not_when_it_is_p
 
 
 def test_every_byzantine_behaviour_has_a_phrase():
-    assert set(DEEDS) == {*BEHAVIOURS, "twins"}
+    assert all(kind.DEED for kind in BEHAVIOURS.values())
 
 
 def test_a_payment_that_fails_anyway_is_not_explained_by_the_outage():

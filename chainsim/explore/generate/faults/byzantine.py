@@ -10,13 +10,10 @@ import msgspec
 from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.faults.drawing import drawn_kinds, message_types
 from chainsim.explore.generate.model import (
-    BYZANTINE,
-    LATER,
-    RARE,
-    UNCOMMON,
     FaultModel,
     behaviours_of,
     cast_of,
+    drawn_as,
     possible,
 )
 from consensus.messages import FetchProof, Request
@@ -29,24 +26,20 @@ from consensus.messages.proofs import (
     ReceiptProof,
 )
 from consensus.protocol import declaration_of
-from nodes.byzantine import BEHAVIOURS, COALITION
+from nodes.byzantine import BEHAVIOURS, traits_of
+from nodes.byzantine.behaviours.silent import Silent
 from nodes.byzantine.forging.one_change import changes_in
-from scenarios.faults import FAULTS, Fault
+from nodes.byzantine.sampling import Drawn
+from scenarios.faults import Fault
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Mangle
 from scenarios.rng import PPM, Stream
 from scenarios.schema import Scenario
 
-WEIGHTS: Final = {"equivocate": 2, "bogus-new-view": 2, "random-mutation": 2}
-"""Relative frequencies of behaviours (default 1)."""
-
-DELAYING: Final = ("delay-proposals", "bad-block-time")
-"""The behaviours that use the option ``delay``."""
-
 RARE_CHANCE: Final = 50_000
-"""The chance (ppm) that one of ``RARE`` replaces the drawn behaviour."""
-LATER_CHANCE: Final = 200_000
-"""Probability (ppm) that one of ``LATER`` replaces the drawn behaviour."""
+"""Probability (ppm) that a behaviour that is drawn ``RARELY`` replaces the main one."""
+SOMETIMES_CHANCE: Final = 200_000
+"""Probability (ppm) that a behaviour that is drawn ``SOMETIMES`` replaces the main one."""
 COALITIONS: Final = 100_000
 """The chance (ppm) that the Byzantine validators form a coalition."""
 
@@ -90,80 +83,77 @@ def draw_hostile(draw: Draw) -> list[Fault]:
     if draw.budget < 1 or not draw.stream.chance(draw.model.byzantine):
         return []
     byzantine = [_byzantine(draw) for _ in range(draw.stream.between(1, draw.budget))]
-    named = any(name in LATER for name in behaviours_of(draw.model))  # else others were asked for
-    if named and len(byzantine) > 1 and draw.later is not None and draw.later.chance(COALITIONS):
+    joint = _coalition_behaviours(draw)
+    if joint and len(byzantine) > 1 and draw.later is not None and draw.later.chance(COALITIONS):
         members = draw.ordered([id_ for fault in byzantine for id_ in fault.selectors()])
-        return [FAULTS[BYZANTINE](nodes=members, behaviour=COALITION)]  # type: ignore[call-arg]
+        return [ByzantineFault(nodes=members, behaviour=draw.later.pick(joint))]
     return byzantine
 
 
+def _coalition_behaviours(draw: Draw) -> tuple[str, ...]:
+    """The behaviours that all Byzantine validators may have together, with shared keys."""
+    allowed = behaviours_of(draw.model)
+    if drawn_as(Drawn.SOMETIMES, allowed):  # otherwise the user has asked for particular others
+        allowed += drawn_as(Drawn.IN_COALITION, BEHAVIOURS)
+    return tuple(name for name in allowed if traits_of(name).SHARES_KEYS)
+
+
 def _byzantine(draw: Draw) -> Fault:
-    stream = draw.stream
-    known = possible(behaviours_of(draw.model), draw.cast.protocol) or ("silent",)
-    rare = [name for name in known if name in RARE]
-    later = [name for name in known if name in LATER]
-    common = [name for name in known if name not in UNCOMMON]
-    common = common or [*rare, *later] or list(known)
-    weighted = [name for name in common for _ in range(WEIGHTS.get(name, 1))]
-    behaviour = stream.pick(weighted)
+    known = possible(behaviours_of(draw.model), draw.cast.protocol) or (Silent.NAME,)
+    rare = drawn_as(Drawn.RARELY, known)
+    occasional = drawn_as(Drawn.SOMETIMES, known)
+    main = drawn_as(Drawn.USUALLY, known) or (*rare, *occasional) or known
+    weighted = [name for name in main for _ in range(traits_of(name).SAMPLING.weight)]
+    behaviour = draw.stream.pick(weighted)
     id_ = draw.make_byzantine(_leading(draw, behaviour))["node"]
-    fields = _options(draw, behaviour, id_)
+    # An occasional behaviour gets random options only from its own stream, below.
+    options = {} if behaviour in occasional else _options(draw, draw.stream, behaviour, id_)
     if rare and draw.rare.chance(RARE_CHANCE):
-        fields = {"node": id_, "behaviour": draw.rare.pick(rare)}
-    if later and draw.later is not None and draw.later.chance(LATER_CHANCE):
-        fields = {"node": id_, **_later(draw, draw.later, later)}
-    return FAULTS[BYZANTINE](**fields)
+        behaviour = draw.rare.pick(rare)
+        options = _options(draw, draw.rare, behaviour, id_)
+    if occasional and draw.later is not None and draw.later.chance(SOMETIMES_CHANCE):
+        behaviour = draw.later.pick(occasional)
+        options = _options(draw, draw.later, behaviour, id_)
+    return ByzantineFault(node=id_, behaviour=behaviour, **options)
 
 
 def draw_behaviour(draw: Draw, behaviour: str, id_: str) -> Fault:
     """Build a fault that gives validator ``id_`` a Byzantine behaviour with random options."""
-    fields = _options(draw, behaviour, id_) | _later(draw, draw.stream, [behaviour])
-    return FAULTS[BYZANTINE](**fields)
+    options = _options(draw, draw.stream, behaviour, id_)
+    return ByzantineFault(node=id_, behaviour=behaviour, **options)
 
 
-def _options(draw: Draw, behaviour: str, id_: str) -> dict[str, Any]:
-    """Return the fields of a Byzantine fault, with random options for the common behaviours."""
-    stream = draw.stream
-    fields: dict[str, Any] = {"node": id_, "behaviour": behaviour}
+def _options(draw: Draw, stream: Stream, behaviour: str, id_: str) -> dict[str, Any]:
+    """Draw the options that the behaviour's ``SAMPLING`` names, except ``changes``."""
+    sampling = traits_of(behaviour).SAMPLING
+    options: dict[str, Any] = {}
     others = [other for other in draw.cast.ids if other != id_]
-    if behaviour in ("equivocate", "twins") and stream.chance(700_000):
-        fields["groups"] = _groups(draw, others, both=behaviour == "equivocate")
-    if behaviour == "withhold" and stream.chance(700_000):
-        fields["receivers"] = draw.ordered(stream.sample(others, 1 + stream.below(len(others))))
-    has_types = not draw.cast.protocol.opaque
-    if behaviour in ("withhold", "silent") and has_types and stream.chance(600_000):
-        fields["types"] = tuple(
-            sorted(stream.sample(message_types(draw.cast.protocol), 1 + stream.below(3)))
-        )
-    if behaviour in ("stale-replay", "random-mutation", "bogus-view-change"):
-        fields["chance"] = stream.pick((20_000, 100_000, 400_000, PPM))
-    if behaviour == "bogus-state":  # a transfer has few pieces
-        fields["chance"] = PPM
-    return fields
-
-
-def _later(draw: Draw, stream: Stream, names: list[str]) -> dict[str, Any]:
-    """Pick one of the Byzantine behaviours ``names``; return fault fields with random options."""
-    fields: dict[str, Any] = {"behaviour": stream.pick(names)}
-    if fields["behaviour"] == "delay-proposals":  # to just under the time-out, and beyond it
-        fields["delay"] = draw.cast.timeout_us * stream.pick((2, 3, 5)) // 4
-    if fields["behaviour"] == "bad-block-time":
-        fields["chance"] = stream.pick((0, PPM // 2, PPM))
-        fields["delay"] = draw.cast.timeout_us * stream.pick((1, 16, 64)) // 4
-    return fields
+    if "groups" in sampling.varies and stream.chance(700_000):
+        options["groups"] = _groups(draw, stream, others, both=sampling.groups_overlap)
+    if "receivers" in sampling.varies and stream.chance(700_000):
+        options["receivers"] = draw.ordered(stream.sample(others, 1 + stream.below(len(others))))
+    if "types" in sampling.varies and not draw.cast.protocol.opaque and stream.chance(600_000):
+        types = stream.sample(message_types(draw.cast.protocol), 1 + stream.below(3))
+        options["types"] = tuple(sorted(types))
+    if sampling.chances_ppm:
+        options["chance"] = stream.pick(sampling.chances_ppm)
+    if sampling.delay_quarters:
+        options["delay"] = draw.cast.timeout_us * stream.pick(sampling.delay_quarters) // 4
+    return options
 
 
 def _leading(draw: Draw, behaviour: str) -> tuple[str, ...]:
     """Return candidates for a Byzantine validator: half of the time the first primaries, since most
-    attacks need that role. View 0 has no NEW-VIEW to forge."""
+    attacks need that role."""
     if not draw.stream.chance(500_000):
         return draw.cast.ids
-    return draw.cast.ids[behaviour == "bogus-new-view" : draw.cast.f + 2]
+    return draw.cast.ids[traits_of(behaviour).SAMPLING.first_view : draw.cast.f + 2]
 
 
-def _groups(draw: Draw, others: list[str], *, both: bool) -> tuple[tuple[str, ...], ...]:
+def _groups(
+    draw: Draw, stream: Stream, others: list[str], *, both: bool
+) -> tuple[tuple[str, ...], ...]:
     """Split a validator's peers into two groups, which may overlap if ``both`` is set."""
-    stream = draw.stream
     stream.shuffle(others)
     cut = 1 + stream.below(len(others) - 1)
     shared = cut - stream.below(cut) if both and stream.chance(400_000) else 0
@@ -228,9 +218,9 @@ def _replayed_proofs(
 
 def _with_one_change(fault: ByzantineFault, stream: Stream) -> ByzantineFault:
     """With even odds, limit an equivocation or replay fault to one way of altering messages."""
-    if fault.behaviour not in ("equivocate", "stale-replay") or not stream.chance(SINGLE_CHANGE):
+    if "changes" not in fault.traits.SAMPLING.varies or not stream.chance(SINGLE_CHANGE):
         return fault
-    change = stream.pick(BEHAVIOURS[fault.behaviour].CHANGES)
+    change = stream.pick(fault.traits.CHANGES)
     return msgspec.structs.replace(fault, changes=(change,))
 
 

@@ -49,7 +49,7 @@ class Draw:
         self.rare: Final = rare or stream
         """A stream for rare choices, so that they don't change other draws."""
         self.later: Final = later
-        """The stream for coalitions and ``LATER`` behaviours; None disables them."""
+        """The stream for coalitions and occasional behaviours; None disables them."""
         self.cast: Final = cast
         self.model: Final = model
         self.budget = max_byzantine(len(cast.ids), cast.protocol.fault_bound) - len(cast.hostile)

@@ -15,7 +15,7 @@ from msgspec.structs import fields, replace
 from chainsim.explore.generate.budget import CantDraw
 from chainsim.explore.generate.declared import admitted
 from chainsim.explore.generate.environment import with_faults
-from chainsim.explore.generate.faults.byzantine import DELAYING, draw_behaviour
+from chainsim.explore.generate.faults.byzantine import draw_behaviour
 from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.faults.drawing import draw_faults, drawn_kinds
 from chainsim.explore.generate.faults.fault_changes import changed_fault
@@ -198,9 +198,10 @@ def _rounded(value: int) -> int:
 
 def _quantities(fault: Fault) -> Iterator[tuple[str, str, int | None]]:
     """Name, unit and value of each time, probability or factor that the fault uses."""
+    has_delay = isinstance(fault, ByzantineFault) and "delay" in fault.traits.OPTIONS
     for field in fields(fault):
         value = getattr(fault, field.name)
-        if value != field.default or (field.name == "delay" and method_of(fault) in DELAYING):
+        if value != field.default or (field.name == "delay" and has_delay):
             for type_ in (field.type, *get_args(field.type)):
                 for meta in getattr(type_, "__metadata__", ()):
                     if unit := (meta.extra or {}).get("unit"):

@@ -30,8 +30,15 @@ from chainsim.explore.generate.faults.rare_faults import (
 from chainsim.explore.generate.faults.reconfiguration import with_joiner, with_licences
 from chainsim.explore.generate.faults.recovery import draw_recovery
 from chainsim.explore.generate.limits import slows_transfers
-from chainsim.explore.generate.model import BYZANTINE, UNCOMMON, FaultModel, behaviours_of, cast_of
+from chainsim.explore.generate.model import (
+    BYZANTINE,
+    FaultModel,
+    behaviours_of,
+    cast_of,
+    drawn_as,
+)
 from chainsim.explore.generate.options import with_drawn_rules
+from nodes.byzantine.sampling import Drawn
 from scenarios.faults import Fault
 from scenarios.rng import PPM, Stream
 from scenarios.schema import Scenario
@@ -67,8 +74,8 @@ def narrowed(model: FaultModel, stream: Stream) -> FaultModel:
     if BYZANTINE not in kinds and BYZANTINE in drawn_kinds(model) and stream.chance(PPM // 2):
         kinds = (*kinds, BYZANTINE)
     known = behaviours_of(model)
-    common = tuple(name for name in known if name not in UNCOMMON)
-    rest = tuple(name for name in known if name in UNCOMMON)
+    common = drawn_as(Drawn.USUALLY, known)
+    rest = tuple(name for name in known if name not in common)
     behaviours = (*(_random_subset(common, stream) if common else ()), *rest)
     kinds = (*kinds, *rare_kinds(model))
     return msgspec.structs.replace(model, kinds=kinds, behaviours=behaviours)

@@ -1,0 +1,19 @@
+"""Two copies of one validator with the same key, each connected to a part of the others."""
+
+from __future__ import annotations
+
+from nodes.byzantine.base import Behaviour
+from nodes.byzantine.sampling import Sampling
+
+
+class RunTwins(Behaviour):
+    """Alters no message. The wrapper ``Twins`` runs both copies, and routes their messages."""
+
+    NAME = "twins"
+    DEED = "ran as two copies with the same key"
+    OPTIONS = ("groups",)
+    SAMPLING = Sampling(varies=("groups",))
+    READS_MESSAGES = False
+    HAS_TWIN = True
+    STOPPED_BY = (1, 24)
+    IDLE = "its second copy sent nothing"
