@@ -14,7 +14,7 @@ from chainsim.api.varying import csv_lines, rank_cells
 from chainsim.exit_codes import ExitCode, decisive
 from chainsim.explore.sweep.report import SweepReport, caveats, headline
 from chainsim.export.sqlite import NO_LEDGER
-from chainsim.planning.medians import by_point, median_figure
+from chainsim.planning.medians import by_point, median_figure, seeds_down
 from chainsim.planning.money import PHRASES
 from chainsim.planning.variation import Point, Row
 from chainsim.results import run_folder
@@ -301,7 +301,8 @@ def _medians(runs: Sequence[Row]) -> dict[str, object]:
     """The median of each figure over ``runs``; ``rising`` lists those that are lower bounds."""
     found = {name: median_figure(name, runs) for name, it in METRICS.items() if it.label}
     rising = " ".join(sorted(name for name, it in found.items() if it and it.at_least))
-    return {_with_unit(name): it and it.value for name, it in found.items()} | {"rising": rising}
+    medians = {_with_unit(name): it and it.value for name, it in found.items()}
+    return {**medians, "rising": rising, "seeds_with_outage": seeds_down(runs)}
 
 
 def _with_unit(column: str) -> str:

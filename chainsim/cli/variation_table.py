@@ -14,7 +14,7 @@ from rich.table import Table
 from rich.text import Text
 
 from chainsim.planning.capacity import Trial
-from chainsim.planning.medians import by_point, median, median_figure
+from chainsim.planning.medians import by_point, median, median_figure, seeds_down
 from chainsim.planning.money import Harm
 from chainsim.planning.setting_labels import headings, labels
 from chainsim.planning.variation import Row
@@ -60,7 +60,7 @@ BRIEF: Final = (
     *("verdict", "result", *MONEY),
     *(METRICS[name].heading for name in (OVERNIGHT, DELAY, HELD_UP)),
     *(METRICS[name].heading for name in URGENT_FIGURES),
-    *("p99", "p50", "final", "load", "down", "wait", "views", "MB"),
+    *("outage in", "p99", "p50", "final", "load", "down", "wait", "views", "MB"),
 )
 """The columns of the brief table; the last ones are left out first if it is too wide."""
 RESULTS: Final = {"": "passes", "limit": "misses", "backlog": "grows"}
@@ -110,6 +110,8 @@ def _columns(
         debts = (_highest(OVERNIGHT, runs, asset) for runs in groups)
         figures.append((METRICS[OVERNIGHT].heading, *debts))
     figures += [*_hold_ups(groups), *_delays(groups), *_urgent(groups)]
+    if len(rows) > len(points) and seeds_down(rows):
+        figures.append(("outage in", *(f"{seeds_down(runs)} of {len(runs)}" for runs in groups)))
     for name, metric in METRICS.items():
         if metric.column:
             figures.append((metric.column, *(str(median_figure(name, it) or "-") for it in groups)))

@@ -293,7 +293,7 @@ def _show(rows: Sequence[Row], answer: Capacity | None) -> None:
     if len(rows) > len(points):
         seeds = "the seeds that tried a value" if answer else f"{len(rows) // len(points)} seeds"
         is_even = any(len(runs) % 2 == 0 for runs in points.values())
-        which = ": the lower of the two middle values" if is_even else ""
+        which = ": the better of the two middle values" if is_even else ""
         console.print(f"medians of {seeds}{which}", style="dim")
         if any(harm in MONEY for row in rows for harm in row.money.harms):
             console.print("amounts of money are those of the worst seed", style="dim")

@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from chainsim.planning.variation import Point, Row
 from chainsim.results.figures import percentile
 from chainsim.results.measured import Measured
+from scenarios.metrics import METRICS
 
 
 def by_point(rows: Iterable[Row]) -> dict[Point, list[Row]]:
@@ -17,10 +18,10 @@ def by_point(rows: Iterable[Row]) -> dict[Point, list[Row]]:
     return groups
 
 
-def median(values: Iterable[int | None]) -> int | None:
+def median(values: Iterable[int | None], *, upper: bool = False) -> int | None:
     """The median of the known values; None if there are none. Like p50 within a run, it is a value
-    that occurred: the lower of the two middle ones if their number is even."""
-    known = sorted(value for value in values if value is not None)
+    that occurred: the lower of the two middle ones if their number is even, or the ``upper``."""
+    known = sorted((value for value in values if value is not None), reverse=upper)
     return percentile(known, 50) if known else None
 
 
@@ -28,8 +29,15 @@ def median_figure(name: str, runs: Iterable[Row], asset: str = "") -> Measured |
     """The median of a figure over the runs that have it. It is marked as a lower bound if it
     depends on a run whose figure is only a lower bound."""
     known = [figure for run in runs if (figure := run.figure(name, asset))]
-    value = median(it.value for it in known)
+    # Every figure takes the better middle value, or else uptime and downtime would disagree.
+    upper = METRICS[name].lower_is_worse
+    value = median((it.value for it in known), upper=upper)
     if value is None:
         return None
-    risen = median(value + 1 if it.at_least else it.value for it in known)
+    risen = median((value + 1 if it.at_least else it.value for it in known), upper=upper)
     return known[0]._replace(value=value, at_least=risen != value, at_most=None)
+
+
+def seeds_down(runs: Iterable[Row]) -> int:
+    """The number of runs with an outage. A median hides an outage that few seeds have."""
+    return sum(bool(run.metrics.get("time_down")) for run in runs)

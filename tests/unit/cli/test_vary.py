@@ -352,3 +352,13 @@ def test_table_chart_and_api_give_the_same_median(
     (medians,) = Variation(rows, {"network.loss=0": 0}).medians.rows()
     assert (medians["network.loss"], medians["finality_p50_us"]) == (0, median_ms * 1000)
     assert medians["rising"] == name * is_bound
+
+
+def test_up_and_down_agree_and_the_seeds_with_an_outage_are_counted(one_run: Row) -> None:
+    outage = {"uptime_ppm": 600_000, "time_down": 4_000_000}
+    rows = [one_run, replace(one_run, metrics=one_run.metrics | outage)]
+    (table,) = tables(rows, 400)
+    cells = {column.header: str(*column.cells) for column in table.columns}
+    assert (cells["up"], cells["down"], cells["outage in"]) == ("100.00 %", "0 s", "1 of 2")
+    (medians,) = Variation(rows, {"network.loss=0": 0}).medians.rows()
+    assert (medians["uptime_ppm"], medians["seeds_with_outage"]) == (1_000_000, 1)
