@@ -110,7 +110,6 @@ def _money(summary: RunSummary) -> Iterator[str]:
     if "safety" not in outcome_of(summary).violated:  # or else the story says it
         yield holdings(summary, is_cut_short=summary.is_cut_short)
     yield still_due(summary.money.details)
-    yield "; ".join(first_few(map(str, summary.settlement.extended_offers or ())))
     late = summary.measured.get("late_coupon_days")
     if late and late.value and not summary.money.totals:  # an older summary
         yield f"interest came late, by {plural(late.value, 'business day')} in all"

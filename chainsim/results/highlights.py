@@ -68,7 +68,7 @@ def highlights_of(result: RunResult) -> Highlights:
         moved=_moved(table),
         nettings=sum(int(dict(receipt.data)["payments"]) > 1 for receipt in nettings),
         attacks=attacks,
-        culprits=tuple(dict.fromkeys(culprit for culprit, _ in result.measures.evidence)),
+        culprits=result.culprits,
         reconfigurations=tuple(_reconfigurations(history)),
         repairs={event: tuple(nodes) for event, nodes in history.repairs.items()},
         tolerated=history.committee.max_byzantine,
@@ -76,6 +76,7 @@ def highlights_of(result: RunResult) -> Highlights:
         moves=tuple(moves) or UNSET,
         divergences=tuple(_divergences(history, requests)) or UNSET,
         attack_waits=_attack_waits(result) or UNSET,
+        unserved=result.unserved or UNSET,
     )
 
 

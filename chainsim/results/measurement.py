@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Final, NamedTuple
 
-from msgspec.structs import replace
+from msgspec.structs import asdict, replace
 
 from chainsim.checks import CheckContext, CheckResult, CheckSuite
 from chainsim.checks.context import RunEnd
@@ -27,6 +27,7 @@ from chainsim.results.money.curve import curves
 from chainsim.results.money.held_up import DayValues, hold_ups
 from chainsim.results.money.impact import impacts
 from chainsim.results.money.summary.value_date import value_date
+from chainsim.results.money.summary.values import Valued
 from chainsim.results.money.table import SettlementLog, SettlementTable
 from chainsim.results.money.total_harm import total_harm
 from chainsim.results.money.turns import turns_of
@@ -271,21 +272,29 @@ class Measurement:
         """The table of settlements with its total harm and, if known, with what the faults cost."""
         audit = self._suite.audit
         assert audit is not None
-        valuation = Valuation(self._scenario, audit.books.genesis)
-        table = replace(tables.settlements, total_harm=total_harm(tables.settlements, valuation))
+        genesis, table = audit.books.genesis, tables.settlements
+        figures = self._value(tables, baseline, Valuation(self._scenario, genesis))
+        if (currency := table.sole_currency) and currency != genesis.currency:
+            # Converting the figures back would not undo their rounding.
+            valuation = Valuation(self._scenario, genesis, currency)
+            table = replace(table, unconverted=self._value(tables, baseline, valuation))
+        return replace(table, **asdict(figures))
+
+    def _value(self, tables: Tables, baseline: Reference | None, valuation: Valuation) -> Valued:
+        table, scenario = tables.settlements, self._scenario
         if baseline is None:
-            return table
+            return Valued(total_harm=total_harm(table, valuation))
         undisturbed = baseline.tables.settlements
         turns = turns_of(tables.requests, self._world.settings.patience_us, table.tolerance_us)
         days = DayValues(undisturbed, valuation)
-        table = replace(
-            table,
-            impacts=impacts(table, tables.requests, self._scenario, valuation),
-            baseline_harm=undisturbed.total_harm,
-            hold_ups=hold_ups(table, days, valuation, turns, self._scenario.calendar),
+        table = replace(table, hold_ups=hold_ups(table, days, valuation, turns, scenario.calendar))
+        return Valued(
+            total_harm=total_harm(table, valuation),
+            baseline_harm=total_harm(undisturbed, valuation),
+            impacts=impacts(table, tables.requests, scenario, valuation),
+            hold_ups=table.hold_ups,
+            curves=tuple(curves(table, undisturbed, valuation, clock_of(scenario))),
         )
-        clock = clock_of(self._scenario)
-        return replace(table, curves=tuple(curves(table, undisturbed, valuation, clock)))
 
     def _checks(
         self, end: RunEnd, instead: Sequence[CheckResult], *, is_interrupted: bool

@@ -45,7 +45,7 @@ def outcome_of(run: RunResult | RunSummary) -> Outcome:
     # Even a healthy network carries some transfers past the end of a compressed day.
     timed = money if run.clock.is_real or run.service.hours else run.obligations
     found = {
-        "diverged": bool(run.fork and run.fork.inquiry == "diverged"),
+        "diverged": bool(run.divergences or (run.fork and run.fork.inquiry == "diverged")),
         "unpaid": money.count("unpaid") > 0,
         "failed": money.count("failed", "unsold") > 0,
         "late": timed.count("late") > 0,
@@ -56,6 +56,7 @@ def outcome_of(run: RunResult | RunSummary) -> Outcome:
         "extended": bool(run.money.extension and run.money.extension.used_us),
         "outage": is_long,
         "short-outages": not is_long and run.service.time_us(*OUTAGE_STATES) >= LONG_OUTAGE_US,
+        "unserved": bool(run.unserved),
         "doubt": any(check.doubt for check in checks) or any(it.doubt for it in run.expectations),
         "dropped": run.transactions.dropped > 0,
         "held": run.transactions.held > 0,

@@ -30,7 +30,9 @@ from chainsim.results.summary import (
     Transactions,
     WatcherLine,
 )
+from chainsim.results.summary_parts.highlight_values import Divergence, Unserved
 from chainsim.results.summary_parts.schedule_values import ScheduleRun
+from chainsim.results.transactions.unserved import unserved_parties
 from chainsim.simulation.meter import ResourceUse
 from chainsim.simulation.status import MessageCounts, WorldKind
 from chainsim.text.moments import Clock, clock_of
@@ -114,6 +116,20 @@ class RunResult(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     @property
     def service(self) -> Service:
         return self.measures.tables.service
+
+    @lazy
+    def unserved(self) -> tuple[Unserved, ...]:
+        return unserved_parties(self.measures.tables.requests)
+
+    @property
+    def divergences(self) -> tuple[Divergence, ...]:
+        """The validators that miscalculated, without the counts of transactions."""
+        return tuple(self.measures.history.divergences.lines.values())
+
+    @property
+    def culprits(self) -> tuple[str, ...]:
+        """The validators against which the run recorded signed proof."""
+        return tuple(dict.fromkeys(culprit for culprit, _ in self.measures.evidence))
 
     @property
     def owed(self) -> Sequence[Movement]:

@@ -31,7 +31,7 @@ from chainsim.results.summary_parts.check_values import (
     Shown,
     Subject,
 )
-from chainsim.results.summary_parts.highlight_values import Highlights
+from chainsim.results.summary_parts.highlight_values import Divergence, Highlights, Unserved
 from chainsim.results.summary_parts.node_values import FaultLine, NodeLine, Term, WatcherLine
 from chainsim.results.summary_parts.outcome_values import Outcome
 from chainsim.results.summary_parts.schedule_values import ScheduleRun
@@ -193,6 +193,21 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
         if self.schedule:
             return set(self.schedule.byzantine)
         return {node for fault in self.faults if fault.hostile for node in fault.nodes}
+
+    @property
+    def culprits(self) -> tuple[str, ...]:
+        """The validators against which the run recorded signed proof."""
+        proven = [*(self.highlights or Highlights()).culprits]
+        proven += (line.node for line in self.misbehaviour)
+        return tuple(dict.fromkeys((*proven, *(self.fork.culprits if self.fork else ()))))
+
+    @property
+    def divergences(self) -> tuple[Divergence, ...]:
+        return (self.highlights and self.highlights.divergences) or ()
+
+    @property
+    def unserved(self) -> tuple[Unserved, ...]:
+        return (self.highlights and self.highlights.unserved) or ()
 
     @property
     def is_cut_short(self) -> bool:

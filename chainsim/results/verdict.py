@@ -16,8 +16,10 @@ from chainsim.results.outcome import LONG_OUTAGE_US, idle_faults, outcome_of
 from chainsim.results.run_result import RunResult
 from chainsim.results.service.periods import OUTAGE_STATES, Outage, Service
 from chainsim.results.summary import IGNORED, CheckLine, FaultLine, NodeLine, RunSummary
+from chainsim.results.summary_parts.highlight_values import Unserved
 from chainsim.results.summary_parts.outcome_values import Concern, Failure, Outcome
 from chainsim.simulation.meter import ResourceUse
+from chainsim.text.prose import first_few, listed
 from chainsim.text.quantities import long_duration, plural
 from chainsim.text.scales import spoken
 
@@ -67,8 +69,15 @@ def verdict(summary: RunSummary) -> str:
 
 
 def result_line(summary: RunSummary) -> str:
-    """The closing line below a run's story: only the result, with the counts of checks."""
-    return f"{_result(summary)}: {_counts(summary)}"
+    """The closing line below a run's story: the result, the counts of checks, and any proof."""
+    return "; ".join((f"{_result(summary)}: {_counts(summary)}", *proof(summary)))
+
+
+def proof(run: RunResult | RunSummary) -> Iterator[str]:
+    """Name the proven cheats, unless the account of a fork does. The checks judge only honest
+    validators, so their result says nothing of these."""
+    if run.culprits and not run.fork:
+        yield f"there is signed proof that {listed(first_few(run.culprits))} cheated"
 
 
 def _result(summary: RunSummary) -> str:
@@ -81,7 +90,9 @@ def headline(summary: RunSummary) -> tuple[str, ...]:
     the counts of checks if there is still room. Only a violation or a fork stands before the
     money."""
     result = _result(summary)
-    room = (MAX_LINES - 1) * LINE_WIDTH + LINE_WIDTH // 2 - len(result)
+    proven = tuple(proof(summary))
+    room = (MAX_LINES - 1) * LINE_WIDTH + LINE_WIDTH // 2 - len("; ".join((result, *proven)))
+    room = max(room, LINE_WIDTH // 2)
     before, after = list[str](), list[str]()
     for phrase in _serious(summary):
         leads = {
@@ -92,9 +103,10 @@ def headline(summary: RunSummary) -> tuple[str, ...]:
         long = phrase.long if before or after else shorten(phrase.long, room, placeholder=" ...")
         for words in (long, phrase.short):
             line = ([*before, words], after) if leads else (before, [*after, words])
-            if _fits((*line[0], result, *line[1])):
+            if _fits((*line[0], result, *line[1], *proven)):
                 before, after = line
                 break
+    after += proven
     with_counts = (*before, f"{result}: {_counts(summary)}", *after)
     return with_counts if _fits(with_counts) else (*before, result, *after)
 
@@ -223,7 +235,15 @@ def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:
     service, work = run.service, run.transactions
     for concern in outcome_of(run).concerns:
         if concern == "diverged":
-            yield from _coming_stop(run)
+            yield from coming_stop(run)
+            if not run.fork:  # or else the result says it
+                who = listed(first_few(line.node for line in run.divergences))
+                is_noticed = any(line.noticed_us is not None for line in run.divergences)
+                ending = "" if is_noticed else ", and never noticed"
+                yield Phrase(concern, f"{who} miscalculated a balance", ending)
+        elif concern == "unserved":
+            who = listed(first_few(line.party for line in run.unserved))
+            yield Phrase(concern, f"{who} had no service", f", and {business_wait(run.unserved)}")
         elif concern == "outage":
             worst = service.worst_outage(LONG_OUTAGE_US)
             assert worst is not None
@@ -251,7 +271,16 @@ def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:
             yield Phrase(concern, "not every honest validator decided a new index after the steps")
 
 
-def _coming_stop(run: RunResult | RunSummary) -> Iterator[Phrase]:
+def business_wait(parties: Sequence[Unserved]) -> str:
+    """A clause on the longest wait of some parties that have just been named."""
+    business = "their business" if parties[1:] else "its business"
+    length = long_duration(max(party.longest_wait_us for party in parties))
+    if any(party.still_waits for party in parties):
+        return f"{business} had waited up to {length} when the run ended"
+    return f"{business} waited up to {length}"
+
+
+def coming_stop(run: RunResult | RunSummary) -> Iterator[Phrase]:
     """Warns if a run ended in service only because its window of blocks was not full yet."""
     signers = run.fork and run.fork.too_few_signers
     if signers and not any(it.state == "no-quorum" for it in run.service.periods[-1:]):

@@ -13,11 +13,13 @@ from scenarios.units import PPM, Decimals
 def queue_rows(queues: Queues, gap: str, decimals: Decimals) -> Iterator[tuple[str, str]]:
     """Yields summary rows on queued payments and trades: outcomes, waiting time, and liquidity."""
     for label, line in (("queued payments", queues.payments), ("matched trades", queues.trades)):
-        if not line.entered:
+        arrived = line.entered + (line.refused or 0)
+        if not arrived:
             continue
         counts = {name: getattr(line, name) for name in ("cancelled", "expired", "waiting")}
+        counts["refused on arrival"] = line.refused
         others = (f"{count:,} {name}" for name, count in counts.items() if count)
-        yield label, gap.join((f"{line.settled:,} of {line.entered:,} settled", *others))
+        yield label, gap.join((f"{line.settled:,} of {arrived:,} settled", *others))
         if line.queued_max_us is not None:
             times = {
                 "mean": line.queued_mean_us,

@@ -225,6 +225,8 @@ def _nodes(summary: RunSummary, nodes: Sequence[NodeLine], marks: Marks, *, wide
             state = Text(f"{marks.open} {node.standing}", style="dim")
         elif not node.up:
             state = Text(f"{marks.bad} down", style="red")
+        elif node.id in summary.culprits:
+            state = Text(f"{marks.bad} proven to have cheated", style="red")
         elif node.height < top:
             state = Text(f"{marks.bad} {top - node.height} behind", style="yellow")
         elif summary.ends_stalled:

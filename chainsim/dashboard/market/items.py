@@ -11,11 +11,10 @@ from chainsim.results.money.summary.obligations import FAILURES
 from chainsim.results.money.summary.values import COLUMN_OF, Sum
 from chainsim.results.money.valuation import Valuation
 from chainsim.results.transactions.request_log import RequestRow
+from chainsim.results.transactions.unserved import ROUTINE
 
 COLLECTIVE: Final = ("allotment", "buy-back", "refund", "coupon", "redemption")
 """The kinds whose rows form one item if they have the same subject and ending."""
-ROUTINE: Final = ("DAY_OPEN", "FX_FIX", "NOOP")
-"""The transactions that are listed only if they wait or are refused."""
 
 
 class Item(NamedTuple):
@@ -38,6 +37,7 @@ class Item(NamedTuple):
 
     @property
     def is_routine(self) -> bool:
+        """Whether the item is listed only if it waits."""
         step = self.step
         return step is not None and step.type in ROUTINE and (step.succeeded or not step.code)
 

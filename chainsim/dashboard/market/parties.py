@@ -17,7 +17,7 @@ ABSENCES: Final = {"down": "down", "paused": "frozen", "cut-off": "cut off", "en
 
 
 class Party(NamedTuple):
-    """The position of one party, in the home currency."""
+    """The position of one party, in one currency."""
 
     id: str
     cash: int
@@ -30,22 +30,22 @@ class Party(NamedTuple):
 
 
 def read_parties(
-    run: LiveRun, books: Books, table: SettlementTable, held: Iterable[Item]
+    run: LiveRun, books: Books, table: SettlementTable, held: Iterable[Item], currency: str
 ) -> dict[NodeId, Party]:
     """The parties by their clients, the worst off first."""
-    home, balances = books.genesis.currency, run.model.money.balances
+    balances = run.model.money.balances
     obstacles = run.simulation.measurement.service.absences.now
     owed: dict[str, list[int | None]] = defaultdict(list)
-    for row in (row for item in held if item.asset == home for row in item.rows):
+    for row in (row for item in held if item.asset == currency for row in item.rows):
         for account in row.amounts:
             owed[table.owner(row.sides(account)[0])].append(row.value(account))
     parties = {
         client: Party(
             id_,
-            sum(balances.get((account, home), 0) for account in books.accounts_of.get(id_, ())),
+            sum(balances.get((account, currency), 0) for account in books.accounts_of.get(id_, ())),
             Sum.of(owed[id_]),
             ABSENCES.get(obstacles[client].kind, "") if client in obstacles else "",
-            books.debts[id_, home],
+            books.debts[id_, currency],
         )
         for client, id_ in run.simulation.context.clients.items()
     }

@@ -45,6 +45,8 @@ class Market(msgspec.Struct, frozen=True, kw_only=True, eq=False):
     upcoming: list[Item]
     parties: Mapping[NodeId, Party]
     day: Day
+    currency: str
+    """The currency of ``parties`` and ``day``: that of all business, or else the home currency."""
     money: Settlements
     standing: Standing
     is_late: bool
@@ -76,7 +78,11 @@ class MarketReader:
         self._table: Final = RunningTable(measurement.settlements, measurement.log, requests)
         self._valuation: Final = Valuation(run.scenario, simulation.genesis)
         day_us = info.clock.day_us if info.clock.is_real else info.duration_us + 1
-        self._days: Final = Days(day_us, self._valuation.home)
+        self._currency = self._valuation.home
+        if simulation.genesis.currencies[1:]:
+            planned = measurement.settlements.read(requests, is_idle=False)
+            self._currency = planned.sole_currency or self._currency
+        self._days: Final = Days(day_us, self._currency)
         self._is_late = False
         self._is_delayed = False
         self._names: Final = _names(run)
@@ -132,7 +138,8 @@ class MarketReader:
             recent_us=recent_us,
             held=sorted(held, key=lambda item: (not item.is_overdue, -item.worth)),
             upcoming=sorted(upcoming, key=lambda item: (item.planned_us is None, item.planned_us)),
-            parties=read_parties(run, suite.audit.books, table, held),
+            parties=read_parties(run, suite.audit.books, table, held, self._currency),
+            currency=self._currency,
             day=self._days.today(min(now_us, run.scenario.duration - 1), ended + held),
             money=money,
             standing=standing_of(money, held, is_over=run.over),

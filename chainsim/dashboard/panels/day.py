@@ -18,9 +18,7 @@ def day(scene: Scene, width: int, height: int) -> list[Row]:
     """Draws the day's progress, open sales, the totals of the run and, if it fits, a chart."""
     market, money = scene.market, scene.market.money
     due, settled = market.day.at(scene.now_us)
-    part, whole = (
-        wording.rounded(money, value, market.books.genesis.currency) for value in (settled, due)
-    )
+    part, whole = (wording.rounded(money, value, market.currency) for value in (settled, due))
     gauge = span(f" {bar(settled, due, 10)}", "ok" if settled == due else "warn")
     progress = row(gauge, f" {part} settled of {whole} due so far")
     texts = list(sales(market))

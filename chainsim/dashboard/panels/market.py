@@ -130,7 +130,7 @@ def _time(scene: Scene, at_us: int) -> str:
 
 def parties(scene: Scene, width: int, height: int) -> list[Row]:
     """Draws each party's cash, debts and connection. The selected one is always shown."""
-    market, home = scene.market, scene.market.books.genesis.currency
+    market, currency = scene.market, scene.market.currency
     clients = list(market.parties)[:height]
     if clients and scene.party not in clients:
         clients[-1] = scene.party
@@ -138,17 +138,17 @@ def parties(scene: Scene, width: int, height: int) -> list[Row]:
     for client in clients:
         party, is_selected = market.parties[client], client == scene.party
         name = cells(market.name(party.id), min(30, max(10, width - 2 * AMOUNT - 26)))
-        to_pay = amounts.in_assets(market.money, {home: party.to_pay})
+        to_pay = amounts.in_assets(market.money, {currency: party.to_pay})
         credit = ""
         if party.debt and (not to_pay or width >= WIDE):
-            credit = f"  credit {amounts.rounded(market.money, party.debt, home):>{AMOUNT}}"
+            credit = f"  credit {amounts.rounded(market.money, party.debt, currency):>{AMOUNT}}"
         rows.append(
             row(
                 "▸" if is_selected else " ",
                 span(name, "selected" if is_selected else ""),
                 span(f" {party.absence.upper():<9}", "bad") if party.absence else " connected",
                 span(" cash ", "dim"),
-                f"{amounts.rounded(market.money, party.cash, home):>{AMOUNT}}",
+                f"{amounts.rounded(market.money, party.cash, currency):>{AMOUNT}}",
                 span(to_pay and f"  to pay {to_pay:>{AMOUNT}}", "warn"),
                 span(credit, "dim"),
             )

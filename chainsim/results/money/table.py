@@ -11,6 +11,7 @@ import msgspec
 from msgspec.structs import replace
 
 from chainsim.checks import CheckSuite
+from chainsim.checks.context import BalanceKey
 from chainsim.checks.money.settlements import Reconciliation
 from chainsim.results.money.clock import BusinessClock, RealCalendar, planned_openings, starts_of
 from chainsim.results.money.credit import CreditMeter
@@ -27,7 +28,14 @@ from chainsim.results.money.rows.sales import Sales
 from chainsim.results.money.summary.credit import CreditDay, credit_totals
 from chainsim.results.money.summary.obligations import Obligations
 from chainsim.results.money.summary.subjects import summarise
-from chainsim.results.money.summary.values import Curve, HoldUp, Impact, Settlements, TotalHarm
+from chainsim.results.money.summary.values import (
+    Curve,
+    HoldUp,
+    Impact,
+    Settlements,
+    TotalHarm,
+    Valued,
+)
 from chainsim.results.transactions.requests import Requests
 from chainsim.text.amounts import tokens_of, unit_of
 from chainsim.text.moments import clock_of
@@ -73,6 +81,18 @@ class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     credit: Sequence[CreditDay] = ()
     lent: Mapping[tuple[str, str], int] = {}
     """The draws of credit less the repayments, by (account, currency)."""
+    opening: Mapping[BalanceKey, int] = {}
+    """The balances of genesis."""
+    unconverted: Valued | None = None
+    """The figures of money in ``sole_currency``, if that is not the home currency."""
+
+    @property
+    def sole_currency(self) -> str:
+        """The currency of all business and credit; empty unless there is exactly one."""
+        assets = {asset for row in self.rows for asset in (row.asset, row.series)}
+        assets.update(day.currency for day in self.credit)
+        used = assets.intersection(self.currencies)
+        return used.pop() if len(used) == 1 else ""
 
     def owner(self, account: str) -> str:
         """The party that owns an account; the account itself if the ledger doesn't have it."""
@@ -132,6 +152,7 @@ class SettlementLog:
         assert suite.audit is not None, "a run has a genesis"
         books, self._checks = suite.audit.books, suite.checks
         self._books: Final = books
+        self._opening: Final = dict(books.balances)
         self._scenario: Final = scenario
         self._openings: Final = None if plan is None else planned_openings(plan)
         self._hours: Final = None if plan is None else hours_of(scenario)
@@ -203,6 +224,7 @@ class SettlementLog:
             liquidity=dict(self.liquidity.peaks),
             credit=self._credit_days(requests.end_us, is_idle),
             lent=dict(self.credit.lent),
+            opening=self._opening,
         )
 
     def _credit_days(self, now_us: int, is_idle: bool) -> Sequence[CreditDay]:

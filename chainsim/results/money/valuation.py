@@ -17,11 +17,12 @@ from scenarios.units import places_of
 class Valuation:
     """One set of rates for a whole run, so that no fault can change what an amount is worth."""
 
-    def __init__(self, scenario: Scenario, genesis: Genesis) -> None:
-        self.home: Final = genesis.currency
+    def __init__(self, scenario: Scenario, genesis: Genesis, currency: str = "") -> None:
+        """A ``currency`` takes the place of the home currency, and nothing is converted to it."""
+        self.home: Final = currency or genesis.currency
         self._currencies: Final = genesis.currencies
         self._decimals: Final = tokens_of(genesis)
-        self.per_usd_e4: Final = stated_rates(scenario.workload, genesis)
+        self.per_usd_e4: Final = {} if currency else stated_rates(scenario.workload, genesis)
         """The units of each convertible currency for a US dollar, in 10^-4."""
 
     def unit_of(self, asset: str) -> str:

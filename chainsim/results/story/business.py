@@ -18,7 +18,7 @@ from chainsim.results.story.names import Names
 from chainsim.results.summary import RunSummary
 from chainsim.results.summary_parts.highlight_values import Highlights
 from chainsim.text.amounts import OUNCES
-from chainsim.text.prose import first_few, listed
+from chainsim.text.prose import MAX_NAMED, first_few, listed
 from chainsim.text.quantities import plural
 from chainsim.text.refusals import refusal
 from chainsim.text.scales import spoken
@@ -116,11 +116,21 @@ def settled(summary: RunSummary, outcome: Outcome) -> Iterator[str]:
     yield f"{doubt}{listed(what)} settled on time: {worth}"
     yield _tax(money)
     queues = summary.settlement.queues
-    if queues and summary.highlights and summary.highlights.nettings:
-        for currency, use in list(queues.liquidity.items())[:1]:
+    for currency, use in queues.liquidity.items() if queues else ():
+        if use.offsets and 2 * use.used < use.settled:  # a smaller saving isn't worth a sentence
             paid, used = (wording.rounded(money, n, currency) for n in (use.settled, use.used))
-            if 2 * use.used < use.settled:  # a smaller saving isn't worth a sentence
-                yield f"the queue offset payments, and settled {paid} with {used} of liquidity"
+            yield f"the queue offset payments, and settled {paid} with {used} of liquidity"
+            break
+
+
+def extended_sales(summary: RunSummary) -> Iterator[str]:
+    """Yield clauses on the auctions and offers that stayed open after their planned close."""
+    sales = summary.settlement
+    clauses = [auction.extension for auction in sales.auctions if auction.extension]
+    clauses += map(str, sales.extended_offers or ())
+    yield from clauses[:MAX_NAMED]
+    if rest := clauses[MAX_NAMED:]:
+        yield f"the same happened to {plural(len(rest), 'further sale')}"
 
 
 def _deals(summary: RunSummary, totals: Iterable[Total]) -> list[str]:

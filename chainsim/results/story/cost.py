@@ -278,7 +278,7 @@ def _because_of(cause: Cause | None) -> str:
 
 
 def _held_up(story: Story) -> Iterator[str]:
-    money = story.money
+    money = story.money.shown
     opening = "at the worst moment, the faults"
     for held in [each for each in money.hold_ups if each.value_held_up][: wording.MAX_ASSETS]:
         words = f"{opening} held up {wording.rounded(money, held.value_held_up, held.asset)}"

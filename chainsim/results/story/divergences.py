@@ -17,7 +17,7 @@ MAX_DIVERGENCES: Final = 2
 
 def divergence_clauses(summary: RunSummary, names: Names) -> Iterator[tuple[int, str]]:
     """Yield clauses with their times. Each names its subject, as faults may come between them."""
-    lines = (summary.highlights and summary.highlights.divergences) or ()
+    lines = summary.divergences
     for line in lines[:MAX_DIVERGENCES]:
         who, finals = names.of([line.node]), plural(line.finals, "transaction")
         deed = f"miscalculated the balance of {line.account} in block {line.height:,}"

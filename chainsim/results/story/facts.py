@@ -17,7 +17,7 @@ from chainsim.results.outcome import Outcome, outcome_of
 from chainsim.results.spans import NEVER_US
 from chainsim.results.story.alarms import alarms, caveats, holdings
 from chainsim.results.story.attacks import delay, missing_attacks
-from chainsim.results.story.business import reversals, rulings, settled
+from chainsim.results.story.business import extended_sales, reversals, rulings, settled
 from chainsim.results.story.divergences import disputed_checkpoints, divergence_clauses
 from chainsim.results.story.faults import fault_clauses, moment, unreliable_links
 from chainsim.results.story.names import Names, party_names, party_of
@@ -25,9 +25,15 @@ from chainsim.results.story.network import aftermath, defences
 from chainsim.results.story.parties import PartyTable, party_tables
 from chainsim.results.story.recovery import Recovery, interruptions, recovery_of
 from chainsim.results.story.setbacks import named_setbacks
-from chainsim.results.story.sites import cut_off_by, entry_failures, moves, spared_standbys
+from chainsim.results.story.sites import (
+    cut_off_by,
+    entry_failures,
+    moves,
+    spared_standbys,
+    unserved,
+)
 from chainsim.results.summary import RunSummary
-from chainsim.results.verdict import concerns
+from chainsim.results.verdict import coming_stop
 from chainsim.text.prose import first_few
 from scenarios.schema import Scenario
 
@@ -85,6 +91,8 @@ class Story(msgspec.Struct, frozen=True, kw_only=True):
     """Advice on a setting whose default may flatter the result."""
     coming_stop: str = ""
     """The warning that divergences will stop a chain that still ran at the end."""
+    unserved: tuple[str, ...] = ()
+    """The parties whose business waited for long while the network served the others."""
 
 
 def story_of(
@@ -128,6 +136,7 @@ def story_of(
         aftermath=(
             *disputed_checkpoints(longest, names),
             delay(summary, outcome),
+            *extended_sales(summary),
             *aftermath(summary, outcome, names),
         ),
         has_faulty_leader=any(line.leader and line.behaviour for line in summary.effective_faults),
@@ -154,12 +163,13 @@ def story_of(
         credit=tuple(credit_wording.story(money, names.party)),
         moves=tuple(moves(summary, names)),
         entry_failures=tuple(entry_failures(summary, names)),
+        unserved=tuple(unserved(summary, names)),
         cut_off_by=cut_off_by(longest, names) if longest else "",
         stopped_at=stopped_at,
         caveats=tuple(caveats(summary, outcome)),
         fork=_fork(summary, names),
         hint=spared_standbys(summary, scenario),
-        coming_stop=next((it.long for it in concerns(summary) if it.topic == "diverged"), ""),
+        coming_stop=next((phrase.long for phrase in coming_stop(summary)), ""),
     )
 
 

@@ -1,17 +1,18 @@
-"""Says which nodes moved to their standby sites, and which parties their entry nodes failed."""
+"""Says which nodes moved to their standby sites, and which parties had no service."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from typing import Final
 
-from chainsim.results.service.periods import OUTAGE_STATES, Outage, spans_of
+from chainsim.results.service.periods import OUTAGE_STATES, ClientDowntime, Outage, spans_of
 from chainsim.results.spans import NEVER_US
 from chainsim.results.story.faults import moment
 from chainsim.results.story.names import Names, city_name, own_system, party_of
 from chainsim.results.story.recovery import interruptions
 from chainsim.results.summary import RunSummary
-from chainsim.results.summary_parts.highlight_values import Move
+from chainsim.results.summary_parts.highlight_values import Move, Unserved
+from chainsim.results.verdict import business_wait
 from chainsim.text.prose import MAX_NAMED, first_few, listed
 from chainsim.text.quantities import long_duration, plural
 from chainsim.trace.entry_access import ObstacleKind
@@ -64,10 +65,32 @@ def spared_standbys(summary: RunSummary, scenario: Scenario | None) -> str:
     return ""
 
 
+def unserved(summary: RunSummary, names: Names) -> Iterator[str]:
+    """Yield a clause for the parties that lost the same time, if their business waited for long."""
+    alike: dict[str, list[Unserved]] = {}
+    for line in summary.unserved:
+        alike.setdefault(long_duration(line.absent_us), []).append(line)
+    groups = list(alike.items())
+    further = "a further " if groups and interruptions(summary) else ""
+    for length, lines in groups[:MAX_NAMED]:
+        who, wait = names.of(line.party for line in lines), business_wait(lines)
+        if _failed_by_entry(summary):  # entry_failures gives the times
+            yield f"as {who} had no service, {wait}"
+        else:
+            yield f"for {further}{length}, {who} had no service, and {wait}"
+    if rest := [line for _, lines in groups[MAX_NAMED:] for line in lines]:
+        who = names.of(line.party for line in rest)
+        yield f"likewise, {who} had no service, and {business_wait(rest)}"
+
+
+def _failed_by_entry(summary: RunSummary) -> list[ClientDowntime]:
+    return [client for client in summary.service.clients if (client.entry_us or 0) >= _NOTABLE_US]
+
+
 def entry_failures(summary: RunSummary, names: Names) -> Iterator[str]:
     """Yield a clause for the parties that lost the same time to the same entry nodes."""
     clients, end_us = summary.service.clients, summary.service.length_us
-    failed = [client for client in clients if (client.entry_us or 0) >= _NOTABLE_US]
+    failed = _failed_by_entry(summary)
     if not failed:
         return
     has_stopped = bool(interruptions(summary))

@@ -22,7 +22,7 @@ _STOPS: Final[dict[State, str]] = {
     "changing-leader": ", while the validators chose a leader",
 }
 AMBER: Final[dict[Concern, str]] = {
-    "diverged": "different ledgers",
+    "diverged": "a miscalculated ledger",
     "unpaid": "unpaid settlements",
     "failed": "failed settlements",
     "late": "late settlements",
@@ -34,6 +34,7 @@ AMBER: Final[dict[Concern, str]] = {
     "dropped": "transactions without a result",
     "outage": "the length of the outage",
     "short-outages": "the total length of the outages",
+    "unserved": "business that waited without service",
     "held": "steps that still wait",
     "doubt": "a warning",
     "liveness-not-judged": "a check without a verdict",
@@ -56,7 +57,8 @@ def sentences_of(
     if len(cost) == 1:  # too little for a paragraph
         closing.insert(0, cost.pop())
     faults = list(filter(None, (*_faults(story), *story.moves, *story.defences)))
-    coping = list(filter(None, (*_service(story), *story.entry_failures, *story.aftermath)))
+    absences = (*story.entry_failures, *story.unserved)
+    coping = list(filter(None, (*_service(story), *absences, *story.aftermath)))
     network = [faults, coping] if len(faults + coping) > MAX_PARAGRAPH else [faults + coping]
     business = list(filter(None, (*story.business, *own_setbacks(story))))
     if len(business) == 1 and not (story.rulings or story.faults):  # a quiet run needs only one

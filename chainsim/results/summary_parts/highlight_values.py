@@ -84,6 +84,17 @@ class Divergence(msgspec.Struct, frozen=True, kw_only=True):
     """The transactions that became final from ``at_us`` to the first of these times, or the end."""
 
 
+class Unserved(msgspec.Struct, frozen=True, kw_only=True):
+    """A party whose business waited for over a minute because the party had no service."""
+
+    party: str
+    absent_us: int
+    """The party's whole time without service, apart from outages of the network."""
+    longest_wait_us: int
+    still_waits: bool
+    """Whether some of that business had no result at the end."""
+
+
 class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     """Events on the ledger and among the validators, apart from settlements and outages."""
 
@@ -113,3 +124,5 @@ class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     """Unset if no request waited while a Byzantine validator acted, and up to release 0.9.0."""
     divergences: tuple[Divergence, ...] | msgspec.UnsetType = msgspec.UNSET
     """Unset if no validator diverged."""
+    unserved: tuple[Unserved, ...] | msgspec.UnsetType = msgspec.UNSET
+    """The longest wait comes first. Unset if there is no such party, and up to release 0.10.0."""

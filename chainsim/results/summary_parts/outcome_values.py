@@ -19,6 +19,7 @@ Concern = Literal[
     "dropped",
     "outage",
     "short-outages",
+    "unserved",
     "held",
     "doubt",
     "liveness-not-judged",
@@ -29,8 +30,9 @@ Concern = Literal[
 and ``late`` are outcomes of settlements; ``changed`` means that the faults changed a balance, and
 ``open`` that money which was planned to move by the end still waits. ``extended`` means that the
 operator kept a day open after its close, and ``overnight`` that credit outlasted its day. ``stuck``
-means that some honest validator decided nothing new after the steps of a schedule, and
-``diverged`` that the fault ``diverge`` left running validators with different ledgers."""
+means that some honest validator decided nothing new after the steps of a schedule.
+``diverged`` means that a validator's ledger was wrong at some time, and ``unserved`` that a party's
+business waited for over a minute because the party had no service."""
 Failure = Literal["safety", "liveness"]
 
 

@@ -48,14 +48,20 @@ def test_an_unsold_issue_names_both_absent_bidders_and_the_issuer():
     assert sentences_of(pickle.loads(pickle.dumps(story_of(summary)))) == (
         "An allotment settled on time: 3.99 trillion IDR.",
         "The ledger refused 2 bids because the request came after the close.",
-        "From 09:30 to 11:30 on Monday 3 May, b and c were down. The network kept serving.",
+        (
+            "From 09:30 to 11:30 on Monday 3 May, b and c were down. The network kept serving. "
+            "For 2 h, b and c had no service, and their business waited up to 1 h 25 min."
+        ),
         (
             "At the worst moment, the faults held up 3.99 trillion IDR, 50 % of the day's value. "
             "None of it had settled when the run ended. Because b and c missed the auction, "
             "4.00 trillion IDR of face value stayed unsold (an auction of FR, 50 % of the day's "
             "value). The shortfall fell on treasury."
         ),
-        "The result is marked amber for failed settlements, changed balances and missed bids.",
+        (
+            "The result is marked amber for failed settlements, changed balances, missed bids "
+            "and business that waited without service."
+        ),
     )
     assert cells(summary) == {("treasury", "trillion IDR"): ("4.00", "none", "none")}
     assert [row.name for row in money_table(summary, Names(summary)).payers] == ["unsold", "a"]

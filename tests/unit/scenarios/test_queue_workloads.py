@@ -8,10 +8,11 @@ import pytest
 from chainsim.results.money.summary.market_values import Liquidity, QueueLine, Queues
 from chainsim.results.money.summary.queues import QueueMeter
 from chainsim.terminal.queues import queue_rows
+from nodes.ledger.succession import opening_balances
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import load_text, resolved_toml
 from scenarios.schema import Scenario
-from tests.unit.ledger.queue_market import A, B, C, Market
+from tests.unit.ledger.queue_market import START, A, B, C, Market
 from tests.unit.scenarios.bare_market import receipts_of
 
 TRANSFERS = 'kind = "transfers"\nlargest = "90000000000.00 PKR"\n'
@@ -58,7 +59,8 @@ def test_resolved_toml_omits_the_queue_field_if_it_is_not_set() -> None:
 
 
 def test_queue_figures_count_outcomes_waits_and_the_largest_net_debits() -> None:
-    desk, meter = Market(), QueueMeter()
+    desk = Market()
+    meter = QueueMeter(opening_balances(START))
     assert meter.result() is msgspec.UNSET
     desk.gridlock()  # C is 20 down, A 10 up
     desk.pay(A, C, 25)  # A is 15 down
@@ -71,7 +73,7 @@ def test_queue_figures_count_outcomes_waits_and_the_largest_net_debits() -> None
         meter.add(receipt)
     queues = meter.result()
     assert isinstance(queues, Queues)
-    assert queues.liquidity == {"PKR": Liquidity(settled=290, used=35)}
+    assert queues.liquidity == {"PKR": Liquidity(settled=290, used=35, offsets=1)}
     assert queues.payments == QueueLine(
         entered=7,
         settled=5,

@@ -68,10 +68,15 @@ def settlement(scenario: Scenario, blocks: Iterable[Block], tables: Tables) -> S
     """Summarises the DvP trades and auctions in ``blocks``, given in order of height."""
     steps: Counter[str] = Counter()
     auctions: list[Receipt] = []
-    meter = QueueMeter()
+    meter = QueueMeter(tables.settlements.opening)
+    # A step that was refused and sent again counts once, with its last attempt.
+    superseded = (row.position for row in tables.requests.rows if row.is_superseded)
+    repeats = {*superseded, *tables.requests.copies}
     for receipt in chain.from_iterable(map(all_receipts, blocks)):  # once: there may be a million
-        if receipt.data and receipt.code == "OK":
+        if receipt.code == "OK":
             meter.add(receipt)
+        elif (receipt.height, receipt.index) not in repeats:
+            meter.refuse(receipt)
         if receipt.type in DVP_STEPS and receipt.code == "OK":
             steps[DVP_STEPS[receipt.type]] += 1
         elif receipt.type in CANCELLING and receipt.code == "OK":

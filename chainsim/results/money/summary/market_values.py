@@ -88,11 +88,18 @@ class Auction(msgspec.Struct, frozen=True, kw_only=True):
         is_notable = has_lapsed or self.unsold or self.compared or any(self.remarks())
         return self.standing == "settled" and not is_notable
 
+    @property
+    def extension(self) -> str:
+        """A clause on the auction's extension; empty if it had none."""
+        if not self.extended_us:
+            return ""
+        return f"the auction of {self.series} was extended by {long_duration(self.extended_us)}"
+
     def remarks(self) -> Iterator[str]:
         """Clauses on the auction's delay and its late bids; none if it went as planned."""
         subject = f"the auction of {self.series}"
-        if self.extended_us:
-            yield f"{subject} was extended by {long_duration(self.extended_us)}"
+        if self.extension:
+            yield self.extension
         if self.close_delay_us:
             yield f"the close of {subject} was {long_duration(self.close_delay_us)} late"
         for accepted in (False, True):
@@ -152,6 +159,8 @@ class QueueLine(msgspec.Struct, frozen=True, kw_only=True):
     queued_mean_us: int | None
     queued_p50_us: int | None
     queued_max_us: int | None
+    refused: int | msgspec.UnsetType = msgspec.UNSET
+    """The items that the ledger refused on arrival, and that never entered; set if it did."""
 
 
 class Liquidity(msgspec.Struct, frozen=True, kw_only=True):
@@ -160,6 +169,9 @@ class Liquidity(msgspec.Struct, frozen=True, kw_only=True):
     settled: int
     used: int
     """The sum of each account's largest cumulative net debit. Both are in minor units."""
+    offsets: int | None = None
+    """The number of nettings whose payments could not have settled one by one; None up to release
+    0.10.0."""
 
 
 class Queues(msgspec.Struct, frozen=True, kw_only=True):

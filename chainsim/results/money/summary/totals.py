@@ -83,6 +83,7 @@ def condense(table: SettlementTable, *, with_parties: bool = True) -> Settlement
         hold_ups=table.hold_ups,
         credit=credit_totals(table.credit) or msgspec.UNSET,
         short_borrowers=(with_parties and short_borrowers(table)) or msgspec.UNSET,
+        unconverted=table.unconverted or msgspec.UNSET,
         curves=table.curves or msgspec.UNSET,
         extension=extension_of(table) or msgspec.UNSET,
         queue_overflow=overflow or msgspec.UNSET,

@@ -203,6 +203,16 @@ class TotalHarm(msgspec.Struct, frozen=True, kw_only=True):
     """Set if the overnight credit is a lower bound: a day has not ended, or a draw was missed."""
 
 
+class Valued(msgspec.Struct, frozen=True, kw_only=True):
+    """The fields of ``Settlements`` that depend on the currency in which amounts are added up."""
+
+    total_harm: tuple[TotalHarm, ...]
+    baseline_harm: tuple[TotalHarm, ...] = ()
+    impacts: tuple[Impact, ...] = ()
+    hold_ups: tuple[HoldUp, ...] = ()
+    curves: tuple[Curve, ...] = ()
+
+
 class Settlements(msgspec.Struct, frozen=True, kw_only=True):
     """The summary of a run's settlements; its size doesn't grow with their number."""
 
@@ -253,6 +263,15 @@ class Settlements(msgspec.Struct, frozen=True, kw_only=True):
     """The intraday credit in each currency; set if a bank had any."""
     short_borrowers: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
     """The banks whose payments lacked cash on a day when they had credit; set if there are any."""
+    unconverted: Valued | msgspec.UnsetType = msgspec.UNSET
+    """Set if all business is in one currency other than the home currency: the figures in that."""
+
+    @property
+    def shown(self) -> Settlements:
+        """The summary for sentences and charts, which use the currency of the business."""
+        if not self.unconverted:
+            return self
+        return msgspec.structs.replace(self, **msgspec.structs.asdict(self.unconverted))
 
     def count(self, part: Part) -> int:
         """The number of rows of one part, in all assets."""

@@ -261,7 +261,7 @@ def impact_figure(summary: Settlements, it: Impact, name: str) -> str:
 
 def impact(summary: Settlements) -> Iterator[str]:
     """A phrase for each asset in which the faults made settlements fail, be late or stay open."""
-    for it in (it for it in summary.impacts if it.count or it.at_least):
+    for it in (it for it in summary.shown.impacts if it.count or it.at_least):
         value = impact_figure(summary, it, "value_failed_or_late")
         liquidity = impact_figure(summary, it, "extra_liquidity")
         harm = f"{value} failed or late"
@@ -278,7 +278,7 @@ def impact(summary: Settlements) -> Iterator[str]:
 
 def urgent(summary: Settlements) -> Iterator[str]:
     """A phrase on the urgent payments in each asset that has any."""
-    for total in summary.total_harm:
+    for total in summary.shown.total_harm:
         if not (harm := total.urgent):
             continue
         unsettled = rounded(summary, harm.value_unsettled, harm.asset)
