@@ -16,6 +16,7 @@ _packages.check_on_first_use()
 __version__: Final = "0.11.0"
 
 __all__ = [
+    "Attack",
     "Block",
     "Capacity",
     "Check",
@@ -55,6 +56,7 @@ if TYPE_CHECKING:
     from chainsim.api.table import Table
     from chainsim.exit_codes import Refused
     from chainsim.external.node import Node
+    from nodes.byzantine.users import Attack
     from scenarios.schema import Scenario
     from scenarios.users_checks import Block, Check, ViewChange, Vote
 else:
@@ -65,6 +67,7 @@ else:
         **dict.fromkeys(("Run", "Sweep", "Variation"), "chainsim.api.results"),
         **dict.fromkeys(("capacity", "costs", "seats"), "chainsim.api.planning"),
         **dict.fromkeys(("Block", "Check", "ViewChange", "Vote"), "scenarios.users_checks"),
+        "Attack": "nodes.byzantine.users",
         "Capacity": "chainsim.api.capacity",
         "Costs": "chainsim.api.costs",
         "Seats": "chainsim.api.seats",

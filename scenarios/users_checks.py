@@ -6,17 +6,16 @@ A check gets copies and immutable values, so it can't change the run that it jud
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from inspect import signature
 from typing import Final
 
 import msgspec
 
 from consensus.errors import ConfigurationError
-from consensus.protocol import import_named
 from nodes.ledger.receipts import Receipt
 from nodes.ledger.records import PARTITIONS, Party
 from scenarios.errors import did_you_mean
 from scenarios.market.genesis_spec import PARTY_ROLES
+from scenarios.users_classes import find_subclass
 
 HOOKS: Final = ("on_block", "on_vote", "on_view_change")
 
@@ -127,21 +126,7 @@ def find_check(name: str) -> type[Check]:
     methods would never be called."""
     if ":" not in name:
         raise ConfigurationError(f'expected your own check as "module:Class", got "{name}"')
-    check = import_named(name, "check")
-    if not (isinstance(check, type) and issubclass(check, Check)):
-        raise ConfigurationError(f"{name} is not a subclass of chainsim.Check")
-    for method in dir(check):
-        if method.startswith("on_") and method not in HOOKS and callable(getattr(check, method)):
-            hint = did_you_mean(method, HOOKS)
-            raise ConfigurationError(f"{name} has {method}, which chainsim never calls{hint}")
-    if not hooks_of(check):
-        raise ConfigurationError(f"{name} checks nothing; define one of {', '.join(HOOKS)}")
-    if not _takes(check, 0):
-        raise ConfigurationError(f"{name}.__init__ must need no argument besides self")
-    for hook in hooks_of(check):
-        if not _takes(getattr(check, hook), 2):
-            raise ConfigurationError(f"{name}.{hook} must take self and one argument")
-    return check
+    return find_subclass(name, "check", Check)
 
 
 def hooks_of(check: type[Check]) -> tuple[str, ...]:
@@ -152,11 +137,3 @@ def hooks_of(check: type[Check]) -> tuple[str, ...]:
 def reads_consensus(name: str) -> bool:
     """Whether the check ``name`` needs votes or view changes. Raises ``ConfigurationError``."""
     return hooks_of(find_check(name)) != ("on_block",)
-
-
-def _takes(function: Callable[..., object], arguments: int) -> bool:
-    try:
-        signature(function).bind(*range(arguments))
-    except TypeError:
-        return False
-    return True

@@ -6,6 +6,7 @@ from collections.abc import Collection, Iterable
 from typing import TypeAlias
 
 from consensus.protocol import PROTOCOLS
+from nodes.byzantine import is_users
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.schema import Scenario
 
@@ -21,7 +22,7 @@ def users_code(scenario: Scenario, drawn: Iterable[str] = ()) -> UsersCode:
         code[scenario.consensus.protocol] = "protocol"
     planned = [fault.behaviour for fault in scenario.faults if isinstance(fault, ByzantineFault)]
     for behaviour in (*planned, *drawn):
-        if ":" in behaviour:
+        if is_users(behaviour):
             code[behaviour] = "behaviour"
     return code | dict.fromkeys(scenario.expect.checks or (), "check")
 

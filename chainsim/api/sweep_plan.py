@@ -25,9 +25,12 @@ from chainsim.explore.sweep.strategies import DEFAULT, OFFERED, STRATEGIES, WORS
 from chainsim.results.money.valuation import Valuation
 from chainsim.runs.baseline import is_comparison
 from chainsim.stress_testing.outages.variants import require_figure
+from consensus.errors import ConfigurationError
+from nodes.byzantine import is_users
 from scenarios.errors import did_you_mean
 from scenarios.market.genesis import has_assets, make_genesis
 from scenarios.schema import Scenario, declared
+from scenarios.users_classes import find_attack
 from scenarios.validation.genesis import cheap_keys
 
 MAX_VALIDATORS: Final = 512
@@ -191,8 +194,20 @@ def restricted(
     ):
         if text := option or ",".join(getattr(model, field)):
             source = f"--{field}" if option else f"explore.{field}"
-            changes[field] = known_names(source, text, known)
+            own = _users_attacks(source, text) if field == "behaviours" else ()
+            changes[field] = known_names(source, text, (*known, *own))
     return msgspec.structs.replace(model, **changes)
+
+
+def _users_attacks(option: str, text: str) -> tuple[str, ...]:
+    """The user's own attacks in a comma-separated list. Raises ``Refused`` for an invalid one."""
+    names = tuple(name.strip() for name in text.split(",") if is_users(name))
+    for name in names:
+        try:
+            find_attack(name)
+        except ConfigurationError as error:
+            raise Refused(f"{option}: {error}") from None
+    return names
 
 
 def known_names(option: str, text: str, known: tuple[str, ...]) -> tuple[str, ...]:

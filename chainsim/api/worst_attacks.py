@@ -24,6 +24,7 @@ from chainsim.explore.sweep.worst import Worst, WorstAttack
 from chainsim.output_files import write_or_refuse
 from chainsim.results.run_folder import as_argument
 from chainsim.text.quantities import seconds
+from nodes.byzantine import is_users
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.loader import brief_toml
@@ -125,6 +126,8 @@ def _sentence(fault: Fault, actors: tuple[str, ...]) -> str:
     who = " and ".join(actors)
     phrase = fault.PHRASE.format(who=who, was="were" if actors[1:] else "was", kind=fault.kind)
     if isinstance(fault, ByzantineFault):
+        if is_users(fault.behaviour):
+            return f"{who} ran the attack {fault.behaviour}."
         module = getmodule(fault.traits)
         chosen = (
             f" In this attack, the delay is {seconds(fault.delay)} instead." if fault.delay else ""

@@ -35,8 +35,10 @@ from nodes.byzantine import (
     Draws,
     Options,
     disguise,
+    is_users,
     traits_of,
 )
+from nodes.byzantine.users import UsersBehaviour
 from nodes.hostile_clients import ATTACKS, ClientAttacker, Rogue, Tactics
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.memo import Memo
@@ -46,6 +48,7 @@ from scenarios.plan.attackers import purse_of
 from scenarios.plan.order import Place, places
 from scenarios.plan.submissions import submissions
 from scenarios.schema import Scenario
+from scenarios.users_classes import find_attack
 from scenarios.workload.base import Submission
 
 NO_SIMULATION: Final = (
@@ -172,7 +175,10 @@ class Setup:
                 Accessory(other, partial(self._keys_of, other)) for other in members if other != id_
             ),
         )
-        return disguise(kind, attacker, partial(self.nodes.validator, id_, is_twin=True))
+        second = partial(self.nodes.validator, id_, is_twin=True)
+        if is_users(behaviour):
+            return disguise(UsersBehaviour(attacker, find_attack(behaviour)), second)
+        return disguise(kind(attacker), second)
 
     def _keys_of(self, id_: NodeId) -> tuple[Signer, ...]:
         """A validator's current signing keys, oldest first."""

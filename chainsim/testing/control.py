@@ -31,6 +31,7 @@ from chainsim.testing.readings import Readings
 from chainsim.testing.recording import Recording
 from chainsim.testing.stepper import Stepper
 from chainsim.trace.records import Record
+from nodes.byzantine.users import Attack
 from scenarios.errors import did_you_mean
 from scenarios.faults import Fault
 from scenarios.faults.client import ClientFault
@@ -173,7 +174,7 @@ class Cluster(Readings):
         """Drop, delay, duplicate, replay or corrupt the matching messages."""
         return self.fault("mangle", type=types, **fields)
 
-    def byzantine(self, node: str, behaviour: str, **fields: Any) -> Injected:
+    def byzantine(self, node: str, behaviour: str | type[Attack], **fields: Any) -> Injected:
         """Make a validator Byzantine; the checks exclude it for the entire run."""
         return self.fault("byzantine", node=node, behaviour=behaviour, **fields)
 

@@ -6,20 +6,31 @@ from collections.abc import Callable
 
 from nodes.byzantine.attacker import Accessory, Attacker, Draws, Options
 from nodes.byzantine.base import Behaviour
-from nodes.byzantine.behaviours import BEHAVIOURS, traits_of
+from nodes.byzantine.behaviours import BEHAVIOURS
 from nodes.byzantine.twins import Twins
+from nodes.byzantine.users import UsersBehaviour
 from nodes.byzantine.wrapper import Byzantine, Disguise, HostileNode
 from nodes.node import Node
 
 
-def disguise(kind: type[Behaviour], attacker: Attacker, second: Callable[[], Node]) -> Disguise:
+def is_users(name: str) -> bool:
+    """Whether the name of a behaviour is a user's ``module:Class``."""
+    return ":" in name
+
+
+def traits_of(name: str) -> type[Behaviour]:
+    """The class that declares the traits of the behaviour ``name``; an unknown one has the
+    defaults. Nothing is imported, so the name may come from a stored run."""
+    return UsersBehaviour if is_users(name) else BEHAVIOURS.get(name, Behaviour)
+
+
+def disguise(behaviour: Behaviour, second: Callable[[], Node]) -> Disguise:
     """Return the wrapper that makes a validator Byzantine. Its state survives the node's crashes.
 
     ``second`` builds the copy of the validator for a behaviour that has a twin.
     """
-    if kind.HAS_TWIN:
-        return lambda inner: Twins(inner, second(), attacker)
-    behaviour = kind(attacker)
+    if behaviour.HAS_TWIN:
+        return lambda inner: Twins(inner, second(), behaviour.attacker)
     return lambda inner: Byzantine(inner, behaviour)
 
 
@@ -35,5 +46,6 @@ __all__ = [
     "Options",
     "Twins",
     "disguise",
+    "is_users",
     "traits_of",
 ]

@@ -7,7 +7,7 @@ from typing import Annotated, Any, Final
 import msgspec
 
 from consensus.declaration import Declaration
-from nodes.byzantine import BEHAVIOURS, Behaviour, traits_of
+from nodes.byzantine import BEHAVIOURS, Behaviour, is_users, traits_of
 from nodes.byzantine.behaviours.alter_messages import AlterMessages
 from nodes.byzantine.behaviours.mutate_round import MUTABLE
 from nodes.byzantine.behaviours.stall_view import StallView
@@ -36,7 +36,7 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
     ALWAYS_BY_DEFAULT = True
 
     behaviour: str
-    """The name of a behaviour, such as silent, equivocate or censor."""
+    """The name of a behaviour, such as silent or censor, or your own attack as module:Class."""
     groups: tuple[tuple[Selector, ...], ...] = ()
     """The two groups of peers that get different messages. Left out: two halves; for twins, new
     ones over time. For twins also several pairs, whose groups may be empty or overlap: the first
@@ -90,8 +90,8 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
         return tuple(field.name for field in options if getattr(self, field.name) != field.default)
 
     def check(self) -> None:
-        if self.behaviour not in BEHAVIOURS:
-            names = ", ".join(BEHAVIOURS)
+        if self.behaviour not in BEHAVIOURS and not is_users(self.behaviour):
+            names = ", ".join((*BEHAVIOURS, "or your own as module:Class"))
             raise ValueError(f'unknown behaviour "{self.behaviour}"; one of {names}')
         self._check_groups()
         if self.delay == 0:

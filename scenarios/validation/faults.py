@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from consensus.protocol import PROTOCOLS
+from consensus.errors import ConfigurationError
+from consensus.protocol import PROTOCOLS, is_withheld
+from nodes.byzantine import is_users
 from scenarios.errors import ScenarioError, did_you_mean, nearest, quoted, unknown
 from scenarios.faults import Fault, When
 from scenarios.faults.base import EVENTS
@@ -16,6 +18,7 @@ from scenarios.market.genesis_merge import merged
 from scenarios.plan.attackers import client_parties
 from scenarios.schema import Scenario, declared, followers, ledger_nodes, light_observers, seats
 from scenarios.syntax.conversion import entries, whole
+from scenarios.users_classes import find_attack
 from scenarios.validation.fault_budget import budget_problems, selected_count
 
 
@@ -23,6 +26,7 @@ def fault_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     """Report faults that conflict with the protocol, the participants or the fault budget."""
     yield from _protocol(scenario)
     yield from _opaque(scenario)
+    yield from _users_attacks(scenario)
     yield from _byzantine_targets(scenario)
     yield from _divergences(scenario)
     yield from _known_clients(scenario)
@@ -58,6 +62,15 @@ def _opaque(scenario: Scenario) -> Iterator[ScenarioError]:
     for path, fault in entries("faults", scenario.faults, Fault):
         if isinstance(fault, MembershipFault | ProactiveRecovery):
             yield ScenarioError(path, f"{fault.kind} {reason}")
+
+
+def _users_attacks(scenario: Scenario) -> Iterator[ScenarioError]:
+    for path, fault in entries("faults", scenario.faults, ByzantineFault):
+        if whole(fault) and is_users(fault.behaviour) and not is_withheld(fault.behaviour):
+            try:
+                find_attack(fault.behaviour)
+            except ConfigurationError as error:
+                yield ScenarioError(f"{path}.behaviour", str(error))
 
 
 def _byzantine_targets(scenario: Scenario) -> Iterator[ScenarioError]:

@@ -14,6 +14,7 @@ from chainsim.explore.generate.model import FaultModel, cast_of, is_slow, last_b
 from scenarios.expect_spec import Expect
 from scenarios.explore_spec import Policy
 from scenarios.faults import Fault
+from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Mangle
 from scenarios.market.genesis import has_assets, home_currency, plain_clients
 from scenarios.market.genesis_merge import merged
@@ -31,7 +32,6 @@ STEADY: Final = 32
 bound even if one primary is Byzantine."""
 LATENCIES: Final = 8
 """The number of message latencies that a time-out must cover for a view to succeed."""
-CENSOR: Final = "censor"
 POLICIES: Final[dict[Policy, tuple[object, ...]]] = {
     "attestation_max_age_business_days": (0, 1, 1),
     "custody_states": (("LICENSED",), ("NOC_GRANTED", "APPLIED", "LICENSED")),
@@ -135,7 +135,7 @@ def with_steady_traffic(scenario: Scenario, model: FaultModel) -> Scenario:
 
 
 def _is_censor(fault: Fault) -> bool:
-    return getattr(fault, "behaviour", "") == CENSOR
+    return isinstance(fault, ByzantineFault) and fault.traits.CENSORS
 
 
 def _with_one_ignored(scenario: Scenario, stream: Stream) -> tuple[Scenario, tuple[str, ...]]:

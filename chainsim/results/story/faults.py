@@ -15,7 +15,7 @@ from chainsim.results.summary import FaultLine, RunSummary
 from chainsim.text.prose import MAX_NAMED, listed
 from chainsim.text.quantities import percent, plural, seconds
 from consensus.messages import Vote
-from nodes.byzantine import traits_of
+from nodes.byzantine import is_users, traits_of
 from nodes.byzantine.behaviours.withhold import Withhold
 from nodes.touched import Deeds
 from scenarios.faults.base import several
@@ -178,6 +178,8 @@ def _deed(line: FaultLine, names: Names, scenario: Scenario | None) -> str:
         victims = names.of(entry.party for entry in line.censored)
         return f"{names.fault(line, '{who}', with_leader=True)} censored {count} of {victims}"
     template = _PROPOSALS.get(line.kind, "")
+    if is_users(line.behaviour):
+        return f"{names.fault(line, '{who}', with_leader=True)} ran the attack {line.behaviour}"
     if traits.DEED:
         template = "{who} " + traits.DEED
     if scenario is None or not 0 <= line.index < len(scenario.faults):

@@ -16,7 +16,7 @@ from chainsim.simulation.links import LinkRule, chance
 from chainsim.simulation.mangling import Clogged, Flapping, Holding, Mangler, Ranks
 from chainsim.trace.records import FaultTouched
 from consensus.types import NodeId
-from nodes.byzantine import Disguise, HostileNode, traits_of
+from nodes.byzantine import Disguise, HostileNode, is_users, traits_of
 from nodes.touched import STOPPED, Deeds, Touched
 from scenarios.faults import Fault
 from scenarios.faults.primitives import (
@@ -38,6 +38,7 @@ from scenarios.faults.primitives import (
     Priorities,
 )
 from scenarios.rng import Stream
+from scenarios.users_classes import find_attack
 
 P = TypeVar("P", bound=Primitive)
 
@@ -115,6 +116,7 @@ class Window:
         self.links: list[tuple[int, int, LinkRule]] | None = None
         """The affected links as (sender, receiver, rule); None until computed."""
         self.processes_at_end: dict[NodeId, idle.Processes] | None = None
+        self._has_steady_behaviour: Final = any(map(_is_steady, self.of(Hostile)))
         self.struck = False
         """Whether this ``power-loss`` fault has already cut the power."""
         self.disguises: Final[dict[int, Disguise]] = {}
@@ -136,8 +138,7 @@ class Window:
         """Whether the fault acts the same way at every moment, apart from ``is_random``."""
         if any(self.of(Freeze)) or any(self.of(Pace)):
             return False
-        behaviours = [traits_of(it.behaviour) for it in self.of(Hostile)]
-        if self.disguises and not (behaviours and all(it.STEADY for it in behaviours)):
+        if self.disguises and not self._has_steady_behaviour:
             return False
         return all(rule.cut or type(action) is Link for action, rule in self.rules)
 
@@ -283,6 +284,11 @@ class Window:
         """Reseed the fault's random streams after ``World.reseed``."""
         for name, stream in self._streams:
             stream.reseed(self._world.settings.seed, name + self._world.reseeded)
+
+
+def _is_steady(hostile: Hostile) -> bool:
+    name = hostile.behaviour
+    return find_attack(name).STEADY if is_users(name) else traits_of(name).STEADY
 
 
 def _virtual_us(host: Host, local_us: int) -> int:

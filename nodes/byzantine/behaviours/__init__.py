@@ -68,9 +68,3 @@ _CLASSES: Final[tuple[type[Behaviour], ...]] = (
 
 BEHAVIOURS: Final = {kind.NAME: kind for kind in _CLASSES}
 """The shipped behaviours, by their name in scenarios."""
-
-
-def traits_of(name: str) -> type[Behaviour]:
-    """The class that declares the traits of a shipped behaviour; any other name has the defaults.
-    Nothing is imported, so the name may come from a stored run."""
-    return BEHAVIOURS.get(name, Behaviour)

@@ -1,0 +1,166 @@
+"""A user's own attack: its public base class, and the behaviour that carries it out.
+
+``Attack`` is apart from ``Behaviour`` so that effects, timers and traits don't become public.
+"""
+
+from __future__ import annotations
+
+from bisect import insort
+from collections.abc import Iterable
+from operator import itemgetter
+from typing import Any, ClassVar, Final
+
+import msgspec
+
+from consensus.effects import Effect, Send, TimerKey
+from consensus.encoding import encode
+from consensus.events import Boot, Event
+from consensus.external import Packet
+from consensus.messages import Message
+from consensus.types import NodeId, View
+from nodes.byzantine.attacker import Attacker, M
+from nodes.byzantine.base import SENDING, Behaviour, receivers
+from nodes.byzantine.sampling import ALWAYS
+
+
+class Attack:
+    """Base class of your own Byzantine behaviour, which a fault names as ``"module:Class"``.
+
+    An honest validator runs as usual, but the attack decides what it sends. Each validator gets a
+    new instance whenever the fault begins. The instance survives the validator's crashes.
+    """
+
+    STEADY: ClassVar[bool] = False
+    """Set this if the attack treats the periodic messages of an idle network alike, whatever their
+    time and number. The simulator may then skip idle hours."""
+
+    _behaviour: UsersBehaviour
+
+    def on_send(self, to: NodeId, message: Message) -> None:
+        """The validator wants to send ``message`` to ``to``. It is dropped unless you send it."""
+        self.send(to, message)
+
+    def on_receive(self, message: Message) -> None:
+        """The validator is about to handle ``message``, whose signature is not verified yet."""
+
+    def send(self, to: NodeId, message: Message, *, delay_us: int = 0) -> None:
+        """Send a message to one node. A crash or the fault's end loses those that still wait."""
+        self._behaviour.queue(to, message, delay_us)
+
+    def sign(self, message: M, **changes: Any) -> M:
+        """Return a copy of ``message`` with other values, signed with this validator's key."""
+        if isinstance(message, Packet):
+            # Its data may name other signers without signatures, so a change could forge a vote.
+            raise TypeError("only the behaviour alter-messages can alter this protocol's messages")
+        changed = msgspec.structs.replace(message, **changes)
+        # The simulator passes objects, so it would deliver values that no real node can decode.
+        decoded = msgspec.msgpack.decode(encode(changed), type=type(changed))
+        return self._behaviour.attacker.sign(decoded)
+
+    def chance(self, probability: float) -> bool:
+        """Return True with a probability from 0 to 1. The run's seed determines the results."""
+        if not 0 <= probability <= 1:
+            raise ValueError(f"expected a probability from 0 to 1, got {probability}")
+        return self._behaviour.attacker.draws.chance(round(probability * ALWAYS))
+
+    def leader(self, view: View) -> NodeId:
+        """The leader of ``view``, as far as this validator knows."""
+        return self._behaviour.attacker.leader(view)
+
+    @property
+    def id(self) -> NodeId:
+        """This validator's name."""
+        return self._behaviour.attacker.id
+
+    @property
+    def peers(self) -> tuple[NodeId, ...]:
+        """The other validators."""
+        return self._behaviour.attacker.peers
+
+    @property
+    def now_us(self) -> int:
+        """The time on this validator's clock, in microseconds."""
+        return self._behaviour.now_us
+
+
+class UsersBehaviour(Behaviour):
+    """Carries out an ``Attack``. All attacks have these traits, so a stored run can be described
+    without the user's code."""
+
+    OPTIONS = ("receivers", "types")
+    READS_MESSAGES = False
+
+    def __init__(self, attacker: Attacker, kind: type[Attack]) -> None:
+        super().__init__(attacker)
+        self.now_us = 0
+        self._contacts: Final[set[NodeId]] = set()
+        """The nodes that the validator has written to or heard of, such as clients."""
+        self._queue: Final[list[tuple[int, Send]]] = []
+        """The unsent messages with their due times, earliest first."""
+        self._attack: Final = kind.__new__(kind)
+        self._attack._behaviour = self  # noqa: SLF001  (set first, so that __init__ can use it)
+        kind.__init__(self._attack)
+
+    def queue(self, to: NodeId, message: Message, delay_us: int) -> None:
+        """Accept a message from the attack. Errors arise here, where they show the user's line."""
+        if not (isinstance(to, str) and isinstance(message, Message)):
+            raise TypeError("send takes the name of one node, and then one message")
+        if to not in self._contacts and to not in self.attacker.committee.ids:
+            peers = ", ".join(self.attacker.peers)
+            raise ValueError(f'{self.attacker.id} knows no node "{to}"; its peers are {peers}')
+        if type(delay_us) is not int or delay_us < 0:
+            raise ValueError(f"delay_us must be an integer of at least 0, got {delay_us!r}")
+        insort(self._queue, (self.now_us + delay_us, Send(to, message)), key=itemgetter(0))
+
+    def inbound(self, event: Event) -> Iterable[Event]:
+        self.now_us = event.now_us
+        if isinstance(event, Boot):
+            self._queue.clear()
+        return super().inbound(event)
+
+    def hear(self, message: Message) -> None:
+        self._contacts.add(message.sender)
+        self._call("on_receive", message)
+
+    def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
+        done: list[Effect] = []
+        for effect in effects:
+            if not isinstance(effect, SENDING):
+                done.append(effect)
+                continue
+            self._contacts.update(receivers(effect))
+            for to in receivers(effect):
+                if self._is_selected(to, effect.message):
+                    self._call("on_send", to, effect.message)
+                else:
+                    self.queue(to, effect.message, 0)
+            done += self._due(now_us)  # in the original's place among the writes to the disk
+        return done + self.woken(now_us)
+
+    def woken(self, now_us: int) -> list[Effect]:
+        effects = self._due(now_us)
+        if self._queue:
+            effects.append(self.alarm(self._queue[0][0] - now_us))
+        return effects
+
+    @property
+    def alarm_key(self) -> TimerKey:
+        # Several attacks on one validator must not replace each other's timers.
+        options = self.attacker.options
+        return ("alarm", type(self._attack).__name__, *options.receivers, *options.types)
+
+    def _is_selected(self, to: NodeId, message: Message) -> bool:
+        options = self.attacker.options
+        if options.receivers and to not in options.receivers:
+            return False
+        return not options.types or message.is_of(options.types)
+
+    def _due(self, now_us: int) -> list[Effect]:
+        due: list[Effect] = []
+        while self._queue and self._queue[0][0] <= now_us:
+            due.append(self._queue.pop(0)[1])
+        return due
+
+    def _call(self, hook: str, *arguments: object) -> None:
+        if getattr(self._attack, hook)(*arguments) is not None:
+            raise TypeError(f"{hook} must not return or yield a value; call self.send(to, message)")

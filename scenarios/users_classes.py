@@ -1,0 +1,50 @@
+"""Imports a user's check or attack, and rejects a class whose methods would never be called."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from inspect import signature
+from typing import TypeVar
+
+from consensus.errors import ConfigurationError
+from consensus.protocol import import_named
+from nodes.byzantine.users import Attack
+from scenarios.errors import did_you_mean
+
+T = TypeVar("T")
+
+
+def find_attack(name: str) -> type[Attack]:
+    """Import the attack ``module:Class``. Raises ``ConfigurationError``."""
+    return find_subclass(name, "behaviour", Attack)
+
+
+def find_subclass(name: str, kind: str, base: type[T]) -> type[T]:
+    """Import ``module:Class``, which errors call a ``kind``. It must override some of the methods
+    ``on_...`` of ``base``. Raises ``ConfigurationError``."""
+    own = import_named(name, kind)
+    if not (isinstance(own, type) and issubclass(own, base)):
+        raise ConfigurationError(f"{name} is not a subclass of chainsim.{base.__name__}")
+    hooks = [method for method in vars(base) if method.startswith("on_")]
+    for method in dir(own):
+        if method.startswith("on_") and method not in hooks and callable(getattr(own, method)):
+            hint = did_you_mean(method, hooks)
+            raise ConfigurationError(f"{name} has {method}, which chainsim never calls{hint}")
+    if all(getattr(own, hook) is getattr(base, hook) for hook in hooks):
+        verb = f"{base.__name__.lower()}s"
+        raise ConfigurationError(f"{name} {verb} nothing; define one of {', '.join(hooks)}")
+    if not _takes(own, 0):
+        raise ConfigurationError(f"{name}.__init__ must need no argument besides self")
+    for hook in hooks:
+        parameters = signature(getattr(base, hook)).parameters
+        if not _takes(getattr(own, hook), len(parameters)):
+            raise ConfigurationError(f"{name}.{hook} must take ({', '.join(parameters)})")
+    return own
+
+
+def _takes(function: Callable[..., object], arguments: int) -> bool:
+    try:
+        signature(function).bind(*range(arguments))
+    except TypeError:
+        return False
+    return True
