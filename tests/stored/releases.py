@@ -15,6 +15,7 @@ RULES_VERSIONS = {
     "54a7b17": 6,
     "dfea528": 7,
     "e9ebb4c": 7,
+    "d26e56b": 7,
 }
 """The latest version of the ledger's rules in each release, which its deployments use."""
 RELEASES = tuple(RULES_VERSIONS)
@@ -28,7 +29,9 @@ def releases_with(pattern: str) -> list[str]:
 def releases_with_deployment(sample: str) -> list[str]:
     """The releases whose deployment ``sample`` is operated.
 
-    dfea528 has the ledger rules and the file formats of e9ebb4c, so it is added only at full size.
+    dfea528 and e9ebb4c have the ledger rules and the file formats of d26e56b, so they are added
+    only at full size.
     """
     releases = releases_with(f"deployment-{sample}.tar.xz")
-    return sized([release for release in releases if release != "dfea528"], releases)
+    alike = ("dfea528", "e9ebb4c")
+    return sized([release for release in releases if release not in alike], releases)

@@ -15,9 +15,9 @@ RUNS = {
     path.parent.name: path.parent
     for release in RELEASES
     for path in sorted((STORED / release).glob("*/summary.json"))
-    if path.with_name("chain.sqlite").exists()
+    if not json.loads(path.read_bytes()).get("schedule")
 }
-"""The full runs. ``test_stored_finds.py`` has the runs of a protocol alone, which have no chain."""
+"""The full runs. ``test_stored_finds.py`` has the runs of a protocol alone."""
 QUIET = "quick-1-04e00a6d"
 FORK = "colluders-fork-1-eb706c95"
 COUPON = "coupon-day-partition-1-34b792e1"
@@ -42,6 +42,10 @@ LATE = "late-beside-1-84dd7fd9"
 CREDIT = "credit-day-1-887f5e88"
 NODE = "explore-protocol-1-8054e5a6"
 STANDBY = "standby-day-1-9c773fa8"
+BOND_FORK = "fork-bond-1-86045493"
+MIXED = "mixed-ledger-4-f924b5bc"
+DIVERGED = "diverged-validator-1-8ff9ce9a"
+BOTH_SITES = "both-sites-1-6145d6c8"
 EXTERNALS = (EXTERNAL, PAXOS, TENDERMINT)
 """The runs that can be repeated only with ``--exec``."""
 

@@ -14,10 +14,11 @@ from chainsim import __version__
 from chainsim.explore.sweep.journal import Header, Line
 from chainsim.selftest.bench import runner
 from scenarios.loader import load
+from tests.cases import sized
 from tests.stored.archives import unpack
 from tests.stored.releases import RELEASES, STORED
 
-NODE_SWEEPS = ("dfea528", "e9ebb4c")
+NODE_SWEEPS = ("dfea528", "e9ebb4c", "d26e56b")
 """The releases whose stored sweep is of a ``chainsim.Node``."""
 
 
@@ -71,7 +72,12 @@ def test_resuming_a_sweep_keeps_the_results_in_a_released_journal(chainsim, rele
 
 
 @pytest.mark.parametrize(
-    ("sample", "version"), [("dfea528/sweep", "0.8.0"), ("e9ebb4c/passed-sweep", "0.9.0")]
+    ("sample", "version"),
+    [
+        ("dfea528/sweep", "0.8.0"),
+        ("e9ebb4c/passed-sweep", "0.9.0"),
+        ("d26e56b/passed-sweep", "0.10.0"),
+    ],
 )
 def test_resuming_a_released_sweep_of_a_node_keeps_its_passed_seed_and_warns_of_new_draws(
     chainsim, sample: str, version: str
@@ -91,10 +97,11 @@ def test_resuming_a_released_sweep_of_a_node_keeps_its_passed_seed_and_warns_of_
     assert "The remaining seeds may be drawn differently" in notice
 
 
+@pytest.mark.parametrize("commit", sized(NODE_SWEEPS[-1:], NODE_SWEEPS[1:]))
 def test_resuming_a_released_sweep_runs_its_failed_seed_again_and_keeps_the_saved_find(
-    chainsim,
+    chainsim, commit: str
 ) -> None:
-    stored = STORED / "e9ebb4c/sweep"
+    stored = STORED / commit / "sweep"
     folder = Path(shutil.copytree(stored, "runs"))
     _program, *arguments = shlex.split((folder / "command.txt").read_text("utf-8"))
     options = ("--out", "runs", "--seeds", "1", "--no-shrink", "--resume", "--json")
@@ -103,7 +110,7 @@ def test_resuming_a_released_sweep_runs_its_failed_seed_again_and_keeps_the_save
     assert json.loads(done.stdout)["sweeps"][0]["resumed"] == 0
     assert len(list(folder.glob("*/journal.jsonl"))) == 1  # the sweep is recognised as the same
     find = sorted(stored.glob("explore-protocol-*/*"))
-    assert len(find) == 3
+    assert {file.name for file in find} >= {"scenario.toml", "smallest.toml", "summary.json"}
     for file in find:
         assert (folder / file.relative_to(stored)).read_bytes() == file.read_bytes()
 

@@ -1,6 +1,6 @@
-"""The finds that release 0.9.0 saved: runs of a protocol alone, by the steps of a ``[schedule]``.
+"""The finds that releases saved: runs of a protocol alone, by the steps of a ``[schedule]``.
 
-Their folders have a scenario and a summary, but neither a trace nor a chain.
+The folders of 0.9.0 have a scenario and a summary, but neither a trace nor a chain.
 """
 
 from __future__ import annotations
@@ -25,9 +25,14 @@ HOTSTUFF_FORK = RELEASE / "explore-protocol-372562239-63addb35"
 PAXOS_FORK = RELEASE / "sweep/explore-protocol-3539611746-ca38bef8"
 LIE_AND_TWIN = RELEASE / "lie-and-twin-1-bb1d4ec1"
 """A passing run with a forged message, a twin, a slow disk and a torn write."""
+TRACED_FORK = STORED / "d26e56b/sweep/explore-protocol-2951584979-1d419be0"
+LIE_WITH_CONTENT = STORED / "d26e56b/lie-with-content-1-a09a5ef6"
+"""A passing run in which a step gives the JSON text of a forged proposal."""
 
 each_folder = pytest.mark.parametrize(
-    "folder", [HOTSTUFF_FORK, PAXOS_FORK, LIE_AND_TWIN], ids=lambda folder: folder.name
+    "folder",
+    [HOTSTUFF_FORK, PAXOS_FORK, LIE_AND_TWIN, TRACED_FORK, LIE_WITH_CONTENT],
+    ids=lambda folder: folder.name,
 )
 
 
@@ -42,6 +47,8 @@ REPAIRS = {
     HOTSTUFF_FORK / "scenario.toml": "chainsim.examples.hotstuff:Repaired",
     PAXOS_FORK / "scenario.toml": f"{__name__}:RepairedPaxos",
     PAXOS_FORK / "smallest.toml": f"{__name__}:RepairedPaxos",
+    TRACED_FORK / "scenario.toml": f"{__name__}:RepairedPaxos",
+    TRACED_FORK / "smallest.toml": f"{__name__}:RepairedPaxos",
 }
 """The repaired protocol for each scenario that forks."""
 
@@ -81,6 +88,12 @@ def test_stored_steps_of_a_byzantine_node_and_a_slow_disk_have_their_recorded_ef
     assert {path: repeated.get(path) for path in recorded} == recorded
 
 
+def test_the_content_of_a_stored_lie_has_its_recorded_effect() -> None:
+    schedule = api.run(str(LIE_WITH_CONTENT / "scenario.toml")).summary.schedule
+    assert schedule.skipped == 0
+    assert schedule.account == api.open_run(LIE_WITH_CONTENT).summary.schedule.account
+
+
 @each_folder
 def test_open_run_has_the_recorded_summary_of_a_stored_find(folder: Path) -> None:
     summary = api.open_run(folder).summary
@@ -96,7 +109,9 @@ def test_replay_verifies_a_stored_find_or_names_the_other_version(
     shutil.copytree(folder, "find")
     done = chainsim("replay", "find", "--verify")
     if done.returncode == 0:
-        assert f"equal: digest {recorded_summary(folder)['digest']}" in done.stdout
+        milestones = r"\d+ milestones, " if (folder / "trace.jsonl.gz").exists() else ""
+        digest = recorded_summary(folder)["digest"]
+        assert re.search(f"equal: {milestones}digest {digest}", done.stdout)
     else:
         assert (done.returncode, "another version recorded the run" in done.stdout) == (5, True)
 

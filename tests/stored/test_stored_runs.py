@@ -9,7 +9,9 @@ version 4, a fork with ``forensics.json``, and changes against the run without f
 has schema 3, rules version 5, and the tables ``settlements``, ``liquidity`` and ``party_names``.
 ``54a7b17/`` has rules version 6, an extended day and typed reasons. ``dfea528/`` has schema 4,
 intraday credit under rules version 7, and the fork of a ``chainsim.Node``. ``e9ebb4c/`` has entry
-nodes and standby sites. Stored samples never change; each release adds a folder.
+nodes and standby sites. ``d26e56b/`` has forks with their branches, one with a chain that mixes
+them, and the faults ``diverge`` and ``sites``. Stored samples never change; each release adds a
+folder.
 """
 
 from __future__ import annotations
@@ -31,8 +33,11 @@ from tests.stored.releases import RULES_VERSIONS
 from tests.stored.runs import (
     ABSENCE,
     BESU,
+    BOND_FORK,
+    BOTH_SITES,
     COUPON,
     CREDIT,
+    DIVERGED,
     EXTENDED,
     EXTERNAL,
     EXTERNALS,
@@ -42,6 +47,7 @@ from tests.stored.runs import (
     LATE,
     LATER_BESU,
     LATER_OVERSEAS,
+    MIXED,
     NAMED,
     NODE,
     OVERSEAS,
@@ -61,7 +67,7 @@ from tests.unit.cli.conftest import Chainsim
 
 DIVERGING = (FORK, COUPON)
 """Runs whose replay diverges from the recording in every later release."""
-FORKED = (FORK, BESU, LATER_BESU, INVESTIGATED_BESU, EXTERNAL, PAXOS, NODE)
+FORKED = (FORK, BESU, LATER_BESU, INVESTIGATED_BESU, EXTERNAL, PAXOS, NODE, BOND_FORK, MIXED)
 
 LONG = sized((COUPON, OVERSEAS, LATER_OVERSEAS, RETAIL, FRIDAY), ())
 """Long runs, which below full size are replayed, but neither investigated nor run again."""
@@ -72,14 +78,10 @@ def run(request: pytest.FixtureRequest, tmp_path: Path) -> str:
     return copied(request.param, tmp_path)
 
 
-@pytest.mark.parametrize(
-    "run",
-    sized(
-        [FORK, REAL, RETAIL, EXTERNAL, RAFT, OVERSEAS, ABSENCE, NAMED, EXTENDED, CREDIT, STANDBY],
-        RUNS,
-    ),
-    indirect=True,
-)
+REPORTED = (FORK, REAL, RETAIL, EXTERNAL, RAFT, OVERSEAS, ABSENCE, NAMED, EXTENDED, CREDIT, STANDBY)
+
+
+@pytest.mark.parametrize("run", sized([*REPORTED, MIXED], RUNS), indirect=True)
 def test_the_report_of_a_stored_run_shows_its_recorded_summary(
     chainsim: Chainsim, run: str
 ) -> None:
@@ -283,6 +285,7 @@ def test_a_stored_run_is_loaded_with_its_recorded_chain_id(chainsim: Chainsim, r
     scenario = load_recorded(Path("runs", run))
     genesis = make_genesis(scenario, Keys(scenario.seed, scenario.consensus.signatures))
     earlier_rules = {TENDERMINT: 4, LATE: 5, NODE: 4, STANDBY: 5}  # their schemas' defaults
+    earlier_rules |= dict.fromkeys((BOND_FORK, MIXED, DIVERGED, BOTH_SITES), 5)
     recorded = earlier_rules.get(run, RULES_VERSIONS[RUNS[run].parent.name])
     assert genesis.rules_version == recorded
     with closing(sqlite3.connect(Path("runs", run, "chain.sqlite"))) as chain:

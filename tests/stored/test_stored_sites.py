@@ -1,21 +1,23 @@
-"""The entry nodes and standby sites in a run folder of release 0.9.0.
+"""The entry nodes and standby sites in stored run folders.
 
-Islamabad is down from 11:00 to 13:00. Validator v0 and bank C move to their standby sites. Bank B
-has a second entry node, and bank A has none besides v2 in Islamabad.
+In the run of 0.9.0, Islamabad is down from 11:00 to 13:00. Validator v0 and bank C move to their
+standby sites. Bank B has a second entry node, and bank A has none besides v2 in Islamabad.
 """
 
 from __future__ import annotations
 
 import gzip
 import json
+from pathlib import Path
 
 import msgspec
 
+import chainsim as api
 from chainsim.trace.recorder import read_trace
 from chainsim.trace.records import Final, Moved, Routed
 from scenarios.loader import load
 from scenarios.places.standby_spec import Standby
-from tests.stored.runs import RUNS, STANDBY
+from tests.stored.runs import BOTH_SITES, RUNS, STANDBY
 
 FOLDER = RUNS[STANDBY]
 TRACE = FOLDER / "trace.jsonl.gz"
@@ -43,6 +45,14 @@ def test_a_stored_trace_gives_its_moves_and_the_entry_nodes_of_its_requests() ->
     assert routes == [("bank-a", "v2"), ("bank-b", "v2"), ("bank-b", "v1"), ("bank-b", "v2")]
     answers = {(final.node, final.via) for final in records if isinstance(final, Final)}
     assert answers >= {("bank-a", "v2"), ("bank-c", msgspec.UNSET)}
+
+
+def test_a_stored_fault_of_both_sites_still_prevents_the_move(tmp_path: Path) -> None:
+    """v2 crashes with ``sites = "both"``, and v3 with ``sites = "one"``."""
+    repeated = api.run(str(RUNS[BOTH_SITES] / "scenario.toml"), out=tmp_path)
+    for folder in (RUNS[BOTH_SITES], repeated.folder):
+        records = read_trace(folder / "trace.jsonl.gz")
+        assert [record.node for record in records if isinstance(record, Moved)] == ["v3"]
 
 
 def test_every_record_of_a_stored_trace_with_sites_decodes_without_loss() -> None:

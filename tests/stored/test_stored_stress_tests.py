@@ -25,6 +25,7 @@ FINISHED, INTERRUPTED = "stress-test", "interrupted-stress-test"
 ARGUMENTS = {
     "dfea528": "credit-day.toml --targets bank-a,bank-b",
     "e9ebb4c": "standby-day.toml --targets city:islamabad,bank-a",
+    "d26e56b": "standby-day.toml --targets city:islamabad,bank-a",
 }
 """The scenario and the targets of each release's test."""
 RELEASES = releases_with(INTERRUPTED)
@@ -122,7 +123,7 @@ def test_a_released_stress_test_resumes_with_all_its_rows_if_only_the_version_is
     assert journal.read_bytes().startswith(stored)
 
 
-@pytest.mark.parametrize("commit", SEARCHING_RELEASES)
+@pytest.mark.parametrize("commit", sized(SEARCHING_RELEASES[-1:], SEARCHING_RELEASES))
 def test_an_interrupted_stress_test_ends_without_a_new_search_if_only_the_version_is_equal(
     chainsim: Chainsim, monkeypatch: pytest.MonkeyPatch, commit: str
 ) -> None:
