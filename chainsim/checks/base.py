@@ -77,6 +77,8 @@ class Stall(msgspec.Struct, frozen=True, kw_only=True):
     """A sentence that says what the validators were doing at ``seen_us``."""
     explanation: str
     """A sentence that gives the likely cause, and the settings that affect it."""
+    short_explanation: str = ""
+    """The same sentence without quoted faults; empty in runs of releases before 0.11.0."""
     since_us: int
     seen_us: int
     cause: str

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import shlex
-from typing import TYPE_CHECKING
+from contextlib import suppress
+from pathlib import Path
+from typing import TYPE_CHECKING, Final
 
 from chainsim.cli import options, output
 from chainsim.exit_codes import ExitCode
@@ -12,6 +14,9 @@ from chainsim.external.commands import flag
 if TYPE_CHECKING:
     from chainsim.results.summary import RunSummary
     from scenarios.schema import Scenario
+
+MAX_COMMANDS: Final = 3
+"""The number of commands that the short summary suggests."""
 
 
 def show(summary: RunSummary, scenario: Scenario | None = None, *, as_json: bool) -> None:
@@ -24,20 +29,45 @@ def show(summary: RunSummary, scenario: Scenario | None = None, *, as_json: bool
     from chainsim.terminal.summary import print_summary
 
     brief = output.on_terminal() and not options.is_verbose()
-    print_summary(output.console(), summary, next_steps(summary), brief=brief, scenario=scenario)
+    console = output.console()
+    steps = _main_steps(summary, console.width) if brief else next_steps(summary)
+    print_summary(console, summary, steps, brief=brief, scenario=scenario)
 
 
-def next_steps(summary: RunSummary) -> list[tuple[str, str]]:
-    """Suggested follow-up commands for a run, as (label, command line)."""
+def _main_steps(summary: RunSummary, width: int) -> list[tuple[str, str]]:
+    """At most three follow-up commands, each of which fits on an indented line."""
+    from rich.cells import cell_len
+
+    from chainsim.results import run_folder
+
+    arguments = [summary.run_dir]
+    with suppress(run_folder.RunNotFound):
+        if run_folder.find(run_folder.LAST).resolve() == Path(summary.run_dir).resolve():
+            arguments.append(run_folder.LAST)
+    # The last resort is a placeholder for the folder, which is printed above the commands.
+    for argument in (*arguments, "RUN_FOLDER"):
+        steps = next_steps(summary, argument)[-MAX_COMMANDS:]
+        if all(2 + cell_len(command) <= width for _, command in steps):
+            return steps
+    return next_steps(summary, summary.run_dir)[-MAX_COMMANDS:]
+
+
+def next_steps(summary: RunSummary, argument: str = "") -> list[tuple[str, str]]:
+    """Suggested follow-up commands for a run, as (label, command line), the main ones last.
+
+    With an ``argument``, they use it for the run's folder, and name no file inside that.
+    """
     if not summary.run_dir:
         return []
-    folder = shlex.quote(summary.run_dir)
+    folder = shlex.quote(argument or summary.run_dir)
     if summary.world == "processes":  # only simulated runs can be replayed
         return [("report", f"{output.invocation()} report {folder}")]
     timeline = f"{output.invocation()} replay {folder} --timeline"
     folder += flag(summary.protocol)
     steps = [("replay", f"{output.invocation()} replay {folder} --verify")]
-    if summary.fork and summary.fork.proofs:
+    if summary.fork and summary.fork.proofs and argument:
+        steps.append(("proofs", f"{output.invocation()} forensics {folder}"))
+    elif summary.fork and summary.fork.proofs:
         proof = shlex.quote(f"{summary.run_dir}/{summary.fork.proofs[0].evidence}")
         steps.append(("check a proof", f"{output.invocation()} verify {proof}"))
     if summary.exit_code in (ExitCode.SAFETY, ExitCode.LIVENESS):

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from math import ceil
 from typing import Final
 
+from rich.cells import cell_len
 from rich.columns import Columns
 from rich.console import Console, ConsoleOptions, Group, RenderableType
 from rich.padding import Padding
@@ -16,6 +18,7 @@ from chainsim.results.fork.wording import scope, side
 from chainsim.results.outcome import outcome_of
 from chainsim.results.schedule_wording import ending
 from chainsim.results.story.facts import story_of
+from chainsim.results.story.names import Names, party_names
 from chainsim.results.story.wording import sentences_of
 from chainsim.results.summary import (
     OF_WORKLOAD,
@@ -32,6 +35,7 @@ from chainsim.terminal.account import account_lines, is_brief
 from chainsim.terminal.auction import auction_sections
 from chainsim.terminal.baseline import baseline_table, change_lists
 from chainsim.terminal.brief import overview
+from chainsim.terminal.findings import findings_table
 from chainsim.terminal.fork import fork_view
 from chainsim.terminal.layout import ASCII, COLOURS, UNICODE, Marks, figure_rows, grid, section
 from chainsim.terminal.log_delays import delay_lines
@@ -40,7 +44,7 @@ from chainsim.terminal.service import service_table
 from chainsim.terminal.settlements import credit_table, liquidity_table, settlements_view
 from chainsim.terminal.stall import observations
 from chainsim.text.moments import Clock
-from chainsim.text.names import fit_names, shown_node
+from chainsim.text.names import shown_node
 from chainsim.text.parties import with_labels
 from chainsim.text.quantities import plural, ppm_percent, seconds
 from consensus.protocol import known
@@ -49,8 +53,8 @@ from scenarios.schema import Scenario
 MIN_SHOWN_WAIT_US: Final = 1_000
 """Shorter request delays are not shown."""
 
-MAX_FAILURES: Final = 3
-"""Failed checks, and unmet expectations, that the short summary explains."""
+SCREEN_LINES: Final = 23
+"""The lines that a terminal of 80x24 shows above its prompt."""
 
 
 def print_summary(
@@ -65,19 +69,34 @@ def print_summary(
 
     ``brief`` selects the short form, of about one screen. The ``scenario`` names the parties.
     """
+    offers = list(_offers(summary, commands, console.width if brief else None))
     if summary.schedule:
         console.print(Group(*_schedule_sections(summary, summary.schedule, console.options)))
     else:
-        sections = _brief_sections if brief else _sections
         console.print(Group(*_opening(summary, scenario, console)))
-        console.print(Group(*sections(with_labels(summary, summary.party_names), console.options)))
-    offers = [("run folder", summary.run_dir)] if summary.run_dir else []
-    offers += commands
-    pad = max((len(purpose) for purpose, _ in offers), default=0) + 2
-    for purpose, command in offers:
-        line = Text(f"  {purpose:<{pad}}", style="dim").append(command, style="not dim bold")
-        # Let the terminal wrap, so that the command can be copied in one piece.
+        if brief:
+            height = SCREEN_LINES - sum(ceil(line.cell_len / console.width) for line in offers)
+            sections = _brief_sections(summary, scenario, console, height)
+        else:
+            sections = _sections(with_labels(summary, summary.party_names), console.options)
+        console.print(Group(*sections))
+    for line in offers:
+        # Let the terminal wrap, so that a long path can be copied in one piece.
         console.print(line, soft_wrap=True)
+
+
+def _offers(
+    summary: RunSummary, commands: Iterable[tuple[str, str]], width: int | None
+) -> Iterable[Text]:
+    """The run's folder and the commands, which lose their labels if one would exceed ``width``."""
+    folder = [("run folder", summary.run_dir)] if summary.run_dir else []
+    commands = list(commands)
+    pad = max((len(purpose) for purpose, _ in folder + commands), default=0) + 2
+    if width and any(2 + pad + cell_len(command) > width for _, command in commands):
+        commands = [("", command) for _, command in commands]
+    for purpose, command in folder + commands:
+        label = purpose.ljust(pad) if purpose else ""
+        yield Text(f"  {label}", style="dim").append(command, style="not dim bold")
 
 
 def _sections(summary: RunSummary, options: ConsoleOptions) -> Iterable[RenderableType]:
@@ -118,15 +137,32 @@ def _sections(summary: RunSummary, options: ConsoleOptions) -> Iterable[Renderab
         yield section("Expectations", _expectations(summary.expectations, marks))
     if remarks := notes(summary):
         yield section("Notes", Text("\n".join(f"{marks.dot} {it}" for it in remarks)))
+    yield Text()
+    yield from _provenance(summary, marks)
     yield _verdict(summary, marks, verdict(summary))
+    yield from _first_violation(summary)
 
 
-def _brief_sections(summary: RunSummary, options: ConsoleOptions) -> Iterable[RenderableType]:
-    marks = ASCII if options.ascii_only else UNICODE
-    yield Padding(overview(summary, marks.dot, options.max_width), (1, 0, 0, 2))
-    yield from _failures(summary, marks, options.max_width)
-    yield _verdict(summary, marks, result_line(summary))
-    yield Text("  --verbose prints every check and table", style="dim")
+def _brief_sections(
+    summary: RunSummary, scenario: Scenario | None, console: Console, height: int
+) -> Iterable[RenderableType]:
+    """The overview, then the findings and the verdict, which together take ``height`` lines."""
+    marks = ASCII if console.options.ascii_only else UNICODE
+    labelled = with_labels(summary, summary.party_names)
+    yield Padding(overview(labelled, marks.dot, console.width), (1, 0, 0, 2))
+    violation = summary.first_violation
+    if violation and violation.stall and violation.stall.observations:
+        # The cause of an opaque protocol's stall is often unknown, and these are the only clues.
+        yield Padding(Text(violation.stall.activity), (1, 0, 0, 2))
+        yield observations(violation.stall.observations)
+    closing = Group(
+        *(() if outcome_of(summary).violated else _provenance(summary, marks)),
+        _verdict(summary, marks, result_line(labelled)),
+        Text("  --verbose prints every check and table", style="dim"),
+    )
+    names = Names(summary, party_names(summary, scenario) if scenario else None)
+    yield findings_table(summary, names, console, height - len(console.render_lines(closing)))
+    yield closing
 
 
 def _schedule_sections(
@@ -142,37 +178,11 @@ def _schedule_sections(
     else:
         yield Text(f"The protocol ran alone, for {run.steps:,} steps. Its timeline tells them.")
     yield section("Checks", _checks(summary.checks, marks))
-    tone = outcome_of(summary).tone
     yield Text()
     yield from _provenance(summary, marks)
-    yield Text(f"{marks.of(tone)} {verdict(summary)}", f"bold {COLOURS[tone]}")
+    yield _verdict(summary, marks, verdict(summary))
     for note in notes(summary):
         yield Text(f"  {note}", COLOURS["warning"])
-
-
-def _failures(summary: RunSummary, marks: Marks, width: int) -> Iterable[RenderableType]:
-    """The first failed checks and expectations, with about two lines for each."""
-    first = summary.first_violation.check if summary.first_violation else ""
-    checks = sorted((c for c in counted(summary) if not c.ok), key=lambda c: c.name != first)
-    unmet = [it for it in summary.expectations if not it.ok and summary.ended != "interrupted"]
-    unmet.sort(key=lambda it: it.subject not in OF_WORKLOAD)  # refusals often cause the others
-    failures = {
-        "check": [(it.name, "see below" if it.name == first else it.detail) for it in checks],
-        "expectation": [(it.name, f"wanted {it.shown.wanted}, got {it.shown.got}") for it in unmet],
-    }
-    table = grid("", "", header=False)
-    for kind, found in failures.items():
-        for name, detail in found[:MAX_FAILURES]:
-            words = Text(f"{name}: ", "bold").append(detail, "not bold")
-            if not summary.fork:
-                words.truncate(max(80, 2 * width - 36), overflow="ellipsis")
-            table.add_row(_mark(False, marks), words)
-        if rest := found[MAX_FAILURES:]:
-            names = fit_names([name for name, _ in rest], width - 36)
-            table.add_row("", Text(f"{plural(len(rest), f'more {kind}')}: {names}"))
-    if table.rows:
-        table.columns[0].no_wrap = True
-        yield Padding(table, (1, 0, 0, 2))
 
 
 def _opening(
@@ -426,19 +436,18 @@ def _expectations(lines: Iterable[ExpectationLine], marks: Marks) -> Table:
 
 def _verdict(summary: RunSummary, marks: Marks, words: str) -> RenderableType:
     tone = outcome_of(summary).tone
-    lines: list[RenderableType] = [
-        Text(""),
-        *_provenance(summary, marks),
-        Text(f"{marks.of(tone)} {words}", f"bold {COLOURS[tone]}"),
-    ]
+    return Text(f"{marks.of(tone)} {words}", f"bold {COLOURS[tone]}")
+
+
+def _first_violation(summary: RunSummary) -> Iterable[RenderableType]:
+    tone = outcome_of(summary).tone
     violation = summary.first_violation
     if violation is not None and violation.check in {check.name for check in counted(summary)}:
         where = f"at {summary.clock.at(violation.at_us)}"
         where += f", node {shown_node(violation.node)}" if violation.node else ""
         where += f", height {violation.height}" if violation.height else ""
-        lines.append(Text(f"  first violation: {violation.check} {where}", style=COLOURS[tone]))
+        yield Text(f"  first violation: {violation.check} {where}", style=COLOURS[tone])
         meaning = "\n".join(violation.stall.sentences) if violation.stall else violation.meaning
-        lines.append(Padding(Text(meaning), (0, 0, 0, 4)))
+        yield Padding(Text(meaning), (0, 0, 0, 4))
         if violation.stall:
-            lines.append(observations(violation.stall.observations))
-    return Group(*lines)
+            yield observations(violation.stall.observations)

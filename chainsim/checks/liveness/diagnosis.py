@@ -128,14 +128,17 @@ class Diagnosis:
     def stall(self, stuck: str, since_us: int, seen: Observation) -> Stall:
         """Build the explanation of a stall from its first sentence and the diagnosis ``seen``."""
         cause = seen.cause
+        setting = cause.setting or next((f"faults[{it}]" for it in cause.faults), "")
+        unquoted = cause._replace(setting=setting, faults=()) if cause.faults else cause
         return Stall(
             stuck=f"{stuck}.",
             activity=f"At {self._context.clock.at(seen.at_us)}, {seen.activity}.",
             explanation=self._causes.sentence(cause),
+            short_explanation=self._causes.sentence(unquoted),
             since_us=since_us,
             seen_us=seen.at_us,
             cause=cause.name,
-            setting=cause.setting or next((f"faults[{it}]" for it in cause.faults), ""),
+            setting=setting,
         )
 
     def observe(self, wait: Wait, after_us: int = FOREVER_US) -> Observation:
