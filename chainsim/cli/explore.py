@@ -73,7 +73,9 @@ class StrategyChoice(click.Choice[str]):
 @options.overrides("Change a value of the base.")
 @click.option("--sizes", metavar="4,5,7", help="Draw the number of validators from these.")
 @click.option("--kinds", metavar="A,B", help="Only these kinds of faults.")
-@click.option("--behaviours", metavar="A,B", help="Only these behaviours of Byzantine validators.")
+@click.option(
+    "--behaviours", metavar="A,B", help="Only these Byzantine behaviours, or module:Class."
+)
 @click.option(
     "--worst", metavar="METRIC", help="Search for the attacks that make this figure worst."
 )

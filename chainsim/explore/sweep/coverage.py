@@ -18,6 +18,7 @@ from chainsim.trace.records import (
     Accused,
     Executed,
     FaultChanged,
+    FaultTouched,
     NodeChanged,
     Reached,
     Record,
@@ -25,6 +26,7 @@ from chainsim.trace.records import (
     TimerExpired,
 )
 from consensus.external import Packet
+from nodes.byzantine import is_users
 from nodes.ledger.transactions import BODIES, Transaction, decode
 from scenarios.faults.byzantine import ALTER
 from scenarios.schema import Scenario
@@ -42,6 +44,8 @@ WANTED: Final = (
 MUTABLE: Final = "mutable:"
 IMMUTABLE: Final = "immutable:"
 """Prefixes of the kinds of packet that did, or didn't, offer an attacker a field to alter."""
+ATTACK: Final = "attack:"
+"""Prefix of a user's attack that dropped, delayed, changed or added a message."""
 
 
 class Coverage:
@@ -59,6 +63,10 @@ class Coverage:
             recorder.subscribe(kind, self._on_record)
         if any(getattr(fault, "behaviour", "") == ALTER for fault in scenario.faults):
             recorder.subscribe(Sent, self._on_packet, (Packet.TYPE,))
+        behaviours = enumerate(getattr(fault, "behaviour", "") for fault in scenario.faults)
+        self._attacks: Final = {index: name for index, name in behaviours if is_users(name)}
+        if self._attacks:
+            recorder.subscribe(FaultTouched, self._on_effects)
 
     def seen(self, result: RunResult) -> tuple[str, ...]:
         """Return the sorted names of all events that occurred in the finished run."""
@@ -67,6 +75,10 @@ class Coverage:
         names += [f"dropped:{cause}" for cause, count in messages.dropped_by_cause.items() if count]
         names += [f"claim:{rule}" for check in result.checks for rule in check.claim_rules]
         return tuple(sorted({*self._seen, *names}))
+
+    def _on_effects(self, record: FaultTouched) -> None:
+        if record.index in self._attacks and any(deeds.attacked for deeds in record.deeds):
+            self._seen.add(ATTACK + self._attacks[record.index])
 
     def _on_packet(self, record: Sent) -> None:
         packet = record.message

@@ -10,7 +10,7 @@ from chainsim.explore.generate.faults.other_nodes import FAULT_ON, node_kinds_dr
 from chainsim.explore.generate.fixed_set import has_fixed_set
 from chainsim.explore.generate.market.ledger import has_market
 from chainsim.explore.generate.model import BYZANTINE, behaviours_of, possible
-from chainsim.explore.sweep.coverage import IMMUTABLE, MUTABLE, WANTED, optional_fields
+from chainsim.explore.sweep.coverage import ATTACK, IMMUTABLE, MUTABLE, WANTED, optional_fields
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.runner import Sweep
 from chainsim.explore.sweep.shares import suitable
@@ -25,6 +25,7 @@ from scenarios.keys import Keys
 from scenarios.market.genesis import make_genesis
 from scenarios.plan.submissions import context_of
 from scenarios.schema import Scenario, declared
+from scenarios.users_code import users_code
 from scenarios.workload.base import Context
 from scenarios.workload.market import drawn_kinds, excluded_features
 
@@ -44,7 +45,15 @@ def never_claimed(job: Job, found: Sweep) -> tuple[str, ...]:
 
 
 def attacks_not_made(job: Job, found: Sweep) -> dict[str, str]:
-    """Map each attack that the sweep could not make on a user's protocol to the reason."""
+    """Map each attack that a user would expect of the sweep, but didn't get, to the reason."""
+    missing = _not_made_on_protocol(job, found)
+    for name, kind in users_code(job.base, job.model.behaviours).items():
+        if kind == "behaviour" and not found.coverage[ATTACK + name]:
+            missing[name] = "it changed no message in any finished run"
+    return missing
+
+
+def _not_made_on_protocol(job: Job, found: Sweep) -> dict[str, str]:
     if job.base.consensus.protocol in PROTOCOLS or not STRATEGIES[job.strategy].has_network:
         return {}
     protocol = swept(job.base, job.model)
