@@ -8,6 +8,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Final
 
+from msgspec.structs import replace
+
 from chainsim.checks.base import Check, CheckResult, Finding, Kind, NotApplicable
 from chainsim.checks.conformance.specification import FollowsSpecification
 from chainsim.checks.context import (
@@ -64,7 +66,9 @@ from chainsim.checks.safety.true_votes import TrueVotes
 from chainsim.checks.safety.validity import Validity
 from chainsim.checks.sometimes import COVERAGE, Sometimes
 from chainsim.checks.users import UsersCheck
+from chainsim.text.names import names as node_names
 from chainsim.trace.backlog import Backlog
+from chainsim.trace.branch import FollowedBranch
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Installed, Violation
 from consensus.declaration import Declaration
@@ -157,18 +161,31 @@ class CheckSuite:
     def __init__(self, context: CheckContext, names: Iterable[str] = tuple(CHECKS)) -> None:
         """``names`` are those of built-in checks, or ``module:Class`` for a user's."""
         self.cluster: Final = ClusterState(context)
-        self.checks: Final = tuple(self._create(name, context) for name in dict.fromkeys(names))
+        self.checks = tuple(self._create(name, context) for name in dict.fromkeys(names))
+        self.chain: Final = Chain(context.honest, self.checks)
+        self.audit: Audit | None = None
+        self._connect_to_chain()
+        self._behind: Final = LeftBehind(context.honest, context.parameters, self._forget)
+        self._backlog = Backlog()
+
+    def _connect_to_chain(self) -> None:
+        context = self.cluster.context
         followers = [check.on_block for check in self.checks if isinstance(check, ChainProperty)]
         audited = [check for check in self.checks if isinstance(check, MoneyProperty)]
-        self.audit: Audit | None = None
         if context.genesis is not None:
             self.audit = Audit(context, context.genesis, audited)
             followers += [self.audit.on_block] if audited else []
             for check in self.checks:
                 check.shown = self.audit.books.shown
-        self.chain: Final = Chain(context.honest, followers)
-        self._behind: Final = LeftBehind(context.honest, context.parameters, self._forget)
-        self._backlog = Backlog()
+        self.chain.followers = followers
+
+    def restart(self, branch: FollowedBranch) -> None:
+        """Makes ``branch`` the run's chain, and replaces the audit and the checks that follow the
+        chain. Pass each block of the branch to ``chain.follow`` next."""
+        self.catch_up()
+        self.chain.branch.adopt(branch)
+        self.checks = tuple(map(_restarted, self.checks))
+        self._connect_to_chain()
 
     def _create(self, name: str, context: CheckContext) -> Check:
         check = (CHECKS | ELECTIONS | ON_REQUEST).get(name)
@@ -190,6 +207,7 @@ class CheckSuite:
                 continue
             check.listen(recorder if check.is_live else backlog)
         backlog.subscribe(Executed, self.chain.on_executed)
+        backlog.subscribe(Installed, self.chain.on_installed)
         backlog.follow(recorder)
         for kind in (Executed, Installed):
             recorder.subscribe(kind, self._behind.on_record)
@@ -250,4 +268,20 @@ class CheckSuite:
 
     def finish(self, end: RunEnd) -> tuple[CheckResult, ...]:
         self.catch_up()
-        return tuple(check.finish(end) for check in self.checks if check.is_listed())
+        return tuple(self._finish(check, end) for check in self.checks if check.is_listed())
+
+    def _finish(self, check: Check, end: RunEnd) -> CheckResult:
+        left_out = self.chain.left_out()
+        if not left_out or not isinstance(check, ChainProperty | MoneyProperty):
+            return check.finish(end)
+        result = check.finish(end.without_ledgers_of(left_out))
+        if not (result.ok and result.judged):
+            return result
+        others = node_names(sorted(left_out))
+        return replace(result, detail=f"{result.detail}; the chain leaves out {others}")
+
+
+def _restarted(check: Check) -> Check:
+    if isinstance(check, ChainProperty):
+        return check.restarted()
+    return type(check)(check.context) if isinstance(check, MoneyProperty) else check

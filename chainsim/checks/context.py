@@ -201,3 +201,10 @@ class RunEnd(msgspec.Struct, frozen=True, kw_only=True):
     """Whether the run was cut short. A check then reports nothing that more time could repair."""
     proven: tuple[NodeId, ...] = ()
     """The validators against which the run has proof, even if no validator saw all of it."""
+
+    def without_ledgers_of(self, nodes: Collection[NodeId]) -> RunEnd:
+        return msgspec.structs.replace(
+            self,
+            ledgers={id_: it for id_, it in self.ledgers.items() if id_ not in nodes},
+            entries={id_: it for id_, it in self.entries.items() if id_ not in nodes},
+        )

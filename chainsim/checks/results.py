@@ -8,9 +8,10 @@ from typing import Final
 import msgspec
 
 from chainsim.checks.base import Check
-from chainsim.trace.records import Diverged, Executed, Record
+from chainsim.trace.branch import FollowedBranch
+from chainsim.trace.records import Diverged, Executed, Installed, Record
 from consensus.messages import Request
-from consensus.types import NodeId, Sequence
+from consensus.types import Digest, NodeId, Sequence
 from nodes.block import Block
 from nodes.ledger.receipts import CYCLE_TYPES, Receipt
 from nodes.ledger.references import REPEAT, shown_code
@@ -70,9 +71,30 @@ class Numbers:
 
 
 class ChainProperty(Check):
-    """Base class of checks that receive each block of the honest chain once."""
+    """Base class of checks that receive each block of the run's chain once.
+
+    The chain is one branch of a fork. If it becomes another one, the ``restarted`` check receives
+    that branch from genesis. ``at_end`` gets only the ledgers that are on the chain.
+    """
 
     subscribes: tuple[type[Record], ...] = ()
+
+    def restarted(self) -> ChainProperty:
+        """The check as it was before the first block. One that subscribes to the trace must reset
+        and return itself."""
+        return type(self)(self.context)
+
+    def on_block(self, record: Executed, block: Block) -> None:
+        """Check a block at its first execution by an honest validator."""
+        raise NotImplementedError
+
+
+class BlockProperty(Check):
+    """Base class of checks that compare blocks with other records of the trace. Those records can't
+    be repeated, so such a check receives each block of every branch once."""
+
+    branch: FollowedBranch
+    """Set by the suite. Which blocks are the run's chain is certain only in ``at_end``."""
 
     def on_block(self, record: Executed, block: Block) -> None:
         """Check a block at its first execution by an honest validator."""
@@ -80,21 +102,43 @@ class ChainProperty(Check):
 
 
 class Chain:
-    """Calls each of ``followers`` once per block, when an honest validator first executes it."""
+    """Passes each block to the checks when an honest validator first executes it."""
 
-    def __init__(
-        self, honest: Container[NodeId], followers: Iterable[Callable[[Executed, Block], None]]
-    ) -> None:
+    def __init__(self, honest: Container[NodeId], checks: Iterable[Check]) -> None:
         self._honest: Final = honest
-        self._followers: Final = tuple(followers)
-        self._seen: Final = Numbers()
+        self.branch: Final = FollowedBranch()
+        self.followers: list[Callable[[Executed, Block], None]] = []
+        """The receivers of the blocks of ``branch``."""
+        self._tips: Final[dict[NodeId, Digest]] = {}
+        self._on_all_branches: Final = [it for it in checks if isinstance(it, BlockProperty)]
+        for check in self._on_all_branches:
+            check.branch = self.branch
 
     def on_executed(self, record: Executed) -> None:
-        if record.node not in self._honest or not self._seen.add(record.sequence):
+        if record.node not in self._honest or record.block is None:
             return
-        if record.block is not None:
-            for follower in self._followers:
-                follower(record, record.block)
+        hash_ = self._tips[record.node] = record.header_hash
+        if self.branch.rivals.get(hash_) is not None:
+            return  # another validator has executed this rival before
+        extends_chain = self.branch.take(record)
+        if extends_chain:
+            self.follow(record, record.block)
+        if extends_chain or hash_ in self.branch.rivals:
+            for check in self._on_all_branches:
+                check.on_block(record, record.block)
+
+    def on_installed(self, record: Installed) -> None:
+        if record.node in self._honest:
+            self._tips[record.node] = record.header_hash
+            self.branch.take(record)
+
+    def follow(self, record: Executed, block: Block) -> None:
+        for follower in self.followers:
+            follower(record, block)
+
+    def left_out(self) -> frozenset[NodeId]:
+        """The honest nodes whose last block is on another branch."""
+        return frozenset(node for node, tip in self._tips.items() if tip in self.branch.rivals)
 
 
 def all_receipts(block: Block) -> tuple[Receipt, ...]:

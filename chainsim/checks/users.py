@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, deque
 from functools import partial
 from typing import Final
 
@@ -34,29 +34,59 @@ class UsersCheck(ChainProperty):
 
     def __init__(self, context: CheckContext, name: str) -> None:
         super().__init__(context)
-        assert context.genesis is not None
         self.name = name  # type: ignore[misc]
-        self._check: Final = find_check(name)()
-        self._hooks: Final = hooks_of(type(self._check))
-        self._calls: Final = Counter[str]()
+        self._hooks: Final = hooks_of(find_check(name))
         self._has_raised = False
+        self._steps: Final[list[Signed | Reached]] = []
+        """All votes and view changes, if the check also follows blocks and so may be restarted."""
+        self._begin()
+
+    def _begin(self) -> None:
+        assert self.context.genesis is not None
+        self._check = find_check(self.name)()
+        self._calls = Counter[str]()
         # The suite's audit may book several blocks at once, and is idle in a run without assets.
-        self._audit: Final = Audit(context, context.genesis, (), trusts_queue=True)
-        self._early: Final[dict[Sequence, tuple[Executed, Block]]] = {}
+        self._audit = Audit(self.context, self.context.genesis, (), trusts_queue=True)
+        self._early: dict[Sequence, tuple[Executed, Block]] = {}
         """Blocks that were reported before their predecessors, by height."""
         self._height: Sequence = 0
-        self._asked: Final[set[tuple[str, str]]] = set()
+        self._asked: set[tuple[str, str]] = set()
+        self._to_repeat = deque(self._steps)
+
+    def restarted(self) -> UsersCheck:
+        """A new instance of the user's class gets the earlier votes between the new blocks."""
+        if "on_block" in self._hooks:
+            self.findings, self._breaches = [], 0
+            self._begin()
+        return self
+
+    def catch_up(self) -> None:
+        while self._to_repeat:
+            self._show_step(self._to_repeat.popleft())
 
     def listen(self, recorder: Recorder) -> None:
         if "on_vote" in self._hooks:
             types = [vote.TYPE for vote in self.context.protocol.votes]
-            recorder.subscribe(Signed, self._on_vote, types)
+            recorder.subscribe(Signed, self._on_step, types)
         if "on_view_change" in self._hooks:
-            recorder.subscribe(Reached, self._on_view, (STARTED, ENTERED))
+            recorder.subscribe(Reached, self._on_step, (STARTED, ENTERED))
+
+    def _on_step(self, record: Signed | Reached) -> None:
+        if "on_block" in self._hooks:
+            self._steps.append(record)
+        self._show_step(record)
+
+    def _show_step(self, record: Signed | Reached) -> None:
+        if isinstance(record, Signed):
+            self._on_vote(record)
+        else:
+            self._on_view(record)
 
     def on_block(self, record: Executed, block: Block) -> None:
         if "on_block" not in self._hooks:
             return
+        while self._to_repeat and self._to_repeat[0].at_us <= record.at_us:
+            self._show_step(self._to_repeat.popleft())
         self._early[record.sequence] = record, block
         while self._height + 1 in self._early:
             self._height += 1

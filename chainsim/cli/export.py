@@ -104,8 +104,8 @@ def _of_run(run: str) -> Iterator[_Source]:
 
 
 def _warn_of_fork(folder: Path) -> None:
-    """A run's database has one block for each height, even if the validators hold several."""
-    from chainsim.results.fork.wording import headline, scope
+    """A run's database has one branch, even if the validators hold several."""
+    from chainsim.results.fork.wording import headline, scope_with_holders
     from chainsim.results.summary import from_json
 
     try:
@@ -113,10 +113,7 @@ def _warn_of_fork(folder: Path) -> None:
     except (OSError, ValueError):  # the ledger can be exported without a summary
         return
     if fork := summary.fork:
-        output.note(
-            f"{headline(fork)}. The export shows it {scope(fork)}; validators may hold other "
-            "balances."
-        )
+        output.note(f"{headline(fork)}. The export shows it {scope_with_holders(fork)}.")
     elif summary.has_unrecorded_fork:
         output.note("the ledger forked, so validators may hold other balances than the export")
 

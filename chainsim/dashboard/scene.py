@@ -260,7 +260,9 @@ class Collector:
         return self._fork
 
     def market(self, run: LiveRun) -> MarketReader:
-        if self._market is None or self._market.execution != run.executions:
+        # Each execution of the run has its own log, and so has each branch that its chain takes.
+        settlements = run.simulation.measurement.settlements
+        if self._market is None or self._market.settlements is not settlements:
             self._market = MarketReader(run)
         return self._market
 

@@ -24,12 +24,12 @@ _Span = tuple[IO[bytes], int, int]
 
 
 class AgreedChain(Sequence[Block]):
-    """The blocks that honest validators executed, in order of height; there may be gaps."""
+    """The blocks of one branch that honest validators executed, by height; there may be gaps."""
 
     def __init__(self, kept: int = KEPT) -> None:
         self._kept: Final = kept
         self._blocks: Final[dict[int, Block | _Span]] = {}
-        self._in_memory: Final[deque[int]] = deque()
+        self._in_memory: deque[int] = deque()
         """Heights of the blocks in memory."""
         self._size = 0
         """Requests and votes in the blocks in memory."""
@@ -48,6 +48,13 @@ class AgreedChain(Sequence[Block]):
         if self._size > 2 * self._kept:
             self._spill()
         return True
+
+    def truncate(self, first: int) -> list[Block]:
+        """Removes the blocks from the height ``first`` on, and returns them."""
+        removed = [self._blocks.pop(height) for height in sorted(self._blocks) if height >= first]
+        self._size -= sum(_size(block) for block in removed if isinstance(block, Block))
+        self._in_memory = deque(height for height in self._in_memory if height < first)
+        return [self._read(block) for block in removed]
 
     def _spill(self) -> None:
         """Moves the older half of the blocks in memory to the file."""

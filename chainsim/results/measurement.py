@@ -88,7 +88,6 @@ class Measurement:
         self._plan: Final = plan
         self._client_of: Final = client_of
         self._downtime: Final = downtime
-        self._parties: Final = audit.books.parties
         self._window: Final = audit.books.genesis.policies.request_window
         self.history: Final = History(context.committee, context.protocol, context.honest)
         self.log: Final = RequestLog(self.history)
@@ -103,15 +102,42 @@ class Measurement:
             users.intersection(context.clients),
             hours_by_day(scenario, days) if days else {},
         )
-        self.settlements: Final = SettlementLog(
-            scenario, suite, plan, self.log.planned_us, self.service.late_us
-        )
+        self.settlements = self._new_settlement_log()
+        """It is replaced whenever the run's chain becomes another branch of a fork."""
         self._watchers: Final = Watchers(context.watchers)
         logs = Logs(world, context, self.history.epochs, scheme, scenario.consensus.protocol)
-        self.forks: Final = ForkFinder(scenario, suite, logs, self.history.divergences)
+        self.forks: Final = ForkFinder(
+            scenario, suite, logs, self.history.divergences, self._on_switch
+        )
         self._chain: Final = self.forks.tree.chain
         self._sealed: Tables | None = None
         """The tables at the end of the measured run; None unless the run continued."""
+        self._left_out: frozenset[NodeId] = frozenset()
+        """The nodes that were on another branch than the chain at the end of the measured run."""
+
+    def _new_settlement_log(self) -> SettlementLog:
+        return SettlementLog(
+            self._scenario, self._suite, self._plan, self.log.planned_us, self.service.late_us
+        )
+
+    def _on_switch(self) -> None:
+        """Derives everything that follows the chain again, from genesis along its new branch."""
+        tree, calendar = self.forks.tree, self.settlements.calendar
+        self._suite.restart(tree.followed)
+        self.log.restart(tree.followed)
+        self.settlements = self._new_settlement_log()
+        self.settlements.calendar = calendar
+        for record, block in tree.executions():
+            self.log.on_block(record, block, is_agreed=True)
+            self._suite.chain.follow(record, block)
+        self._suite.catch_up()
+
+    def choose_branch(self) -> frozenset[NodeId]:
+        """Makes the run's chain the longest branch, unless the run is sealed. Returns the honest
+        nodes that are on other branches."""
+        self.forks.follow_longest()
+        self._suite.catch_up()
+        return self._suite.chain.left_out()
 
     def adopt(self, scenario: Scenario) -> None:
         """Judge the run by a scenario that differs only in faults and expectations."""
@@ -148,6 +174,7 @@ class Measurement:
         return self._tables("interrupted", at_us)
 
     def _final_tables(self, ended: Ending, at_us: int) -> Tables:
+        self._left_out = self.choose_branch()
         tables = self._tables(ended, at_us)
         self.settlements.reconcile(tables.settlements, at_us)
         return tables
@@ -163,9 +190,13 @@ class Measurement:
             end_us = window_end_us(scenario, self.service.hours, at_us)
             service = self.service.read(at_us, scenario.duration, end_us)
         requests = self.requests(at_us, service)
-        table = self.settlements.read(requests, is_idle=ended == "settled")
+        table = self.settlements.read(self._on_chain(requests), is_idle=ended == "settled")
         counts = value_date(table.rows, table.clock, at_us, table.decimals)
         return Tables(requests=requests, settlements=table, value_date=counts)
+
+    def _on_chain(self, requests: Requests) -> Requests:
+        """The requests as the figures of money see them; those of service count any answer."""
+        return requests.on_chain() if self._suite.chain.branch.rivals else requests
 
     def _with_extra_time(self, tables: Tables, ended: Ending) -> Tables:
         """Count the payments that ended after the measured run towards their value dates."""
@@ -173,7 +204,9 @@ class Measurement:
         if not requests.open:
             return tables
         self._suite.catch_up()
-        rows = self.settlements.with_later_ends(table, requests, is_idle=ended == "settled")
+        rows = self.settlements.with_later_ends(
+            table, self._on_chain(requests), is_idle=ended == "settled"
+        )
         return replace(
             tables, value_date=value_date(rows, table.clock, requests.end_us, table.decimals)
         )
@@ -212,6 +245,8 @@ class Measurement:
         measures, planned = Measures(tables), tables.requests.planned
         obligations = replace(tables.settlements.owed, decimals=dict(decimals_of(scenario)))
         fork = self.forks.fork()
+        on_chain = end.without_ledgers_of(self._left_out)
+        assert self._suite.audit is not None
         facts = Facts(
             checks=checks,
             figures=measures.figures,
@@ -221,12 +256,12 @@ class Measurement:
             submissions=[(row.plan, row.number or -row.ticket) for row in planned if row.plan],
             requests=tables.requests,
             committees=self.history.epochs.all(),
-            balance=final_state.agreed_balance(end, chain, self._context.opening),
+            balance=final_state.agreed_balance(on_chain, chain, self._context.opening),
             obligations=obligations,
             downtime=None if ended == "interrupted" else self._downtime(),
             settlements=tables.settlements.rows,
             value_date=tables.value_date,
-            parties=self._parties,
+            parties=self._suite.audit.books.parties,
             money=tables.settlements.valued,
             interrupted=ended == "interrupted",
         )

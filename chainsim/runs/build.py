@@ -290,7 +290,9 @@ class Simulation(Setup):
 
     def _read(self) -> Reading:
         world = self.world
-        return Reading(world.now_us, final_state.read(world, self.context.honest), world.messages())
+        left_out = self.measurement.choose_branch()
+        end = final_state.read(world, self.context.honest, left_out)
+        return Reading(world.now_us, end, world.messages())
 
     def _dry_run(self, recorder: Recorder) -> None:
         """Runs the scenario without checks, to find which validators the faults hit."""

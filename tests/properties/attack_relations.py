@@ -20,6 +20,7 @@ from consensus.effects import Broadcast, Send
 from consensus.encoding import encode
 from consensus.messages import Message, NewView, Proposal, Request, Statement, Vote
 from tests.properties.attacks import Trial, attack_market
+from tests.properties.chain_relations import judge_chain
 from tests.properties.fork_relations import Ledgers, judge_fork
 
 SECOND = 1_000_000
@@ -219,6 +220,7 @@ def examine(seed: int) -> Findings:
     trial = Trial(market, listen)
     cases = {relation.__name__: list(relation(trial, messages)) for relation in RELATIONS}
     cases |= judge_fork(trial.result, ledgers, trial.context.honest)
+    cases |= judge_chain(trial.result, ledgers, trial.context)
     faults = trial.summary.faults
     return Findings(
         applied=Counter({name: len(results) for name, results in cases.items()}),

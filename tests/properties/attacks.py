@@ -1,12 +1,14 @@
 """Adds Byzantine validators to the markets of ``sites``, and runs them.
 
 Seeds take turns between PBFT and QBFT. Every third pair of seeds has an attack that can fork the
-chain, and the others go through all behaviours. The market keeps its own faults.
+chain, and the others go through all behaviours. The market keeps its own faults. Most forks also
+get jitter and conflicting payments, so that their branches overtake and contradict each other.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
+from itertools import permutations
 
 from chainsim.api.loading import load
 from chainsim.runs.build import build
@@ -48,6 +50,8 @@ def attack_market(seed: int) -> Table:
     period = {"at": f"{start}m", "for": f"{draw.pick((2, 10, 30))}m"}
     market["faults"] += [{"kind": "byzantine"} | attack | period for attack in attacks]
     _add_opportunities(draw, market, attacks, start)
+    if turn % 3 == 0:
+        _add_conflicts(Stream(seed, "attacks/conflicts"), market, start)
     return market
 
 
@@ -127,6 +131,27 @@ def _add_opportunities(draw: Stream, market: Table, attacks: list[Table], start:
     elif draw.below(2):
         crash = {"kind": "crash", "node": draw.pick(honest), "at": f"{start - draw.pick((0, 40))}m"}
         market["faults"].append(crash | {"until": f"{60 * start + 90}s"})
+
+
+def _add_conflicts(draw: Stream, market: Table, start: int) -> None:
+    """Add jitter, and rounds of payments that all spend one sum, so that their order decides which
+    of them settle."""
+    if draw.below(4):
+        high = f"{draw.pick((25, 80))}ms"
+        market["network"]["latency"] = {"kind": "uniform", "low": "5ms", "high": high}
+    amount = "900.00 EUR"
+    for bank in BANKS:
+        balance = [amount] if bank == BANKS[0] else []
+        market["genesis"]["accounts"].append(
+            {"id": f"{bank}/till", "owner": bank, "balance": balance}
+        )
+    steps = []
+    for second in range(1, 1 + draw.pick((3, 6, 12))):
+        for payer, payee in draw.sample(list(permutations(BANKS, 2)), 4):
+            body = {"source": f"{payer}/till", "target": f"{payee}/till", "amount": amount}
+            at = f"{60 * start + second}s"
+            steps.append({"at": at, "from": payer, "tx": "TRANSFER", "wait": False, "body": body})
+    market["workload"].append({"kind": "script", "steps": steps})
 
 
 def _add_auction(market: Table, start: int) -> None:

@@ -20,7 +20,7 @@ def test_generated_attacks_have_every_behaviour_under_both_protocols():
 
 def test_every_relation_applies_and_holds_in_generated_attacks():
     applied = Counter()
-    for seed in sized((0, 1, 20, 24, 51), range(90)):
+    for seed in sized((0, 1, 6, 20, 24, 51), range(90)):
         findings = examine(seed)
         assert (seed, findings.broken) == (seed, [])
         applied.update(findings.applied)

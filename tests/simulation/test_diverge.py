@@ -111,7 +111,7 @@ def test_export_of_different_ledgers_names_the_branch_that_it_shows(tmp_path, ca
     summary = chainsim.run(tables, out=tmp_path).summary
     assert cli("export", summary.run_dir, "--format", "csv") == 0
     (branch,) = summary.fork.measured
-    assert f"The export shows it on branch {branch};" in " ".join(capsys.readouterr().err.split())
+    assert f"The export shows it on branch {branch}," in " ".join(capsys.readouterr().err.split())
 
 
 def test_raft_never_notices_even_after_a_restart_and_the_run_warns_of_different_ledgers():

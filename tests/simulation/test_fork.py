@@ -82,7 +82,7 @@ def test_three_branches_are_compared_at_the_height_of_the_shortest(protocol: str
     ]
     sizes = [max(it.amounts) - min(it.amounts) for it in differences.balances]
     assert sizes == sorted(sizes, reverse=True)
-    assert fork.measured == ("A", "B")  # B overtook A
+    assert fork.measured == ("B",)  # B overtook A
 
 
 def test_a_validator_that_stopped_before_the_split_is_on_no_branch() -> None:

@@ -36,3 +36,15 @@ def test_the_agreed_chain_sorts_blocks_added_out_of_order(blocks: tuple[Block, .
     assert tuple(chain) == blocks[2:]
     with pytest.raises(IndexError):
         chain[len(blocks)]
+
+
+def test_a_truncated_chain_returns_its_spilled_blocks_and_grows_again(
+    blocks: tuple[Block, ...],
+) -> None:
+    chain = AgreedChain(7)
+    for block in blocks:
+        chain.add(block.header.height, block)
+    assert (tuple(chain.truncate(3)), tuple(chain)) == (blocks[2:], blocks[:2])
+    for block in blocks[2:]:
+        chain.add(block.header.height, block)
+    assert tuple(chain) == blocks

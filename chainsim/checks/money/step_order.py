@@ -2,8 +2,8 @@
 
 For example, a step waits for its day's opening, and for earlier steps on its trade or accounts. It
 need not wait for an absent party's step, for one that a client lost, or for one that a Byzantine
-entry node has confirmed. Unordered cash transfers, and the steps of a script with `wait = false`,
-are exempt.
+entry node has confirmed or another branch of a fork has executed. Unordered cash transfers, and the
+steps of a script with `wait = false`, are exempt.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from msgspec import UNSET
 
 from chainsim.checks.base import Text
 from chainsim.checks.context import CheckContext, RunEnd
-from chainsim.checks.results import ChainProperty
+from chainsim.checks.results import BlockProperty
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Deferred, Executed, Offered, Record, Refused, Submitted
 from chainsim.trace.records import Final as Confirmed
@@ -30,14 +30,14 @@ NEVER: Final = 1 << 62
 
 
 class Execution(NamedTuple):
-    """The first execution of a step."""
+    """An execution of a step."""
 
     height: Sequence
     step: int
     record: Executed | None = None
 
 
-class StepOrder(ChainProperty):
+class StepOrder(BlockProperty):
     """Compares the heights of all steps with the order of the plan, at the end of the run."""
 
     name = "step-order"
@@ -52,6 +52,8 @@ class StepOrder(ChainProperty):
         self._steps: Final[dict[Digest | tuple[NodeId, int], int]] = {}
         """The position of each ordered step, by its request's digest and by client and number."""
         self._executions: Final[dict[int, Execution]] = {}
+        self._repeats: Final[list[Execution]] = []
+        """The further executions of steps, such as those on a second branch."""
         self._excused: Final[set[int]] = set()
 
     def listen(self, recorder: Recorder) -> None:
@@ -82,10 +84,24 @@ class StepOrder(ChainProperty):
     def on_block(self, record: Executed, block: Block) -> None:
         for request in block.batch.requests if self._steps else ():
             step = self._steps.get(request.digest)
-            if step is not None and step not in self._executions:
+            if step in self._executions:
+                self._repeats.append(Execution(record.sequence, step, record))
+            elif step is not None:
                 self._executions[step] = Execution(record.sequence, step, record)
 
+    def _drop_rivals(self) -> None:
+        """Keep each step's first execution in the run's chain."""
+        executions = [*self._executions.values(), *self._repeats]
+        self._executions.clear()
+        for execution in executions:
+            if execution.record and execution.record.header_hash in self.branch.rivals:
+                self._excused.add(execution.step)  # the plan goes on at a result from any branch
+            else:
+                self._executions.setdefault(execution.step, execution)
+
     def at_end(self, end: RunEnd) -> None:
+        if self.branch.rivals:
+            self._drop_rivals()
         ranks: dict[str, list[int]] = defaultdict(list)
         latest: dict[str, list[Execution]] = defaultdict(list)
         """For each deal or account, the running latest execution among its steps so far."""

@@ -15,8 +15,8 @@ from collections.abc import Iterator
 from msgspec.structs import replace
 
 from chainsim.checks.base import CheckResult, Text, Words
-from chainsim.checks.context import CheckContext
-from chainsim.checks.results import ChainProperty, Numbers, Outcome, miscalculated, outcome_of
+from chainsim.checks.context import CheckContext, RunEnd
+from chainsim.checks.results import BlockProperty, Numbers, Outcome, miscalculated, outcome_of
 from chainsim.text.names import names
 from chainsim.text.quantities import plural
 from chainsim.trace.records import (
@@ -32,7 +32,7 @@ from chainsim.trace.records import (
     VotesLost,
 )
 from consensus.messages import Request
-from consensus.types import NodeId, Sequence
+from consensus.types import Digest, NodeId, Sequence
 from nodes.block import Block
 from nodes.client import QUEUE_FULL
 from nodes.ledger.receipts import Receipt
@@ -40,7 +40,7 @@ from nodes.ledger.receipts import Receipt
 _Place = tuple[Sequence, int]
 
 
-class ClientHistory(ChainProperty):
+class ClientHistory(BlockProperty):
     """Checks that confirmed results equal the chain's receipts and respect real-time order."""
 
     name = "client-history"
@@ -52,8 +52,9 @@ class ClientHistory(ChainProperty):
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)
         self._parties = frozenset(context.clients.values())
-        self._receipts: dict[_Place, Receipt] = {}
-        """Receipts that honest clients have not confirmed yet, by (height, index)."""
+        self._receipts: dict[_Place, dict[Digest, Receipt]] = {}
+        """Receipts that honest clients have not confirmed yet, by (height, index) and by the hash
+        of their block. Only a fork puts several into one place."""
         self._latest_final: _Place = (0, 0)
         self._lower_bound: dict[tuple[NodeId, int], _Place] = {}
         """Open request -> the latest chain position that any client had confirmed at submission."""
@@ -121,7 +122,32 @@ class ClientHistory(ChainProperty):
     def on_block(self, record: Executed, block: Block) -> None:
         for index, receipt in enumerate(block.receipts):
             if receipt.client in self._parties:
-                self._receipts[record.sequence, index] = receipt
+                place = record.sequence, index
+                self._receipts.setdefault(place, {})[record.header_hash] = receipt
+
+    def _in_chain(self, place: _Place) -> Receipt | None:
+        """The unconfirmed receipt at a place of the run's chain."""
+        return self._receipts.get(place, {}).get(self.branch.hashes.get(place[0], b""))
+
+    def _block_with(self, record: Final, outcome: Outcome) -> Digest | None:
+        """The hash of a block of any branch that has a confirmed result."""
+        wanted = (self.context.clients[record.node], record.number, outcome.code, outcome.detail)
+        receipts = self._receipts.get((outcome.height, outcome.index), {})
+        return next((hash_ for hash_, it in receipts.items() if _result(it) == wanted), None)
+
+    def at_end(self, end: RunEnd) -> None:
+        """Report the confirmed results that only another branch than the run's chain has."""
+        clients = {party: node for node, party in self.context.clients.items()}
+        for block in filter(None, self.branch.rivals.values()):
+            for index, receipt in enumerate(block.receipts):
+                place = block.header.height, index
+                is_open = block.header.hash in self._receipts.get(place, ())
+                if receipt.client not in clients or is_open:
+                    continue
+                if _result(self._in_chain(place)) != _result(receipt):
+                    template = "request {}: confirmed as {}, but on another branch than the chain's"
+                    what = Text(template, receipt.number, receipt.code)
+                    self.fail(end.at_us, clients[receipt.client], block.header.height, what)
 
     def _on_final(self, record: Final) -> None:
         outcome = outcome_of(record.result)
@@ -139,7 +165,11 @@ class ClientHistory(ChainProperty):
             place = (height, outcome.index)
             self._confirmed[record.node].add(record.number)
             self._latest_final = max(self._latest_final, place)
-            del self._receipts[place], self._lower_bound[record.node, record.number]
+            hash_ = self._block_with(record, outcome)
+            assert hash_ is not None
+            del self._receipts[place][hash_], self._lower_bound[record.node, record.number]
+            if not self._receipts[place]:
+                del self._receipts[place]
 
     def _on_untrusted(self, record: Final, via: NodeId, outcome: Outcome | None) -> None:
         """Keep a result that only a Byzantine entry node vouches for, to compare it at the end.
@@ -151,8 +181,7 @@ class ClientHistory(ChainProperty):
     def _deceptions(self) -> Iterator[tuple[NodeId, str]]:
         """Yield (entry node, party) for each result that is not the chain's."""
         for via, party, number, outcome in self._untrusted:
-            receipt = self._receipts.get((outcome.height, outcome.index)) if outcome else None
-            found = receipt and (receipt.client, receipt.number, receipt.code, receipt.detail)
+            found = outcome and _result(self._in_chain((outcome.height, outcome.index)))
             if outcome is None or found != (party, number, outcome.code, outcome.detail):
                 yield via, party
 
@@ -179,12 +208,11 @@ class ClientHistory(ChainProperty):
         if outcome is None:
             return Text("the confirmed result can't be read")
         place = (outcome.height, outcome.index)
-        receipt = self._receipts.get(place)
-        if receipt is None:
-            return Text("confirmed at index {}, where the chain holds nothing of it", outcome.index)
-        wanted = (self.context.clients[record.node], record.number, outcome.code, outcome.detail)
-        found = (receipt.client, receipt.number, receipt.code, receipt.detail)
-        if wanted != found:
+        if self._block_with(record, outcome) is None:
+            found = _result(self._in_chain(place))
+            if found is None:
+                return Text("confirmed at index {}, where the chain holds nothing of it", place[1])
+            wanted = self.context.clients[record.node], record.number, outcome.code, outcome.detail
             return Text("confirmed {}, but the chain says {}", wanted, found)
         if place <= (bound := self._lower_bound[key]):
             return Text("submitted after {} was confirmed, yet ordered before it", bound)
@@ -199,3 +227,10 @@ class ClientHistory(ChainProperty):
         confirmed = sum(map(len, self._confirmed.values())) - len(list(self._deceptions()))
         confirmed -= len(self._misled)
         return f"{confirmed:,} confirmed results are the chain's, in real-time order"
+
+
+def _result(receipt: Receipt | None) -> tuple[str, int, str, str] | None:
+    """The parts of a receipt that its client confirms."""
+    if receipt is None:
+        return None
+    return receipt.client, receipt.number, receipt.code, receipt.detail

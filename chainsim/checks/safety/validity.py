@@ -11,7 +11,7 @@ from collections import defaultdict
 
 from chainsim.checks.base import Text
 from chainsim.checks.context import CheckContext
-from chainsim.checks.results import ENVELOPE_CODES, ChainProperty, Numbers
+from chainsim.checks.results import ENVELOPE_CODES, BlockProperty, Numbers
 from chainsim.checks.safety.profiles import profile_of
 from chainsim.trace.records import Executed, Reached, Record, Submitted
 from consensus.external import INVALID_DECISION
@@ -21,7 +21,7 @@ from consensus.types import Digest
 from nodes.block import Block
 
 
-class Validity(ChainProperty):
+class Validity(BlockProperty):
     """Checks that ordered requests verify, and take effect only if their client signed them.
 
     A request signed with another party's key may be ordered (rule 3), but must fail with an

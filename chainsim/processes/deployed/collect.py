@@ -140,8 +140,10 @@ class Collection:
         """Runs the checks on the nodes' merged trace and returns the run, timed from its start."""
         judge = _Judge(self, new_recorder())
         judge.measurement.service.untraced.update(self.absent)
-        money, origin_us = judge.measurement.settlements, self.folder.began_us + self._origin_us
-        money.calendar = RealCalendar(origin_us, first_real_day(self.folder))
+        origin_us = self.folder.began_us + self._origin_us
+        judge.measurement.settlements.calendar = RealCalendar(
+            origin_us, first_real_day(self.folder)
+        )
         # Blocks are dated from the deployment on, and may be twice this far ahead of a record.
         drift_us = judge.parameters.clock_drift_us + self._error_us + max(0, self._origin_us) // 2
         context = replace(
@@ -155,6 +157,8 @@ class Collection:
         waits = Waits(judge.context, self.folder.spec.directory, self._unrecorded, self._origin_us)
         for record in _lenient(self._feed(judge, admissions, waits), self._error_us + 1):
             lenient.take(record)
+        judge.measurement.choose_branch()
+        ordered.restart(judge.suite.chain.branch)
         last = self._final_state(judge, admissions)
         service = judge.measurement.service
         service.inferred.extend(waits.periods(service, judge.measurement.history, last.at_us))
@@ -177,7 +181,7 @@ class Collection:
             judge.recorder.note(violation)
         ended: Ending = "duration" if judge.suite.is_waiting() else "settled"
         result = judge.measurement.judge(ended, last, last, instead=instead)
-        self.real_calendar = money.real_calendar()
+        self.real_calendar = judge.measurement.settlements.real_calendar()
         return Played(scenario, judge, result)
 
     def _feed(self, judge: _Judge, admissions: Admissions, waits: Waits) -> Iterator[Record]:
@@ -303,7 +307,7 @@ def _folders(paths: Sequence[Path]) -> list[Folder]:
 
 def _merged(nodes: Iterable[History], replaced: Container[tuple[NodeId, int]]) -> Iterator[Record]:
     """Merges the nodes' traces by time; a record waits until the blocks it needs are executed.
-    A ``replaced`` block waits for the lasting one, since checks and exports follow the first."""
+    A ``replaced`` block waits for the lasting one, since ``agreement`` compares with the first."""
     heads = {each: next(each) for each in map(History.records, nodes)}
     top, now_us = 0, min(head.at_us for head in heads.values())
     while heads:

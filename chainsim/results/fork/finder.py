@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from string import ascii_uppercase
 from typing import Final
 
@@ -25,23 +25,47 @@ class ForkFinder:
     """Follows the blocks of a run, and builds its ``Fork`` on request."""
 
     def __init__(
-        self, scenario: Scenario, suite: CheckSuite, logs: Logs, divergences: Divergences
+        self,
+        scenario: Scenario,
+        suite: CheckSuite,
+        logs: Logs,
+        divergences: Divergences,
+        on_switch: Callable[[], None],
     ) -> None:
+        """``on_switch`` is called whenever the run's chain has become another branch."""
         self.tree: Final = BlockTree(suite.cluster.context.honest)
         self.logs: Final = logs
         self._scenario: Final = scenario
         self._suite: Final = suite
         self._divergences: Final = divergences
         self._nodes: Final = [node.id for node in ledger_nodes(scenario)]
+        self._on_switch: Final = on_switch
+        self._tolerated_lead = 1
+        """The number of blocks by which a rival may be ahead of the chain during the run."""
 
     def listen(self, recorder: Recorder) -> None:
         """Subscribes to the trace. A fork is described as it stood when the run was sealed, like
         the other results. If there is none by then, one may still arise while the run settles."""
+        self.tree.is_sealed = recorder.sealed
         if self.tree.split_height() is None:
-            self.tree.is_sealed = recorder.sealed
-            recorder.subscribe(Executed, self.tree.on_executed)
+            recorder.subscribe(Executed, self._on_executed)
             recorder.subscribe(Installed, self.tree.on_installed)
             self.logs.listen(recorder)
+
+    def _on_executed(self, record: Executed) -> None:
+        tree = self.tree
+        tree.on_executed(record)
+        is_rival = record.header_hash in tree.followed.rivals
+        if is_rival and record.sequence > len(tree.chain) + self._tolerated_lead:
+            # Live views must not stay on a dead branch. But each switch audits the chain again
+            # from genesis, so branches that take turns in the lead must cause only a few.
+            self._tolerated_lead *= 2
+            self.follow_longest()
+
+    def follow_longest(self) -> None:
+        """Makes the run's chain the longest branch, unless the measured run is over."""
+        if self.tree.follow_longest():
+            self._on_switch()
 
     def fork(self) -> Fork | None:
         """The fork so far, or None. Calling it doesn't change the run."""
@@ -97,7 +121,7 @@ class ForkFinder:
             branches=branches,
             on_no_branch=tuple(it for it in self._nodes if it in tree.honest - placed),
             not_compared=tuple(it for it in self._nodes if it not in tree.honest),
-            measured=tuple(branches[index].name for index in self._measured(split, chains)),
+            measured=_measured(tree, named),
             differences=differences_of(tree, split, named, self._suite.audit.books, self._scenario),
             inquiry="done"
             if self.logs.are_kept
@@ -128,14 +152,12 @@ class ForkFinder:
                 behind=tuple(node for node in holders if tree.tips[node].height < height),
             )
 
-    def _measured(self, split: int, chains: list[Hashes]) -> list[int]:
-        """The indexes of the branches that the run's chain has blocks of. It takes the first block
-        of each height, so it changes over to a branch that overtakes."""
-        indexes: set[int] = set()
-        # From the top down, a block that several branches share counts for one that is named.
-        for height in range(max(map(max, chains)), split - 1, -1):
-            if block := self.tree.chain.at(height):
-                owners = [n for n, it in enumerate(chains) if it.get(height) == block.header.hash]
-                if indexes.isdisjoint(owners):
-                    indexes.update(owners[:1])
-        return sorted(indexes)
+
+def _measured(tree: BlockTree, chains: dict[Branch, Hashes]) -> tuple[str, ...]:
+    """The name of the branch on which the run's chain ends; none if it ends before the split."""
+    if tree.chain:
+        last = tree.chain[-1]
+        for branch, hashes in chains.items():
+            if hashes.get(last.header.height) == last.header.hash:
+                return (branch.name,)
+    return ()

@@ -4,14 +4,19 @@ A header names its parent, so the blocks form a tree, and a node's last block (i
 its whole chain. This also holds for a node that is down, or that skipped blocks with a snapshot.
 Two chains conflict if they have different blocks at one height. A branch is a chain that no other
 one extends.
+
+The run's chain is always one branch. It begins with the block that was executed first, but that
+branch often dies, so ``follow_longest`` can replace it.
 """
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Mapping
 from typing import Final
 
 from chainsim.results.agreed_chain import AgreedChain
+from chainsim.trace.branch import FollowedBranch
 from chainsim.trace.records import Diverged, Executed, Installed
 from consensus.types import Digest, NodeId, Sequence
 from nodes.block import Block, Header
@@ -22,11 +27,12 @@ Hashes = dict[Sequence, Digest]
 
 
 class BlockTree:
-    """All blocks that honest nodes executed. The first one of each height goes into ``chain``."""
+    """All blocks that honest nodes executed. Those of the followed branch are in ``chain``."""
 
     def __init__(self, honest: frozenset[NodeId], chain: AgreedChain | None = None) -> None:
         self.honest: Final = honest
         self.chain: Final = AgreedChain() if chain is None else chain
+        self.followed: Final = FollowedBranch()
         self.errors: Final[dict[Digest, Posting]] = {}
         """The miscalculations of the fault ``diverge``, by the hash of their block."""
         self.is_sealed = False
@@ -35,6 +41,8 @@ class BlockTree:
         self.former_tips: Final[list[tuple[NodeId, Header]]] = []
         """The tips that a restart or a snapshot replaced by another block than their child."""
         self.first_seen_us: Final[dict[Digest, int]] = {}
+        """When each block was first executed or installed, in the order of the trace."""
+        self._first_executors: Final[dict[Digest, NodeId]] = {}
         self._other_blocks: Final[dict[Digest, Block]] = {}
         self._snapshots: Final[dict[Digest, Header]] = {}
         """The headers that came with a snapshot, and whose blocks no honest node has executed."""
@@ -45,7 +53,10 @@ class BlockTree:
             return
         if hash_ not in self.first_seen_us or hash_ in self._snapshots:
             self._snapshots.pop(hash_, None)
-            if self.is_sealed or not self.chain.add(record.sequence, block):
+            self._first_executors[hash_] = record.node
+            if not self.is_sealed and self.followed.take(record):
+                self.chain.add(record.sequence, block)
+            else:
                 self._other_blocks[hash_] = block
         self._move(record, block.header)
 
@@ -53,6 +64,7 @@ class BlockTree:
         if record.header is not None and record.node in self.honest:
             if record.header_hash not in self.first_seen_us:
                 self._snapshots[record.header_hash] = record.header
+            self.followed.take(record)
             self._move(record, record.header)
 
     def _move(self, record: Executed | Installed, header: Header) -> None:
@@ -61,6 +73,48 @@ class BlockTree:
         if tip is not None and tip.hash != header.parent:
             self.former_tips.append((record.node, tip))
         self.tips[record.node] = header
+
+    def follow_longest(self) -> bool:
+        """Makes ``chain`` the longest branch, and returns whether that changed it."""
+        split = self.split_height()
+        if split is None or self.is_sealed:
+            return False
+        longest = self._longest(split)
+        if not longest or longest[-1].header == self.chain[-1].header:
+            return False
+        for block in self.chain.truncate(split):
+            hash_ = self.followed.hashes.pop(block.header.height)
+            self._other_blocks[hash_] = self.followed.rivals[hash_] = block
+        for block in longest:
+            height, hash_ = block.header.height, block.header.hash
+            del self._other_blocks[hash_], self.followed.rivals[hash_]
+            self.followed.hashes[height] = hash_
+            self.chain.add(height, block)
+        return True
+
+    def _longest(self, split: Sequence) -> list[Block]:
+        """The blocks of the longest branch, from ``split`` on. Of equally long ones, it is the one
+        that most nodes hold, and then the first."""
+        holders = Counter(tip.hash for tip in self.tips.values())
+        candidates = []
+        for branch in self.branches(split):
+            # Blocks above a snapshot that no honest node executed can't be replayed from genesis.
+            blocks, height = [], split
+            while block := self.block(height, branch.get(height, b"")):
+                blocks.append(block)
+                height += 1
+            if blocks:
+                candidates.append(blocks)
+        return max(candidates, key=lambda it: (len(it), holders[it[-1].header.hash]), default=[])
+
+    def executions(self) -> Iterator[tuple[Executed, Block]]:
+        """Yields each block of ``chain`` with the record of its first execution."""
+        for block in self.chain:
+            header = block.header
+            first = self.first_seen_us[header.hash], self._first_executors[header.hash]
+            hashes = header.hash, header.state_root, block.reply_root, header.batch_digest
+            count = len(block.batch.requests)
+            yield Executed(*first, header.height, *hashes, count, False, block), block
 
     def as_held(
         self, wrong: Mapping[Digest, Diverged], tips: Mapping[NodeId, Diverged]
@@ -104,12 +158,8 @@ class BlockTree:
                 branches.append(chain)
             elif len(places) == 1:
                 branches[places[0]].update(chain)
-        return sorted(branches, key=self._order_of_execution)
-
-    def _order_of_execution(self, branch: Hashes) -> list[tuple[bool, int]]:
-        # Of two blocks that were executed in the same microsecond, ``chain`` has the first.
-        hashes = (branch[height] for height in sorted(branch))
-        return [(it in self._other_blocks, self.first_seen_us[it]) for it in hashes]
+        order = {hash_: place for place, hash_ in enumerate(self.first_seen_us)}
+        return sorted(branches, key=lambda it: [order[it[height]] for height in sorted(it)])
 
     def chain_to(self, tip: Header, lowest: Sequence) -> Hashes:
         """The hashes of ``tip`` and of its known ancestors, down to the height ``lowest``."""

@@ -76,7 +76,8 @@ class Fork(msgspec.Struct, frozen=True, kw_only=True):
     not_compared: tuple[str, ...]
     """The validators that don't count as honest, so that their blocks make no branch."""
     measured: tuple[str, ...]
-    """The branches from which the run's chain, and so its figures of money, took blocks."""
+    """The branch that the run's chain, and so its figures and checks of money, follow. Only a run
+    that release 0.10.0 stored can name several, whose blocks its chain mixes."""
     differences: Differences | None
     """None if the blocks don't show them: a snapshot stands for blocks that no honest validator
     executed, or equal receipts led to different states."""
@@ -89,6 +90,12 @@ class Fork(msgspec.Struct, frozen=True, kw_only=True):
     """The proofs against the culprits; they name no file unless the run was saved."""
     too_few_signers: Signers | msgspec.UnsetType = msgspec.UNSET
     """Set only if divergences leave too few validators to make a further checkpoint stable."""
+
+    @property
+    def left_out(self) -> tuple[str, ...]:
+        """The honest validators that hold another branch than the measured one."""
+        others = (branch for branch in self.branches if branch.name not in self.measured)
+        return tuple(node for branch in others for node in branch.validators)
 
     @property
     def ledgers(self) -> int:

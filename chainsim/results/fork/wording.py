@@ -53,8 +53,7 @@ def account_of(
     doubt = _doubt(fork, name) if has_assets else ()
     remarks = list(_transactions(differences, fork)) if differences else []
     if has_assets:
-        mixed = ", which no validator holds" if len(fork.measured) > 1 else ""
-        remarks.append(f"the figures of money were measured {scope(fork)}{mixed}")
+        remarks.append(f"the figures of money were measured {scope_with_holders(fork, name)}")
     remarks.append("the figures of service count all branches together")
     findings = map(sentences, (_outside(fork, cheats, name), guilt(fork, cheats, name), doubt))
     return ForkAccount(
@@ -80,6 +79,21 @@ def scope(fork: Fork) -> str:
     if len(fork.measured) > 1:
         return f"on a mix of branches {listed(list(fork.measured))}"
     return f"on branch {fork.measured[0]}" if fork.measured else "before the fork"
+
+
+def scope_with_holders(fork: Fork, name: Name = str) -> str:
+    """Like ``scope``, but also says whose ledger that is, and whose it is not."""
+    words = scope(fork)
+    measured = [branch for branch in fork.branches if branch.name in fork.measured]
+    if not measured:
+        return words
+    if len(measured) > 1:
+        return f"{words}, which no validator holds"
+    if holders := measured[0].validators:
+        words += f", the ledger of {_names(holders, name)}"
+    else:
+        words += ", which no honest validator holds any more"
+    return f"{words}; that leaves out {_names(fork.left_out, name)}" if fork.left_out else words
 
 
 def side(summary: RunSummary, node: NodeLine) -> str:

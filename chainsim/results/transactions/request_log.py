@@ -12,12 +12,14 @@ import msgspec
 from chainsim.checks.results import outcome_of
 from chainsim.results.history import History
 from chainsim.trace import records
+from chainsim.trace.branch import FollowedBranch
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import (
     Awaited,
     Deferred,
     Executed,
     Held,
+    Installed,
     Offered,
     Reached,
     Refused,
@@ -81,6 +83,8 @@ class RequestRow(msgspec.Struct, gc=False):
     """The position of the last step that the request waited for, if any."""
     position: Position | None = None
     """The receipt of the agreed chain that is the request's result."""
+    chain_code: str = ""
+    """The code of that receipt. After a fork, the client may have got another one."""
 
     @property
     def open(self) -> bool:
@@ -121,7 +125,7 @@ class RequestLog:
         self.batches: Final[dict[Digest, Agreement]] = {}
         self.copies: Final[set[Position]] = set()
         """The receipts that are no result, because their request was decided more than once."""
-        self._heights: Final[set[int]] = set()
+        self._branch: Final = FollowedBranch()
         self.tickets: Final[Counter[NodeId]] = Counter()
         """The last ticket of each client."""
         self._unsent: Final[dict[NodeId, dict[int, RequestRow]]] = {}
@@ -144,6 +148,15 @@ class RequestLog:
         recorder.subscribe(Signed, self._on_proposed, (self.history.protocol.proposal.TYPE,))
         recorder.subscribe(Reached, self._on_prepared, ("prepared",))
         recorder.subscribe(Executed, self._on_executed)
+        recorder.subscribe(Installed, self._extends_chain)
+
+    def restart(self, branch: FollowedBranch) -> None:
+        """Forgets the chain's receipts. Pass each block of ``branch`` to ``on_block`` next."""
+        self._branch.adopt(branch)
+        self.copies.clear()
+        for row in (*self._by_digest.values(), *self._unclaimed.values()):
+            row.position, row.succeeded = None, False
+            row.chain_code = row.detail = ""
 
     def sent(self, client: NodeId, number: int) -> RequestRow | None:
         """The request that a client sent under this number."""
@@ -191,6 +204,7 @@ class RequestLog:
         if early := self._unclaimed.pop(record.digest, None):
             row.batch, row.type, row.code = early.batch, early.type, early.code
             row.position, row.succeeded = early.position, early.succeeded
+            row.chain_code = early.chain_code
 
     def _on_final(self, record: records.Final) -> None:
         if row := self._sent.get((record.node, record.number)):
@@ -214,17 +228,22 @@ class RequestLog:
         if (batch := self._batch(record.digest)).prepared_us is None:
             batch.prepared_us = record.at_us
 
+    def _extends_chain(self, record: Executed | Installed) -> bool:
+        return self.history.is_honest(record.node) and self._branch.take(record)
+
     def _on_executed(self, record: Executed) -> None:
         batch, block = self._batch(record.batch_digest), record.block
-        is_agreed = record.sequence not in self._heights and self.history.is_honest(record.node)
+        is_agreed = block is not None and self._extends_chain(record)
         if batch.executed_us is None:
             batch.executed_us = record.at_us
         elif not is_agreed:
             return
-        if block is None:
-            return
-        if is_agreed:
-            self._heights.add(record.sequence)
+        if block is not None:
+            self.on_block(record, block, is_agreed=is_agreed)
+
+    def on_block(self, record: Executed, block: Block, *, is_agreed: bool) -> None:
+        """Notes the executions in a block, which ``is_agreed`` if it belongs to the run's chain."""
+        batch = self._batch(record.batch_digest)
         for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
             row = self._by_digest.get(request.digest) or self._unclaimed.setdefault(
                 request.digest, RequestRow(request.sender, 0, record.at_us)
@@ -245,8 +264,11 @@ class RequestLog:
                 return
             if row.position:
                 self.copies.add(row.position)
+            elif self._branch.rivals:
+                row.batch = batch  # an earlier execution was on another branch
             row.position, row.succeeded = position, receipt.code == OK
             row.detail = receipt.detail
+            row.chain_code = shown_code(receipt.code, receipt.detail)
         elif row.batch:
             return
         row.batch, row.type = row.batch or batch, receipt.type

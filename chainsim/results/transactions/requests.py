@@ -156,6 +156,20 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         final_us = self.later.get((row.client, row.ticket), row).final_us
         return NEVER_US if final_us is None else final_us - self.end_us
 
+    def on_chain(self) -> Requests:
+        """A copy without the results that clients got from other branches of a fork."""
+
+        def own(row: RequestRow) -> RequestRow:
+            batch = row.batch if row.position else None
+            return msgspec.structs.replace(row, code=row.chain_code, batch=batch)
+
+        return msgspec.structs.replace(
+            self,
+            rows=[own(row) for row in self.rows],
+            planned=[own(row) for row in self.planned],
+            later={ticket: own(row) for ticket, row in self.later.items()},
+        )
+
     def by_client(self) -> dict[NodeId, list[RequestRow]]:
         """The requests of each client, in the order in which they are handed to that client."""
         found = defaultdict(list)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 from functools import cache
 
 from msgspec.structs import replace
@@ -21,16 +21,18 @@ from nodes.ledger.records import PARTITIONS, Balance
 from nodes.validator import Validator
 
 
-def read(world: World, honest: frozenset[NodeId]) -> RunEnd:
+def read(world: World, honest: frozenset[NodeId], left_out: Container[NodeId] = ()) -> RunEnd:
     """Collects the final state of nodes, ledgers and clients for the checks. The ledgers are
-    without the errors that the fault ``diverge`` explains."""
+    without the errors that the fault ``diverge`` explains. The nodes in ``left_out`` are on
+    another branch than the run's chain."""
     running = {
         host.id: node
         for host in world.validators
         if host.id in honest and isinstance(node := world.node(host.id), Validator)
     }
     corrections = {id_: world.faults.miscalculations.corrections(it) for id_, it in running.items()}
-    furthest = max(running, key=lambda id_: running[id_].ledger.height, default=None)
+    on_chain = [id_ for id_ in running if id_ not in left_out]
+    furthest = max(on_chain, key=lambda id_: running[id_].ledger.height, default=None)
     entries = {}
     if furthest is not None:
         entries[furthest] = running[furthest].ledger.entries()

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from types import SimpleNamespace
 
+import pytest
+
 from chainsim.results.fork.tree import BlockTree, fitting
 from chainsim.trace.records import Executed, Installed
 from nodes.block import Block, Header
@@ -82,3 +84,45 @@ def test_a_fork_after_the_measured_run_is_found_without_extending_its_chain() ->
     execute(tree, "p", "ab", first=2)
     execute(tree, "q", "ax", first=2)
     assert (len(tree.chain), places(tree)) == (1, {"p": [0], "q": [1]})
+
+
+def followed(tree: BlockTree) -> str:
+    """The last letter of each block of the chain."""
+    return "".join(block.header.batch_digest.decode()[-1] for block in tree.chain)
+
+
+@pytest.mark.parametrize(
+    ("words", "first", "longest"),
+    [
+        ({"p": "ab", "q": "axyz"}, "ab", "axyz"),
+        ({"p": "ab", "q": "ax"}, "ab", "ab"),
+        ({"p": "ab", "q": "ax", "r": "ax"}, "ab", "ax"),
+        ({"p": "abc", "q": "x", "r": "abyz"}, "abc", "abyz"),
+    ],
+)
+def test_the_chain_becomes_the_longest_branch_or_else_the_one_that_most_nodes_hold(
+    words: dict[str, str], first: str, longest: str
+) -> None:
+    tree = tree_of(**words)
+    before = places(tree)
+    assert followed(tree) == first
+    assert tree.follow_longest() == (first != longest)
+    assert (followed(tree), places(tree)) == (longest, before)
+
+
+def test_the_chain_returns_to_a_branch_that_regains_the_lead() -> None:
+    tree = tree_of(p="ab", q="axy")
+    tree.follow_longest()
+    execute(tree, "p", "abcd", first=3)
+    assert followed(tree) == "axy"
+    tree.follow_longest()
+    assert followed(tree) == "abcd"
+
+
+def test_the_chain_drops_blocks_above_a_snapshot_that_turns_out_to_be_of_another_branch() -> None:
+    tree = tree_of(p="a")
+    install(tree, "q", "axy")
+    execute(tree, "q", "axyz", first=4)
+    execute(tree, "p", "abc", first=2)
+    tree.follow_longest()
+    assert followed(tree) == "abc"
