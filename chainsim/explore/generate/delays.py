@@ -61,5 +61,10 @@ def _longest_step_us(scenario: Scenario) -> int:
 
 
 def _with_latency(scenario: Scenario, low_us: int, high_us: int) -> Scenario:
-    uniform = UniformLatency(low=low_us, high=high_us)
-    return replace(scenario, network=replace(scenario.network, latency=uniform))
+    network = replace(scenario.network, latency=UniformLatency(low=low_us, high=high_us))
+    consensus = scenario.consensus
+    # The loader refuses a shorter interval, so a failing run could not be saved.
+    round_trip_us = 2 * high_us * (PPM + network.jitter) // PPM
+    if consensus.status_interval <= 2 * round_trip_us:
+        consensus = replace(consensus, status_interval=3 * round_trip_us)
+    return replace(scenario, network=network, consensus=consensus)
