@@ -53,8 +53,9 @@ def price(
     if business_days is not None:
         business_days = whole_number("business days", business_days, YEAR_DAYS)
     horizon = horizon_of(scenario, years, market_hours, business_days)
+    unchecked = replace(scenario, expect=replace(scenario.expect, checks=None))
     if trades is None:
-        return Costs(scenario, replace(measure(scenario, horizon, watch), source=source))
+        return Costs(scenario, replace(measure(unchecked, horizon, watch), source=source))
     try:
         stream = Trades(scenario, kind or "transfer", _per_hour(trades, horizon.market_us))
     except ValueError as error:
@@ -162,6 +163,8 @@ def _assumptions(costs: Figures, scenario: Scenario) -> Iterator[tuple[str, str]
     is_fast = scenario.consensus.signatures == "fast"
     yield "signatures", "Ed25519" + (", instead of the scenario's shorter fast ones" * is_fast)
     yield "excluded", "TLS and TCP overhead, traces, logs and backups"
+    if scenario.expect.checks:
+        yield "checks", "expect.checks is not applied; chainsim run applies it"
 
 
 def _storage(costs: Figures) -> Iterator[tuple[str, str]]:

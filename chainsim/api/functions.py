@@ -45,6 +45,7 @@ from chainsim.report.observed import read_summary
 from chainsim.results import run_folder
 from chainsim.runs.recorded import RunFailed, record, record_steps
 from chainsim.stress_testing.confirmation import ScreenedRuns
+from chainsim.stress_testing.findings.notes import unchecked_runs
 from chainsim.stress_testing.outages.ranges import is_range
 from chainsim.stress_testing.outages.variants import Variants
 from chainsim.stress_testing.runs import MAX_SEED, Runs
@@ -174,6 +175,8 @@ def vary(
         start, is_seeded = f"chainsim run {shlex.quote(name)}", seed is not None or seeds > 1
         repeat = partial(variants.command, start, fixed, seeded=is_seeded)
         ranking = runs.ranking(asks_screening=screen)
+        if gap := unchecked_runs(ranking):
+            warn_of([gap], stacklevel=4)
         return Variation(runs.rows, given, ranking, repeat if name else lambda _row: None)
 
     def warn_of_size(variants: Variants) -> None:

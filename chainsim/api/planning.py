@@ -68,6 +68,8 @@ def costs(
         loaded, _ = load_with_warnings(scenario, overrides(settings), None, command)
         loaded = loading.for_full_runs(loaded, lambda text: warnings.warn(text, stacklevel=4))
         source = f"the scenario {loaded.name}"
+        if loaded.expect.checks:
+            warnings.warn("expect.checks is not applied; chainsim.run applies it", stacklevel=2)
         return price(loaded, source, volume, kind, years, market_hours, business_days)
 
 

@@ -20,6 +20,7 @@ from chainsim.planning.variation import Point, Row
 from chainsim.stress_testing.confirmation import CONFIRMING, ScreenedRuns
 from chainsim.stress_testing.findings import opening
 from chainsim.stress_testing.findings.analysis import Analysis
+from chainsim.stress_testing.findings.notes import unchecked_runs
 from chainsim.stress_testing.findings.wording import wordings
 from chainsim.stress_testing.journal import Journal
 from chainsim.stress_testing.outages.grid import Load, OutageGrid
@@ -173,3 +174,5 @@ class StressTest(Variation):
         first = wordings(analysis)[0]
         verdicts = [verdict for verdict, _ in opening.verdicts(self.findings, first.money)]
         self.verdict = " ".join((*(verdicts or [first.title()]), *job.gaps))
+        if gap := unchecked_runs(analysis.ranking):
+            self.verdict += f" {gap}"

@@ -30,6 +30,7 @@ from nodes.byzantine import is_users
 from scenarios.errors import did_you_mean
 from scenarios.market.genesis import has_assets, make_genesis
 from scenarios.schema import Scenario, declared
+from scenarios.users_checks import reads_consensus
 from scenarios.users_classes import find_attack
 from scenarios.validation.genesis import cheap_keys
 
@@ -89,6 +90,7 @@ def job_for(base: Scenario, plan: Plan, *, fixed_size: bool) -> Job:
         job = as_begun(plan.out, job, any_checks=plan.spec is None, any_sizes=not plan.sizes)
     if job.goal is not None:
         return job
+    _refuse_inapplicable_checks(job)
     if strategy.has_network or not strategy.has_ledger:
         refuse_if_nothing_to_draw(job, plan.first, exact_sizes=bool(plan.sizes or base.explore))
     elif not has_assets(base):
@@ -96,6 +98,22 @@ def job_for(base: Scenario, plan: Plan, *, fixed_size: bool) -> Job:
     elif plan.sizes or plan.kinds or plan.behaviours:
         raise Refused("--strategy ledger draws no faults: leave out --sizes, --kinds, --behaviours")
     return job
+
+
+def _refuse_inapplicable_checks(job: Job) -> None:
+    """Raise ``Refused`` if no run of the strategy could apply one of the user's checks."""
+    strategy = STRATEGIES[job.strategy]
+    for name in job.base.expect.checks or ():
+        if not strategy.has_ledger:
+            missing = "ledger"
+        elif not strategy.has_network and reads_consensus(name):
+            missing = "votes or view changes"
+        else:
+            continue
+        raise Refused(
+            f"--strategy {job.strategy} has no {missing}, so it can't apply {name}; "
+            "choose another strategy, or remove the check from expect.checks"
+        )
 
 
 def _attackers(text: str, base: Scenario) -> int | tuple[str, ...]:

@@ -77,12 +77,11 @@ def command(
     Uses the scenario's validators, genesis and consensus settings, and ignores its workload,
     faults, latencies and light observers. See docs/guides/deployment.md.
     """
+    from chainsim.cli import recovery
     from chainsim.processes.deployed.deploy import deploy
     from chainsim.processes.local.feasibility import ignored_hardware
 
     if steps := [step for step in (survivors, lost, successor) if step]:
-        from chainsim.cli import recovery
-
         if len(steps) > 1 or scenario or join or overrides:
             raise Refused(
                 "use one of --recover, --replace and --apply, without a scenario, --join or --set; "
@@ -113,6 +112,8 @@ def command(
         output.write(f"{out / name!s:<{width}}  {what}\n")
     if note := ignored_hardware(loaded, models_links=False):
         output.note(note)
+    if loaded.expect.checks:
+        output.note(recovery.WITHOUT_CHECKS)
     first = shlex.quote(str(out / next(iter(sites))))
     output.note(
         "Each folder contains its owner's private keys. Move it to its machine, and start each "

@@ -117,6 +117,6 @@ def cli() -> None:
     The same scenario, seed and version give the same run on every machine.
 
     Exit codes: 0 success · 1 expectation failed · 2 invalid usage or scenario · 3 safety violated ·
-    4 liveness violated · 5 replay differs · 70 bug in chainsim or in a custom protocol · 130
+    4 liveness violated · 5 replay differs · 70 bug in chainsim or in your own code · 130
     interrupted.
     """

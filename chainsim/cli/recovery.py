@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from pathlib import Path
+from typing import Final
 
 from chainsim.cli import output
 from chainsim.cli.scenario_argument import load_recorded
@@ -15,6 +16,8 @@ from chainsim.processes.recovery.definition import MEMBER, SUCCESSOR, Definition
 from chainsim.processes.recovery.rehearsal import rehearse
 from chainsim.results import run_folder
 
+WITHOUT_CHECKS: Final = "expect.checks is not applied to a deployed network, nor by collect."
+
 
 def recover(paths: Sequence[Path], out: Path, hosts: Sequence[str], port: int) -> None:
     """Defines the successor network of a deployment or run, and prints what was not recovered."""
@@ -24,6 +27,8 @@ def recover(paths: Sequence[Path], out: Path, hosts: Sequence[str], port: int) -
         scenario = load_recorded(run, to_run=True)
         require_internal(scenario.consensus.protocol, "deploy")
         _describe(rehearse(scenario, run, out, hosts, port))
+        if scenario.expect.checks:
+            output.note(WITHOUT_CHECKS)
         output.note(f"Start each validator: {output.invocation()} node {out}/NAME")
         return
     if hosts:

@@ -95,6 +95,10 @@ def bound_of(
         )
     if scenario.consensus.qbft is not None:
         raise NotExplorable("the search covers only QBFT's default rules: leave out consensus.qbft")
+    if scenario.expect.checks:
+        raise NotExplorable(
+            "the search has no ledger, so it can't apply your checks: add --set 'expect.checks=[]'"
+        )
     hostile: list[str] = []
     for index, fault in enumerate(scenario.faults):
         if not isinstance(fault, ByzantineFault) or fault.behaviour != EQUIVOCATE:

@@ -31,6 +31,7 @@ from chainsim.results.run_result import RunResult
 from chainsim.results.summary import FaultLine
 from chainsim.runs.build import build
 from chainsim.runs.schedule_run import ScheduledRun
+from chainsim.runs.users_errors import keeping_origin
 from chainsim.stopping import abandonable, checkpoint
 from chainsim.text.quantities import plural
 from chainsim.trace.recorder import Recorder
@@ -98,7 +99,8 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     halt_us: int = 0
     """The longest time for which the network served no one; an estimate in a screened run."""
     warnings: tuple[str, ...] = ()
-    """Warnings that the steps of a schedule name what the protocol doesn't have."""
+    """Warnings that the steps of a schedule name what the protocol doesn't have, or that a user's
+    check has no verdict."""
 
     @property
     def is_screened(self) -> bool:
@@ -200,7 +202,7 @@ def measure(
     if scenario.schedule is not None:
         progress(None)
         return _row_of_steps(scenario, point)
-    with abandonable():
+    with abandonable(), keeping_origin(scenario):
         run = MeteredRun(scenario, steady)
         result = run.simulation.run(progress)
     row = run.row(point, result)
@@ -255,6 +257,7 @@ class MeteredRun:
         )
         inner = list(product(meter.work, meter.work))
         halt = result.measures.tables.service.of_network.longest_outage()
+        own = [check for check in result.checks if check.name in (scenario.expect.checks or ())]
         return Row(
             point=point,
             seed=scenario.seed,
@@ -279,6 +282,7 @@ class MeteredRun:
             at_most={name: it.at_most for name, it in figures.items() if it.at_most is not None},
             money=money_of(result, Valuation(scenario, self.simulation.genesis)),
             halt_us=halt.length_us if halt else 0,
+            warnings=tuple(check.doubt for check in own if check.doubt),
         )
 
 

@@ -25,7 +25,7 @@ def keep(scenario: Scenario, check: str, origin: str, folder: Path = FOLDER) -> 
     """
     text = brief_toml(scenario)
     digest = sha256(text.encode()).hexdigest()[:8]
-    path = folder / f"{scenario.name}-{check}-{digest}.toml"
+    path = folder / f"{scenario.name}-{check.replace(':', '.')}-{digest}.toml"
     folder.mkdir(parents=True, exist_ok=True)
     header = f"# Violated {check}, version {__version__}.\n# {' '.join(origin.split())}\n\n"
     write_file(path, header + text)

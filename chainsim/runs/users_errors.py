@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import traceback
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import Final, NamedTuple
 
 from chainsim._packages import PACKAGES
-from scenarios.users_code import UsersCode
+from scenarios.schema import Scenario
+from scenarios.users_code import UsersCode, users_code
 
 _KEPT: Final = "_chainsim_origin"
 
@@ -24,6 +27,8 @@ class Origin(NamedTuple):
 def origin_of(error: Exception, code: UsersCode) -> Origin | None:
     """The origin of ``error`` in ``code``; None if none of that code was running."""
     origin: Origin | None = getattr(error, _KEPT, None)
+    if origin is not None:
+        return origin
     running = ""
     for frame, line in traceback.walk_tb(error.__traceback__):
         module = frame.f_globals.get("__name__", "")
@@ -41,9 +46,14 @@ def origin_of(error: Exception, code: UsersCode) -> Origin | None:
     return origin
 
 
-def keep_origin(error: Exception, code: UsersCode) -> None:
-    """Store the origin in an exception that leaves a worker, and so loses its traceback."""
-    vars(error)[_KEPT] = origin_of(error, code)
+@contextmanager
+def keeping_origin(scenario: Scenario) -> Iterator[None]:
+    """Store the origin in an exception, which loses its traceback when it leaves a worker."""
+    try:
+        yield
+    except Exception as error:
+        vars(error)[_KEPT] = origin_of(error, users_code(scenario))
+        raise
 
 
 def _belongs_to(module: str, name: str) -> bool:

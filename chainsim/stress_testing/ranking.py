@@ -48,6 +48,8 @@ class Background(NamedTuple):
     """Whether all rows are screened, and full runs are about to confirm the worst."""
     beyond_budget: Collection[tuple[Point, Target]] = ()
     """The targets that have starts which the search could not afford, each with its remedy."""
+    has_own_checks: bool = False
+    """Whether a scenario has ``expect.checks``, which only full runs apply."""
 
 
 class Ranking:

@@ -107,6 +107,7 @@ class Runs:
             sketched=search.sketched if search else 0,
             has_equal_seeds=self._has_equal_seeds,
             dishonest=dishonest,
+            has_own_checks=any(it.expect.checks for it in variants.scenarios.values()),
             is_provisional=is_provisional,
             beyond_budget=frozenset(search.beyond_budget if search else ()),
         )

@@ -33,6 +33,7 @@ from chainsim.runs.branching import (
     start_us,
 )
 from chainsim.runs.forks import Children, Forks, await_readable, exit_if_orphaned, send_result
+from chainsim.runs.users_errors import keeping_origin
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.stress_testing.screening.refusals import obstacle_in
 from scenarios.schema import Scenario
@@ -119,17 +120,20 @@ class SharedRun:
     # The methods below run in forks.
 
     def _begin(self) -> None:
-        with gc_disabled():  # a collection would copy every page that a fork shares
+        # A collection would copy every page that a fork shares.
+        with gc_disabled(), keeping_origin(self._market):
             self._continue(MeteredRun(self._market))
 
     def _continue(self, run: MeteredRun) -> None:
         """Become the next snapshot, or finish the baseline after the last one."""
         simulation = run.simulation
         if not self._inboxes:
-            self._baseline.write(end_as_baseline(simulation, exit_if_orphaned))
+            with keeping_origin(self._market):
+                self._baseline.write(end_as_baseline(simulation, exit_if_orphaned))
             return
         at_us = min(self._inboxes)
-        simulation.run_before(at_us, exit_if_orphaned)
+        with keeping_origin(self._market):
+            simulation.run_before(at_us, exit_if_orphaned)
         inbox = self._inboxes.pop(at_us)
 
         def continue_run() -> None:
@@ -160,7 +164,8 @@ class SharedRun:
             return measure(scenario, point, progress=exit_if_orphaned)
         simulation.adopt(scenario)
         simulation.given_baseline = self._await_baseline
-        return run.row(point, simulation.run(exit_if_orphaned))
+        with keeping_origin(scenario):
+            return run.row(point, simulation.run(exit_if_orphaned))
 
     def _await_baseline(self) -> Reference | None:
         await_readable(self._baseline.written)

@@ -146,6 +146,8 @@ def _expected(scenario: Scenario) -> Iterable[str]:
     within = f", within {show_duration(expect.within)} of the last heal" if expect.within else ""
     liveness = expect.liveness if expect.liveness != IGNORED else "not asked for"
     yield f"liveness {liveness}{within}"
+    if expect.checks:
+        yield f"own checks {', '.join(expect.checks)}"
     if expect.sometimes:
         yield f"sometimes {', '.join(expect.sometimes)}"
     for verb, groups in (("halt", expect.halt_alone_never), ("fork", expect.fork_alone_never)):

@@ -377,7 +377,7 @@ class Cluster(Readings):
         """Raise ``CheckFailed`` if one of the checks ``names`` fails.
 
         Without names, all checks and the scenario's expectations apply. The run can continue
-        afterwards. A named check that could judge nothing warns with ``NoVerdict``.
+        afterwards. A named or user's check that could judge nothing warns with ``NoVerdict``.
         """
         known = CHECKS | ELECTIONS | {check.name: check for check in self._simulation.suite.checks}
         for name in names:
@@ -387,7 +387,7 @@ class Cluster(Readings):
         found = complaints(result, self._recording.base.expect, names)
         if found:
             raise CheckFailed(verdict.failure(result, found), self)
-        for name in names:
+        for name in names or self._recording.base.expect.checks or ():
             verdict.warn_if_unjudged(name, result.checks)
         return result
 

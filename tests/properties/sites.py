@@ -59,6 +59,8 @@ def site_market(seed: int) -> Table:
     market["faults"] = _faults(draw, market, has_slow_timers=has_slow_timers)
     _extend_to_standbys(Stream(seed, "both sites"), market["faults"])
     market["faults"] += _divergence(Stream(seed, "sites/diverge"), market)
+    if seed % 2:
+        market["expect"]["checks"] = ["tests.own_checks:Bookkeeper"]
     return market
 
 

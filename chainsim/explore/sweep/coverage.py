@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from functools import cache
 from typing import Final
 
 import msgspec
 from msgspec import inspect
 
+from chainsim.checks import Check, CheckResult
 from chainsim.checks.sometimes import Events
 from chainsim.explore.generate.faults.other_nodes import node_kinds_hit
 from chainsim.explore.generate.market.ledger import has_market
@@ -41,6 +42,8 @@ WANTED: Final = (
     "misbehaviour",
 )
 """Events that every sweep should contain, besides each kind of fault that it may draw."""
+OWN_CHECK: Final = "check:"
+"""The prefix of a user's check that reached a verdict."""
 MUTABLE: Final = "mutable:"
 IMMUTABLE: Final = "immutable:"
 """Prefixes of the kinds of packet that did, or didn't, offer an attacker a field to alter."""
@@ -92,6 +95,12 @@ class Coverage:
             self._seen.add(f"fault:{record.kind}")
         if name := self._events.name_of(record):
             self._seen.add(name)
+
+
+def own_verdicts(scenario: Scenario, judged: Iterable[Check | CheckResult]) -> tuple[str, ...]:
+    """The coverage names of the user's own checks among those that reached a verdict."""
+    own = scenario.expect.checks or ()
+    return tuple(OWN_CHECK + check.name for check in judged if check.name in own)
 
 
 class Transactions:

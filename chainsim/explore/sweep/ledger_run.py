@@ -18,12 +18,13 @@ from chainsim.checks import RANKS, CheckContext, CheckSuite, LedgerStatus, RunEn
 from chainsim.checks.money.stored import differences
 from chainsim.checks.safety.exactly_once import ExactlyOnce
 from chainsim.checks.safety.replayed import Replayed
+from chainsim.checks.users import UsersCheck
 from chainsim.explore.generate.market.disorder import drawn_out
 from chainsim.explore.generate.market.ledger import as_script, planned, seeded
 from chainsim.explore.generate.market.obstruction import Blocks, Obstructor
 from chainsim.explore.generate.market.probing import Prober
 from chainsim.explore.generate.market.small_market import few_deals, small_market
-from chainsim.explore.sweep.coverage import Transactions
+from chainsim.explore.sweep.coverage import Transactions, own_verdicts
 from chainsim.explore.sweep.outcome import DETAIL, Found, Outcome, broken, unexpected
 from chainsim.explore.sweep.watchdog import watchdog
 from chainsim.results.money.rows.register import Register
@@ -103,13 +104,14 @@ def _judged(scenario: Scenario, without: str, blocks: Callable[[_Run], Blocks]) 
     except Exception as error:
         before = () if run is None else unexpected(scenario, run.suite.so_far())
         return replace(outcome, found=(broken(error, scenario), *before))
+    judged = (it for it in run.suite.checks if isinstance(it, UsersCheck) and not it.unjudged())
     return replace(
         outcome,
         digest=run.chain.tip.hex(),
         found=found,
         height=run.ledger.height,
         transactions=run.transactions,
-        coverage=tuple(sorted(run.coverage.seen)),
+        coverage=(*sorted(run.coverage.seen), *own_verdicts(scenario, judged)),
     )
 
 

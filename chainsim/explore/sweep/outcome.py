@@ -14,7 +14,7 @@ from chainsim.checks.base import Stall
 from chainsim.checks.safety.agreement import Agreement
 from chainsim.checks.safety.claims import Claims
 from chainsim.checks.users import ReturnedVerdict
-from chainsim.explore.sweep.coverage import Coverage
+from chainsim.explore.sweep.coverage import Coverage, own_verdicts
 from chainsim.explore.sweep.effect import Effect, effect_of
 from chainsim.explore.sweep.reach import Reach
 from chainsim.explore.sweep.watchdog import EndlessLoop, watchdog
@@ -215,25 +215,34 @@ def run_scenario(
         if isinstance(error, Abandoned):
             raise
         is_misread = isinstance(error, ForeignDigest)  # the checks took the digest for a fork
-        before = () if simulation is None or is_misread else simulation.suite.so_far()
+        try:
+            before = () if simulation is None or is_misread else simulation.suite.so_far()
+        except Exception as in_check:  # a user's check gets its last records only now
+            return outcome(found=(broken(in_check, scenario),))
         if isinstance(error, NoProgress):
             assert simulation is not None
-            unjudged = _unjudged(scenario, _judged_so_far(simulation))
-            return outcome(found=unexpected(scenario, before), undecided=True, unjudged=unjudged)
+            so_far = list(_judged_so_far(simulation))
+            return outcome(
+                found=unexpected(scenario, before),
+                undecided=True,
+                unjudged=_unjudged(scenario, so_far),
+                coverage=own_verdicts(scenario, so_far),
+            )
         return outcome(found=(broken(error, scenario), *unexpected(scenario, before)))
     simulation.discard()
     found = unexpected(scenario, result.checks)
     if result.nondeterminism:
         warning = f"; warning: {result.nondeterminism}"
         found = tuple(msgspec.structs.replace(it, detail=it.detail + warning) for it in found)
+    judged = [check for check in result.checks if check.judged]
     return outcome(
         digest=result.digest,
         found=found,
         height=result.height,
         deliveries=sum(result.messages.delivered.values()),
-        coverage=coverage.seen(result),
+        coverage=coverage.seen(result) + own_verdicts(scenario, judged),
         undecided=is_undecided(result),
-        unjudged=_unjudged(scenario, (check for check in result.checks if check.judged)),
+        unjudged=_unjudged(scenario, judged),
         effect=effect_of(result, metric) if metric else None,
     )
 

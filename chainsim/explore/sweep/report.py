@@ -14,6 +14,7 @@ from rich.text import Text
 from chainsim.checks import SPECIFICATION
 from chainsim.exit_codes import ExitCode, decisive
 from chainsim.explore.sweep import determinism
+from chainsim.explore.sweep.coverage import OWN_CHECK
 from chainsim.explore.sweep.effect import Effect
 from chainsim.explore.sweep.failures import Group
 from chainsim.explore.sweep.job import Job
@@ -128,6 +129,8 @@ class SweepReport(msgspec.Struct, frozen=True, kw_only=True):
     """How far the runs of the protocol alone got; None if there were none, or none recorded it."""
     is_piped: bool = False
     """Whether the protocol is an external command."""
+    own_checks: dict[str, int] = {}
+    """For each of ``expect.checks``, the number of seeds in which it reached a verdict."""
 
     @property
     def title(self) -> str:
@@ -188,6 +191,7 @@ def report(job: Job, first_seed: int, varied: dict[str, str], found: Sweep) -> S
         attacks_not_made=attacks_not_made(job, found),
         reach=found.reach if found.reach.runs else None,
         is_piped=command_of(job.base.consensus.protocol) is not None,
+        own_checks={name: found.coverage[OWN_CHECK + name] for name in expect.checks or ()},
     )
 
 
@@ -343,6 +347,8 @@ def caveats(one: SweepReport) -> Iterator[str]:
         yield f"not judged: {name}, because the scenario's expect.{name} allows a violation"
     if idle := [kind for kind, runs in one.unjudged_by_kind.items() if runs == one.runs]:
         yield f"not judged in any run: {', '.join(idle)}"
+    if one.own_checks:
+        yield from _gaps_of_own_checks(one)
     if one.worst and one.worst.unknown:
         runs = plural(one.worst.unknown, "seed")
         yield f"not ranked: {runs} whose {one.worst.metric} is unknown, and may be worse"
@@ -365,6 +371,17 @@ def caveats(one: SweepReport) -> Iterator[str]:
             f"ended with open requests, at the cap on messages or where no bound applies "
             f"({_seeds(undecided)}){saved}"
         )
+
+
+def _gaps_of_own_checks(one: SweepReport) -> Iterator[str]:
+    for name, seeds in one.own_checks.items():
+        if seeds < one.runs:
+            yield f"not judged in {one.runs - seeds:,} of {plural(one.runs, 'seed')}: {name}"
+    if one.schedules:
+        yield "expect.checks did not judge the runs of the protocol alone, which have no ledger"
+    has_plain_runs = one.aimed_runs or one.stage_runs
+    if has_plain_runs and "money" in one.property_kinds and not STRATEGIES[one.strategy].mixes:
+        yield "expect.checks saw only the opening balances: this strategy replaces the workload"
 
 
 def _how_to_continue(one: SweepReport) -> str:

@@ -120,6 +120,15 @@ def _gaps(ranking: Ranking) -> Iterator[str]:
         yield f"Only --csv and --json rank the harm in {fit_names(others, NAMES_WIDTH, MORE)}."
 
 
+def unchecked_runs(ranking: Ranking) -> str:
+    """A sentence on the runs that the user's own checks did not see; empty if there are none."""
+    screened = sum(row.is_screened for row in ranking.rows)
+    if not (screened and ranking.background.has_own_checks):
+        return ""
+    runs = plural(screened, "screened run")
+    return f"Only full runs apply expect.checks, so it did not judge {runs}."
+
+
 def _screening(ranking: Ranking) -> Iterator[Note]:
     rows = ranking.orders[ranking.assets[0]]
     if screened := sum(row.is_screened for row in rows):
@@ -128,6 +137,8 @@ def _screening(ranking: Ranking) -> Iterator[Note]:
             f"Only screened: {screened:,} of {plural(len(rows), 'run')}. These simulate the "
             "market but not consensus, so their amounts are estimates.",
         )
+    if gap := unchecked_runs(ranking):
+        yield Note("warning", gap)
     if any((row.estimate or row.money).screening_path == "fallback" for row in rows):
         yield Note(
             "good",

@@ -110,6 +110,7 @@ def _stored(name: str) -> Callable[[Path], None]:
 KINDS: dict[str, Callable[[Path], None]] = {
     "passed": _run(SMALL),
     "failed": _run(FULL, Selfish),
+    "ruled": _run(SMALL + 'checks = ["tests.own_checks:Never"]'),
     "cut": _interrupted,
     "real": _stored("f4a4dff/quick-1-2f32aa6d"),
     "find": _run(STEPS, Selfish),
@@ -118,5 +119,5 @@ KINDS: dict[str, Callable[[Path], None]] = {
     "stuck": _run(STEPS, Mute),
     "0.9.0": _stored("e9ebb4c/sweep/explore-protocol-3539611746-ca38bef8"),
 }
-"""For each kind of run, a function that puts one run folder into a directory. The first four are
-full runs, and the others are runs of the protocol alone."""
+"""For each kind of run, a function that puts one run folder into a directory. The first five are
+full runs, and the others are runs of the protocol alone. "ruled" breaks a user's check."""

@@ -102,45 +102,45 @@ WITHOUT_RUN = {
 """The commands that take neither a run nor a scenario."""
 
 MATRIX = """
-            passed failed cut    real    find   piped  raised stuck  0.9.0
-replay      0      3      0      real    3      3      error  0      3
-compared    0      0      0      real    0      0      error  0      0
-timeline    0      0      0      real    0      0      0      0      0
-filter      0      0      0      real    0      0      error  0      0
-all         0      0      0      real    0      0      error  0      0
-html        0      0      0      0       0      0      0      0      0
-perfetto    0      0      0      0       0      0      0      0      0
-charts      0      0      0      0       0      0      0      0      0
-csv         0      0      0      0       0      0      0      0      0
-xlsx        0      0      0      0       0      0      0      0      0
-beancount   0      0      0      0       0      0      0      0      0
-goaml       0      0      0      0       0      0      0      0      0
-compare     0      0      0      0       0      0      0      0      0
-shrink      passes 0      passes passes  0      0      0      passes 0
-when        passes 0      passes passes  0      0      0      passes 0
-forensics   0      own    0      0       own    own    own    own    own
-verify      1      1      1      1       1      1      1      1      1
-costs       0      0      0      0       0      0      error  0      0
-deploy      0      own    cut    folders own    own    own    own    own
-run         0      3      0      0       3      3      error  0      3
-vary        0      3      0      0       3      3      error  0      3
-limit       0      3      0      0       3      3      error  0      3
-explore     0      3      0      0       3      3      70     4      3
-exhaust     0      own    0      0       own    own    own    own    own
-show        0      0      0      0       0      0      0      0      0
-validate    0      0      0      0       0      0      0      0      0
-seats       0      0      0      0       0      0      0      0      0
-stress      days   assets days   days    days   days   days   days   assets
-open_run()  0      3      130    older   3      3      70     0      3
-load()      0      0      0      0       0      0      0      0      0
-run()       0      3      0      0       3      3      error  0      3
-vary()      0      3      0      0       3      3      error  0      3
-capacity()  0      3      0      0       3      3      error  0      3
-sweep()     0      3      0      0       3      3      70     4      3
-cluster()   0      0      0      0       0      0      0      0      0
-seats()     0      0      0      0       0      0      0      0      0
-costs()     0      0      0      0       0      0      error  0      0
-stress()    days   assets days   days    days   days   days   days   assets
+            passed failed ruled  cut    real    find   piped  raised stuck  0.9.0
+replay      0      3      3      0      real    3      3      error  0      3
+compared    0      0      0      0      real    0      0      error  0      0
+timeline    0      0      0      0      real    0      0      0      0      0
+filter      0      0      0      0      real    0      0      error  0      0
+all         0      0      0      0      real    0      0      error  0      0
+html        0      0      0      0      0       0      0      0      0      0
+perfetto    0      0      0      0      0       0      0      0      0      0
+charts      0      0      0      0      0       0      0      0      0      0
+csv         0      0      0      0      0       0      0      0      0      0
+xlsx        0      0      0      0      0       0      0      0      0      0
+beancount   0      0      0      0      0       0      0      0      0      0
+goaml       0      0      0      0      0       0      0      0      0      0
+compare     0      0      0      0      0       0      0      0      0      0
+shrink      passes 0      0      passes passes  0      0      0      passes 0
+when        passes 0      0      passes passes  0      0      0      passes 0
+forensics   0      own    0      0      0       own    own    own    own    own
+verify      1      1      1      1      1       1      1      1      1      1
+costs       0      0      says   0      0       0      0      error  0      0
+deploy      0      own    says   cut    folders own    own    own    own    own
+run         0      3      3      0      0       3      3      error  0      3
+vary        0      3      3      0      0       3      3      error  0      3
+limit       0      3      3      0      0       3      3      error  0      3
+explore     0      3      3      0      0       3      3      70     4      3
+exhaust     0      own    checks 0      0       own    own    own    own    own
+show        0      0      0      0      0       0      0      0      0      0
+validate    0      0      0      0      0       0      0      0      0      0
+seats       0      0      0      0      0       0      0      0      0      0
+stress      days   assets days   days   days    days   days   days   days   assets
+open_run()  0      3      3      130    older   3      3      70     0      3
+load()      0      0      0      0      0       0      0      0      0      0
+run()       0      3      3      0      0       3      3      error  0      3
+vary()      0      3      3      0      0       3      3      error  0      3
+capacity()  0      3      3      0      0       3      3      error  0      3
+sweep()     0      3      3      0      0       3      3      70     4      3
+cluster()   0      0      0      0      0       0      0      0      0      0
+seats()     0      0      0      0      0       0      0      0      0      0
+costs()     0      0      says   0      0       0      0      error  0      0
+stress()    days   assets days   days   days    days   days   days   days   assets
 """
 """Each cell is the exit code of work that was done, or a key of ``REASONS``."""
 
@@ -153,9 +153,11 @@ REASONS: dict[str, tuple[int, str, Callable[[api.Run], bool]]] = {
     "days": (2, "stress needs real days", lambda run: not run.summary.clock.is_real),
     "assets": (2, "has no assets", lambda run: not has_assets(run.scenario)),
     "older": (2, "an earlier version", lambda run: run.summary.version != api.__version__),
+    "checks": (2, "can't apply your checks", lambda run: bool(run.scenario.expect.checks)),
+    "says": (0, "expect.checks is not applied", lambda run: bool(run.scenario.expect.checks)),
     "error": (70, "a mistake of the protocol", lambda run: run.summary.ended == "failed"),
 }
-"""For each reason to do nothing: its exit code, its words, and the fact that makes it true."""
+"""For each reason to skip work: its exit code, its words, and the fact that makes it true."""
 
 HEADER, *ROWS = (line.split() for line in MATRIX.strip().splitlines())
 CELLS = {(row, kind): cell for row, *own in ROWS for kind, cell in zip(HEADER, own, strict=True)}
@@ -192,8 +194,8 @@ def _no_permission_from_earlier_tests() -> Iterator[None]:
 def call(row: str, folder: Path, command: str | None) -> tuple[int, str]:
     """The exit code and the message that stand for a function's result or exception."""
     try:
-        with warnings.catch_warnings(action="ignore"):
-            return CALLS[row](folder, command), ""
+        with warnings.catch_warnings(action="always", record=True) as caught:
+            return CALLS[row](folder, command), " ".join(str(it.message) for it in caught)
     except (api.Refused, WrongUse) as refusal:
         return 2, str(refusal)
     except ChildFailure as failure:
@@ -218,7 +220,8 @@ def test_a_command_or_function_works_on_a_run_or_refuses_for_a_true_reason(
             "EXEC": ["--exec", command] if command else [],
         }
         done = chainsim(*(each for word in LINES[row].split() for each in words.get(word, [word])))
-        code, message = done.returncode, " ".join(done.stderr.split())
+        printed = done.stderr if done.returncode else done.stdout + done.stderr
+        code, message = done.returncode, " ".join(printed.split())
 
     cell = CELLS[row, kind]
     if cell.isdigit():

@@ -253,10 +253,11 @@ from chainsim.examples.paxos import Paxos
 class Base(Paxos):
     pass
 """
+CHECK = "import chainsim\nclass Base(chainsim.Check):\n def on_block(self, b): self.fail('no')"
 ENDLESS = "def on_submit(self, token):\n        while True: pass"
 
 
-def test_a_worker_runs_the_current_code_of_a_node_or_is_refused(
+def test_a_worker_runs_the_current_code_of_a_node_or_check_or_is_refused(
     chainsim: Chainsim, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     here, there = tmp_path / "here", tmp_path / "there"
@@ -288,6 +289,13 @@ def test_a_worker_runs_the_current_code_of_a_node_or_is_refused(
         install(there, NODE.replace("pass", ENDLESS))
         [group] = json.loads(chainsim(*far).stdout)["sweeps"][0]["groups"]
         assert (group["check"], group["category"]) == ("child-failure", "hang")
+
+        ruled = ("explore", "quick", "--set", 'expect.checks=["far_node:Own"]', "--seeds", "1")
+        far = (*ruled, "--strategy", "ledger", "--no-shrink", "--executor", f"dask:{address}")
+        install(here, CHECK)
+        assert "another version of the module" in " ".join(chainsim(*far).stderr.split())
+        install(there, CHECK)
+        assert chainsim(*far).returncode == 3
 
 
 def test_a_cluster_of_multithreaded_workers_is_refused(chainsim: Chainsim, base: Path) -> None:
