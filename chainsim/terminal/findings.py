@@ -28,7 +28,8 @@ from chainsim.text.quantities import plural
 
 MAX_FAILURES: Final = 3
 """The number of failed checks, and of unmet expectations, that the table explains."""
-MAX_NAME_LINES: Final = 6
+MAX_NAME_LINES: Final = 12
+"""The greatest level of detail, at which a single row may fill half the screen."""
 LABEL_WIDTH: Final = 13
 """Cells left of the entries, margins included."""
 _BUILT_IN: Final = {check.name for check in RANKS} - {"claims", "invariant"}

@@ -51,6 +51,6 @@ class ForgottenVotes:
                 return (
                     f"safety was not guaranteed at height {height}: {', '.join(sorted(nodes))} "
                     f"forgot signed messages in a restart, so {faulty} validators count as faulty "
-                    f"where {committee.f} may (QBFT rule 19)"
+                    f"where {committee.f} may"
                 )
         return ""
