@@ -51,6 +51,8 @@ class Behaviour:
     """Whether a second copy of the validator runs with the same key."""
     CENSORS: ClassVar[bool] = False
     """Whether it keeps the requests that ``clients`` and ``transactions`` select out of blocks."""
+    REORDERS: ClassVar[bool] = False
+    """Whether it decides the order of the requests in every batch that it proposes."""
     MUTES: ClassVar[bool] = False
     """Whether the validator sends nothing at all, unless ``types`` limits the behaviour."""
     ONLY_DECEIVES_CLIENTS: ClassVar[bool] = False

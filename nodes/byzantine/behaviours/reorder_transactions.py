@@ -21,6 +21,7 @@ class ReorderTransactions(OwnProposals):
     DEED = "reordered transactions on purpose"
     OPTIONS = ("clients", "transactions")
     SAMPLING = Sampling(Drawn.SOMETIMES)
+    REORDERS = True
     STOPPED_BY = (30,)
     AS_PRIMARY = True
     STEADY = True
