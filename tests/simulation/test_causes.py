@@ -89,6 +89,21 @@ def test_two_payments_from_one_balance_that_an_outage_reorders_have_raced():
     assert changed(steps, outage("8m", "12m")) == [race, race]
 
 
+def test_cash_that_an_outage_kept_away_is_no_race():
+    first = step("9m", "cb", "CASH_MINT", 'account = "c/main", amount = "1.00 EUR"')
+    steps = script(first, pay("10m", "c", "b"), pay("11m", "b", "a", more=", wait = false"))
+    assert roots(steps, outage("8m", "12m")) == {f"the network was out {NO_QUORUM}"}
+
+
+@pytest.mark.parametrize(("protocol", "leader"), [("pbft", "v0"), ("qbft", "v3")])
+def test_a_payment_that_a_leader_put_before_its_cash_names_that_leader(protocol, leader):
+    payments = ("60s", "c", "a"), ("60100ms", "c", "b"), ("60200ms", "b", "a")
+    steps = script(*(pay(*payment, more=", wait = false") for payment in payments))
+    fault = f'{{ kind = "byzantine", node = "{leader}", behaviour = "reorder-transactions" }}'
+    settings = f"consensus.protocol={protocol}", "consensus.block_interval=500ms"
+    assert roots(steps, fault, settings=settings) == {f"the leader {leader} reordered transactions"}
+
+
 def test_a_refusal_for_funds_names_the_missing_payer_and_not_a_later_difference_of_the_account():
     bond = pay("10m", "a", "b", "100.00 EUR B")
     steps = script(pay("9m", "c", "b"), bond, pay("11m", "b", "a"))

@@ -143,6 +143,7 @@ class Comparison:
             "deadline": self._missed_deadline,
             "absent": self._was_absent,
             "race": self._raced,
+            "outage": self._came_before_its_cash,
             "unfinished": self._is_unfinished,
         }.get(cause.kind, lambda _: False)
         todo = [key for key in self.before if key[:2] == (cause.party, cause.type) and is_true(key)]
@@ -183,6 +184,15 @@ class Comparison:
             if self._swapped(key, rival)
             for one in self._triggers(key)
             for other in self._triggers(rival)
+        )
+
+    def _came_before_its_cash(self, key: Key) -> bool:
+        """Whether a credit to a balance that the step debits has changed places with it."""
+        debited = [holding for holding, delta in self.before[key].moves.items() if delta < 0]
+        return any(
+            self._swapped(key, other) and event.moves.get(holding, 0) > 0
+            for other, event in self.before.items()
+            for holding in debited
         )
 
     def _triggers(self, key: Key) -> list[Key]:

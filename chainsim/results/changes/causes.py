@@ -19,7 +19,7 @@ from chainsim.checks.context import CheckContext
 from chainsim.results.changes import relations
 from chainsim.results.changes.delays import Delays
 from chainsim.results.changes.outcomes import NEVER, Outcomes
-from chainsim.results.changes.overtaking import Overtaking
+from chainsim.results.changes.overtaking import Overtaking, swapped_by_leader
 from chainsim.results.changes.pairs import Pair, pairs
 from chainsim.results.changes.relations import Needs
 from chainsim.results.changes.values import MAX_CAUSES, Cause, Kind, joint
@@ -44,6 +44,7 @@ class Causes:
         """``context`` belongs to the run with faults. A delay of up to ``late_us`` is normal."""
         self.pairs: Final = pairs(undisturbed, disturbed, context.places, late_us)
         self._run: Final = disturbed
+        self._faults: Final = context.faults
         self._funds: Final = Overtaking(self.pairs, relations.funds_moved)
         self._related: Final = Overtaking(self.pairs, relations.affected)
         self._delays: Final = Delays(self.pairs, disturbed.requests, context, late_us)
@@ -215,6 +216,8 @@ class Causes:
         close = self._close_of(pair) if code == E_LATE else None
         if close and close.disturbed.position > pair.disturbed.position:
             close = None  # it came after a stated time, and not after the close
+        if close and (leader := self._by_leader(pair, close)):
+            return leader
         until_us = close.disturbed.at_us if close else self._deadline_us(pair)
         root = self._delays.root(pair, min(until_us, self._end_of_bidding_us(pair)))
         if pair.is_deal and not root:
@@ -271,16 +274,29 @@ class Causes:
         lacked = self._delays.of_funds(pair.undisturbed.postings, end_us) if needs.missing else None
         if lacked and lacked.kind == "absent":
             return lacked
-        return self._inherited(needs.extra) or self._reordering(pair, needs, self._funds)
+        if inherited := self._inherited(needs.extra):
+            return inherited
+        swap = self._reordering(pair, needs, self._funds)
+        if swap and swap.kind == "race" and pair.undisturbed.succeeded:
+            # Cash that an outage kept away had no rival, unlike cash that another step spent.
+            for credit in self._funds.fell_behind(pair, needs.missing):
+                if (root := self._delays.root(credit, end_us)) and root.outage:
+                    return _cause("outage", pair, root)
+        return swap
+
+    def _by_leader(self, slow: Pair, fast: Pair) -> Cause | None:
+        return swapped_by_leader(slow, fast, self._run.requests.history, self._faults)
 
     def _through(self, pair: Pair, keys: list[Key]) -> Cause | None:
         return self._inherited(keys) or self._reordering(pair, Needs(keys, keys), self._related)
 
     def _reordering(self, pair: Pair, needs: Needs, index: Overtaking) -> Cause | None:
-        """The cause of a related step's changing places with this one: the absence or shortfall
-        that delayed the slower of the two, or else a race. None if no such step did."""
+        """The cause of a related step's changing places with this one: a leader, the absence or
+        shortfall that delayed the slower of the two, or else a race. None if no such step did."""
         swaps = [(it, pair) for it in index.fell_behind(pair, needs.missing)]
         swaps += [(pair, it) for it in index.got_ahead(pair, needs.extra)]
+        if leader := joint(self._by_leader(slow, fast) for slow, fast in swaps):
+            return leader
         roots = (self._delays.root(slow, fast.disturbed.at_us or NEVER) for slow, fast in swaps)
         root = max(filter(None, roots), key=lambda it: it.kind == "absent", default=None)
         return _cause("race", pair, root) if swaps else None

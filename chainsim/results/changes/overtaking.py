@@ -11,6 +11,10 @@ from operator import attrgetter
 from typing import Final
 
 from chainsim.results.changes.pairs import Pair
+from chainsim.results.changes.values import Cause
+from chainsim.results.history import History
+from scenarios.faults import Fault
+from scenarios.faults.byzantine import ByzantineFault
 from scenarios.plan.remedies import Key
 
 _UNDISTURBED: Final = attrgetter("undisturbed.position")
@@ -64,3 +68,25 @@ class Overtaking:
             for key in dict.fromkeys(self._keys_of(pair)):
                 by_key[key].append(pair)
         return {key: _Sequence(pairs) for key, pairs in by_key.items()}
+
+
+def swapped_by_leader(
+    slow: Pair, fast: Pair, history: History, faults: Sequence[Fault]
+) -> Cause | None:
+    """Blame the leader if it reordered a block, and put ``fast`` before ``slow`` in it."""
+    behind, ahead = slow.row, fast.row
+    if not (behind and ahead and behind.batch and behind.batch is ahead.batch):
+        return None
+    # A step that a fault held back would have come second under an honest leader too.
+    was_held_back = slow.is_late and (behind.sent_us or 0) > (ahead.sent_us or 0)
+    proposed_us = behind.batch.proposed_us
+    if was_held_back or proposed_us is None or (behind.position or ()) <= (ahead.position or ()):
+        return None
+    leader, by_index = history.leader_before(proposed_us + 1), dict(enumerate(faults))
+    for period in (period for period in history.faults if leader in period.nodes):
+        fault = by_index.get(period.index)
+        if isinstance(fault, ByzantineFault) and fault.traits.REORDERS:
+            active = history.at_site(period, leader, hits_both=fault.hits_both_sites)
+            if proposed_us in active:
+                return Cause("reordered", leader)
+    return None

@@ -12,13 +12,23 @@ from chainsim.results.service.periods import Period
 from chainsim.trace.entry_access import Troubles
 
 Kind = Literal[
-    "deadline", "absent", "race", "unfinished", "fault", "unknown", "outage", "clock", "slow"
+    "deadline",
+    "absent",
+    "race",
+    "unfinished",
+    "fault",
+    "unknown",
+    "outage",
+    "clock",
+    "slow",
+    "reordered",
 ]
 """The reason for a difference.
 
 - deadline: a step, a trade or a queued payment missed its deadline.
 - absent: a party was absent or censored, and the others went on without it or had to wait for it.
 - race: related steps that have no order among themselves were executed in another one.
+- reordered: a Byzantine leader swapped related steps within its block.
 - unfinished: a step or a deal was not completed by the end of the run.
 - fault: a fault sent transactions of its own, as the revocation of a licence does.
 - outage: the network gave no service, and none of the kinds above applies, as for a mere delay.
@@ -36,8 +46,8 @@ class Cause(msgspec.Struct, frozen=True):
 
     kind: Kind
     party: str = ""
-    """The absent party, the validator with the wrong clock, or else the sender of the step with
-    which the differences began."""
+    """The absent party, the leader that reordered or had the wrong clock, or else the sender of
+    the step with which the differences began."""
     type: str = ""
     """The transaction type of that party's step."""
     outage: Period | msgspec.UnsetType = msgspec.UNSET
@@ -56,7 +66,8 @@ class Cause(msgspec.Struct, frozen=True):
     @property
     def family(self) -> tuple[object, ...]:
         """A value that is equal for causes which one clause can tell."""
-        return self.kind, bool(self.outage), self.censor, self.entry_nodes
+        leader = self.party if self.kind == "reordered" else self.censor
+        return self.kind, bool(self.outage), leader, self.entry_nodes
 
     @property
     def root(self) -> Cause:

@@ -22,6 +22,7 @@ KINDS: Final[dict[Kind, str]] = {
     "outage": "an outage",
     "clock": "a leader's clock",
     "slow": "a slow network",
+    "reordered": "a leader's reordering",
 }
 _CAUSES: Final[dict[Kind, str]] = {
     "deadline": "{type} of {party} missed a deadline",
@@ -33,6 +34,7 @@ _CAUSES: Final[dict[Kind, str]] = {
     "outage": "the network was out",
     "clock": "the clock of the leader {party} was wrong",
     "slow": "the network was slow",
+    "reordered": "the leader {party} reordered transactions",
 }
 _IN_OUTAGE: Final[dict[Kind, str]] = {
     "deadline": "a deadline passed in an outage",
