@@ -87,4 +87,4 @@ def _capacity(found: OneSeed) -> dict[str, object]:
 
 
 def _exported(money: Money) -> Money:
-    return replace(money, story=msgspec.UNSET)
+    return replace(money, story=msgspec.UNSET, unconverted=msgspec.UNSET)

@@ -14,7 +14,13 @@ from rich.table import Table
 from rich.text import Text
 
 from chainsim.planning.capacity import Trial
-from chainsim.planning.medians import by_point, median, median_figure, seeds_down
+from chainsim.planning.medians import (
+    by_point,
+    in_business_currency,
+    median,
+    median_figure,
+    seeds_down,
+)
 from chainsim.planning.money import Harm
 from chainsim.planning.setting_labels import headings, labels
 from chainsim.planning.variation import Row
@@ -102,7 +108,7 @@ def _columns(
     rows: Sequence[Row], width: int, further: Iterable[Column]
 ) -> tuple[list[Column], list[Column]]:
     """The setting columns, and the result columns: verdict, ``further``, money and medians."""
-    points = by_point(rows)
+    points = by_point(in_business_currency(rows))
     groups = points.values()
     settings = list(zip(headings(rows[0].point), *labels(list(points)), strict=True))
     figures = [("verdict", *map(_verdict, groups)), *further, *_money(groups)]

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
+
+from msgspec.structs import replace
 
 from chainsim.planning.variation import Point, Row
 from chainsim.results.figures import percentile
@@ -16,6 +18,23 @@ def by_point(rows: Iterable[Row]) -> dict[Point, list[Row]]:
     for row in rows:
         groups.setdefault(row.point, []).append(row)
     return groups
+
+
+def in_business_currency(rows: Sequence[Row]) -> Sequence[Row]:
+    """The rows with their figures in the currency of their business, if each has only one."""
+    shown = []
+    for row in rows:
+        if not (own := row.money.unconverted):
+            return rows
+        money = replace(
+            row.money,
+            total_harm=own.total_harm,
+            baseline_harm=own.baseline_harm,
+            impacts=own.impacts,
+            hold_ups=own.hold_ups,
+        )
+        shown.append(replace(row, money=money))
+    return shown
 
 
 def median(values: Iterable[int | None], *, upper: bool = False) -> int | None:

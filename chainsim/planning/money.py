@@ -23,6 +23,7 @@ from chainsim.results.money.summary.values import (
     Settlements,
     Sum,
     TotalHarm,
+    Valued,
 )
 from chainsim.results.money.valuation import Valuation
 from chainsim.results.outcome import Concern, outcome_of
@@ -98,6 +99,8 @@ class Money(msgspec.Struct, frozen=True, kw_only=True):
     """Set in the estimate of a screened run."""
     baseline_queued: tuple[Queued, ...] = ()
     """The value that waits for cash in the run without faults."""
+    unconverted: Valued | msgspec.UnsetType = msgspec.UNSET
+    """As in ``Settlements``, for tables and charts; JSON leaves it out."""
 
     @property
     def settlements(self) -> Settlements:
@@ -201,6 +204,7 @@ def money_of(result: RunResult, valuation: Valuation) -> Money:
         hold_ups=found.hold_ups,
         queue_overflow=found.queue_overflow,
         story=story,
+        unconverted=found.unconverted,
         overruns=overruns(table, valuation),
         has_queue=has_queue(result.measures.tables.requests),
     )

@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from matplotlib.figure import Figure
 
-from chainsim.planning.medians import by_point, median_figure
+from chainsim.planning.medians import by_point, in_business_currency, median_figure
 from chainsim.planning.setting_labels import labels
 from chainsim.planning.variation import Row
 from chainsim.report.figure_files import literal, own_settings, write
@@ -29,7 +29,7 @@ def draw(rows: Sequence[Row], target: Path) -> None:
     """Saves the chart in the format of the file's extension, with medians over seeds."""
     figure = Figure(figsize=SIZE, layout="constrained")
     if rows[0].varies_liquidity and rows[0].money.assets:
-        plot_liquidity(figure, rows)
+        plot_liquidity(figure, in_business_currency(rows))
     else:
         _plot_load(figure, rows)
     write(figure, target)

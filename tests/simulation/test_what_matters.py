@@ -5,8 +5,10 @@ from io import StringIO
 import pytest
 from rich.console import Console
 
+from chainsim.cli.variation_table import tables
 from chainsim.dashboard.app import App
 from chainsim.dashboard.scene import statements
+from chainsim.planning.variation import measure
 from chainsim.results.money.summary import wording
 from chainsim.results.outcome import outcome_of
 from chainsim.results.summary import from_json, to_json
@@ -122,6 +124,13 @@ def test_the_only_currency_of_business_is_shown_exactly_and_figures_keep_their_u
     assert "EUR" not in " ".join((banner(summary), *wording.impact(summary.money)))
     assert summary.money.shown.curve().points[-1].baseline == 500_000
     assert str(summary.measured["value_held_up"]) == "16.43 EUR"
+
+
+def test_the_table_of_a_variation_shows_the_only_currency_of_business():
+    market = scenario(script(IN_RUPEES), down("c", "2m"), duration="10m", settings=RUPEES)
+    (table,) = tables([measure(market, ("seed=1",))], 400)
+    cells = {column.header: str(*column.cells) for column in table.columns}
+    assert cells["held up"] == "5,000.00 INR (never)"
 
 
 def test_business_in_two_currencies_is_added_up_in_the_home_currency():
