@@ -411,6 +411,24 @@ def divergence_is_told(trial: Trial) -> Iterator[str]:
             yield _unless(answers - probes <= line.finals <= answers, f"{answers} answers: {line}")
 
 
+def long_waits_are_told(trial: Trial) -> Iterator[str]:
+    """A party is named if its payment was due while the trace has it stopped for over a minute
+    outside all outages. A named party, or a divergence, makes the verdict amber."""
+    summary = trial.summary
+    named = {line.party: line.longest_wait_us for line in summary.unserved}
+    served = ~summary.service.spans(*OUTAGE_STATES)
+    for row in trial.tables.requests.rows:
+        if row.plan and row.type in ("TRANSFER", "PAYMENT_QUEUE"):
+            answered_us = trial.facts.answered_us.get((row.client, row.number), 0)
+            stopped = trial.facts.stopped(row.client) & served
+            lost_us = stopped.within(row.due_us, min(answered_us, trial.end_us))
+            if lost_us > MINUTE:
+                is_told = named.get(row.plan.party, 0) >= lost_us
+                yield _unless(is_told, f"{row.client} waited {lost_us}, but only {named} are named")
+    if named or summary.divergences:
+        yield _unless(summary.outcome.tone != "good", "the verdict is green")
+
+
 def checks_pass(trial: Trial) -> Iterator[str]:
     """All faults end, apart from one divergence, and no node is Byzantine."""
     for check in trial.summary.checks:
@@ -420,6 +438,7 @@ def checks_pass(trial: Trial) -> Iterator[str]:
 OF_ONE_RUN = (
     checks_pass,
     divergence_is_told,
+    long_waits_are_told,
     unserved_get_no_answer,
     served_get_an_answer,
     no_time_counts_twice,

@@ -50,7 +50,7 @@ def credit(finished, bank="bank-b"):
 def test_peak_use_is_the_need_beyond_own_cash_and_credit_is_no_turnover():
     repaid = run(GATE)
     assert credit(repaid) + credit(repaid, "bank-c") == [(720, 592, 0), (270, 80, 0)]
-    assert repaid.summary.outcome.tone == "good"
+    assert repaid.summary.outcome.concerns == ("unserved",)
     (total,) = repaid.summary.money.totals
     assert (total.due.count, total.due.value) == (5, 1822 * MILLION)
     used = dict(zip(repaid.liquidity["party"], repaid.liquidity["used_minor"], strict=True))

@@ -92,7 +92,7 @@ def test_needed_extension_is_the_shortest_with_which_nothing_is_late(workload, f
 def test_real_day_stays_open_only_until_an_absent_bank_has_paid(allowed_us, concerns, words):
     result = run([log()], [crash(until="26T15:30", nodes='["east"]')], allowed_us, day="24h")
     outcome = outcome_of(result)
-    assert (outcome.tone, outcome.concerns) == ("warning", concerns)
+    assert (outcome.tone, outcome.concerns) == ("warning", (*concerns, "unserved"))
     stored = msgspec.json.decode(msgspec.json.encode(result.money), type=Settlements)
     assert describe(stored.extension) == words
 

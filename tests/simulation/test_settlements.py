@@ -119,12 +119,12 @@ def test_auction_that_allots_nothing_is_unsold_with_its_face_value(fault):
 
 
 @pytest.mark.parametrize(
-    ("absent", "found", "tone"),
-    [("alder", {"on_time": 1880}, "warning"), ("birch", {"on_time": 1900}, "good")],
+    ("absent", "found", "harms"),
+    [("alder", {"on_time": 1880}, ("changed", "missed-bids")), ("birch", {"on_time": 1900}, ())],
 )
-def test_bid_that_misses_its_auction_is_amber_only_if_it_would_have_won(absent, found, tone):
+def test_bid_that_misses_its_auction_is_a_harm_only_if_it_would_have_won(absent, found, harms):
     summary = run(AUCTION, down(absent, 9, 14), BESIDE, 'expect.obligations="on-time"')
-    assert (euros(summary), summary.outcome.tone) == (found, tone)
+    assert (euros(summary), summary.outcome.concerns) == (found, (*harms, "unserved"))
 
 
 def test_face_value_that_no_other_bid_takes_from_an_absent_winner_is_unsold():
@@ -218,7 +218,7 @@ def test_main_cause_is_that_of_the_largest_value_and_not_of_the_most_rows():
 def test_money_that_moves_only_because_of_a_fault_leads_an_amber_closing_line():
     freeze = step(10, "cb", "FREEZE", 'account = "alder/a", order = "o"')
     summary = run(freeze + pay(11, 1500), down("cb", 9, 12), BESIDE)
-    assert (summary.outcome.tone, summary.outcome.concerns) == ("warning", ("changed",))
+    assert (summary.outcome.tone, summary.outcome.concerns) == ("warning", ("changed", "unserved"))
     assert verdict(summary).startswith("alder ends with 1,500.00 EUR less")
     assert "1,500.00 EUR settled only because of the faults" in verdict(summary)
     assert [(it.used, it.baseline_used) for it in summary.money.liquidity] == [(150_000, 0)]
