@@ -7,6 +7,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import cache
 from importlib import import_module
+from types import ModuleType
 from typing import Any, Final, Protocol, cast
 
 import msgspec
@@ -421,8 +422,24 @@ def _resolved(name: str, kind: str) -> Any:
         for attribute in path.split("."):
             found = getattr(found, attribute)
     except Exception as error:  # the module's own code runs here, and may raise anything
-        raise ConfigurationError(f"can't import the {kind} {name}: {error}") from error
+        reason = f"{error}{_clash_hint(error)}"
+        raise ConfigurationError(f"can't import the {kind} {name}: {reason}") from error
     return found
+
+
+def _clash_hint(error: Exception) -> str:
+    """Advice for an error that a module of chainsim lacks a name: a user's own ``nodes.py``, for
+    example, is never imported. Empty for any other error."""
+    if isinstance(error, AttributeError) and isinstance(error.obj, ModuleType):
+        module = error.obj.__name__
+    elif type(error) is ImportError:  # ``chainsim._packages`` explains a missing module
+        module = error.name or ""
+    else:
+        return ""
+    package = module.partition(".")[0]
+    if package not in ("consensus", "nodes", "scenarios"):
+        return ""
+    return f". chainsim has its own package {package!r}; if you mean your own code, rename it"
 
 
 def _as_factory(name: str, found: Any) -> Callable[[Environment], ConsensusProtocol]:

@@ -33,7 +33,7 @@ class OneSigned(Check):
     """Checks that an honest validator signs one digest per slot, across restarts (rule 24)."""
 
     name = "one-signed-digest"
-    phrase = "an honest validator signed two contradictory statements"
+    phrase = "an honest validator signed a forbidden statement, or lost state in a restart"
     needs = "votes"
     subscribes = (Signed, NodeChanged)
 

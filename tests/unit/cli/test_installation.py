@@ -10,6 +10,8 @@ import pytest
 
 from chainsim._packages import PACKAGES, misplaced
 from chainsim.cli import installation
+from consensus.errors import ConfigurationError
+from consensus.protocol import find_protocol
 from tests.sources import ROOT
 from tests.unit.cli.conftest import environment
 
@@ -112,3 +114,11 @@ def test_pytest_rewrites_a_projects_tests_but_not_the_installed_packages(tmp_pat
     done = python_in(tmp_path, "-m", "pytest", "-q", "-p", "chainsim.pytest_plugin")
     assert "1 passed" in done.stdout, done.stdout + done.stderr
     assert "1 failed" in python_in(tmp_path, "-m", "pytest", "-q").stdout
+
+
+@pytest.mark.parametrize("name", ["nodes:Mine", "consensus.protocol:Mine", "uses_nodes:Mine"])
+def test_name_that_a_package_of_chainsim_lacks_suggests_a_clash(tmp_path, monkeypatch, name):
+    (tmp_path / "uses_nodes.py").write_text("from nodes import Mine")
+    monkeypatch.syspath_prepend(tmp_path)
+    with pytest.raises(ConfigurationError, match=r"chainsim has its own package .* rename it"):
+        find_protocol(name)
