@@ -8,6 +8,8 @@ from typing import Any, Final
 
 import msgspec
 
+from chainsim.api.values import importable_name
+from chainsim.exit_codes import Refused
 from chainsim.testing.errors import WrongUse
 from scenarios.faults import Fault
 from scenarios.faults.membership import LASTING
@@ -77,6 +79,11 @@ def _plain(value: Any) -> Any:
     """Convert a Python value to the types that the TOML parser returns."""
     if isinstance(value, float):
         return Decimal(str(value))
+    if isinstance(value, type):  # a user's attack
+        try:
+            return importable_name(value, "behaviour")
+        except Refused as error:
+            raise WrongUse(str(error)) from None
     if isinstance(value, list | tuple):
         return [_plain(item) for item in value]
     if isinstance(value, Mapping):

@@ -16,8 +16,9 @@ from chainsim.runs.recorded import summarise
 from chainsim.trace.recorder import Recorder
 from consensus.protocol import declaration_of
 from consensus.types import max_faulty
-from nodes.byzantine import BEHAVIOURS
+from nodes.byzantine import BEHAVIOURS, traits_of
 from scenarios.rng import Stream
+from tests.own_attacks import SECOND_VOTE
 from tests.properties.settlement_markets import Table
 from tests.properties.sites import BANKS, CITIES, CLOSES, OPENS, PROTOCOLS, site_market
 
@@ -59,6 +60,7 @@ def _behaviour(market: Table, turn: int) -> str:
     """The behaviour whose turn it is, among those that apply to the market's protocol."""
     protocol = declaration_of(market["consensus"]["protocol"])
     possible = [name for name, kind in BEHAVIOURS.items() if kind.fits(protocol)]
+    possible.append(SECOND_VOTE)
     return possible[turn % len(possible)]
 
 
@@ -72,9 +74,8 @@ def _members(draw: Stream, ids: list[str], count: int) -> list[str]:
 def _attack(draw: Stream, market: Table, ids: list[str], behaviour: str) -> Table:
     """One behaviour on a single validator, on f of them, or on one too many."""
     tolerated = max_faulty(len(ids))
-    count = max(
-        draw.pick((1, tolerated, tolerated + 1)), 2 if BEHAVIOURS[behaviour].NEEDS_PARTNER else 1
-    )
+    fewest = 2 if traits_of(behaviour).NEEDS_PARTNER else 1
+    count = max(draw.pick((1, tolerated, tolerated + 1)), fewest)
     attack: Table = {"behaviour": behaviour, "nodes": _members(draw, ids, count)}
     match behaviour:
         case "equivocate":

@@ -4,6 +4,7 @@ from collections import Counter
 
 from nodes.byzantine import BEHAVIOURS
 from tests.cases import sized
+from tests.own_attacks import SECOND_VOTE
 from tests.properties.attack_relations import examine
 from tests.properties.attacks import attack_market
 
@@ -12,9 +13,8 @@ def test_generated_attacks_have_every_behaviour_under_both_protocols():
     drawn = {"pbft": set(), "qbft": set()}
     for market in map(attack_market, range(90)):
         drawn[market["consensus"]["protocol"]] |= {it.get("behaviour") for it in market["faults"]}
-    assert set(BEHAVIOURS) - drawn["pbft"] == {
-        "alter-messages"
-    }  # it is only for external protocols
+    # The missing one is only for external protocols.
+    assert {*BEHAVIOURS, SECOND_VOTE} - drawn["pbft"] == {"alter-messages"}
     assert drawn["pbft"] - drawn["qbft"] == {"bogus-new-view", "bogus-view-change", "usurp-view"}
 
 

@@ -118,7 +118,7 @@ class SweepReport(msgspec.Struct, frozen=True, kw_only=True):
     never_claimed: tuple[str, ...] = ()
     """The rules of claims that no run of a user's protocol reached."""
     attacks_not_made: dict[str, str] = {}
-    """The attacks that could not be made on a user's protocol, each with the reason."""
+    """A user's idle attacks, and those not made on a user's protocol, each with the reason."""
     schedules: int = 0
     """The number of runs of the protocol alone."""
     schedule_events: int = 0
