@@ -17,3 +17,7 @@ class InvalidClaim(ConsensusError):
 
 class IncomparableClaims(ConsensusError):
     """Two claims about one key whose values have no order, such as a number and a string."""
+
+
+class ReturnedValue(TypeError):
+    """A method of a user's check or attack returned or yielded a value, which has no effect."""

@@ -15,6 +15,7 @@ from chainsim.checks.results import ChainProperty, all_receipts
 from chainsim.text.quantities import plural
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Reached, Signed
+from consensus.errors import ReturnedValue
 from consensus.types import Sequence
 from nodes.block import Block
 from scenarios import users_checks
@@ -23,10 +24,6 @@ from scenarios.users_checks import Holdings, ViewChange, Vote, find_check, hooks
 NOUNS: Final = {"on_block": "block", "on_vote": "vote", "on_view_change": "view-change step"}
 STARTED: Final = "view-change-started"
 ENTERED: Final = "new-view-entered"
-
-
-class ReturnedVerdict(TypeError):
-    """A method of a user's check returned or yielded a value, which would go unnoticed."""
 
 
 class UsersCheck(ChainProperty):
@@ -144,7 +141,7 @@ class UsersCheck(ChainProperty):
         self._check._on_failure = partial(self._fail, record)  # noqa: SLF001  (hidden from users)
         self._has_raised = True
         if getattr(self._check, hook)(event) is not None:
-            raise ReturnedVerdict(
+            raise ReturnedValue(
                 f"{hook} of the check {self.name} must not return or yield a value; "
                 "call self.fail(message) to report a violation"
             )

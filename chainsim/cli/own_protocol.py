@@ -43,13 +43,12 @@ def note_loaded(scenario: Scenario) -> None:
 
 def error_message(error: Exception) -> str:
     """A message attributing ``error`` to the user's loaded code; empty if that had no part."""
-    from chainsim.checks.users import ReturnedVerdict
     from chainsim.external import ChildFailure
     from chainsim.runs.users_errors import origin_of
-    from consensus.errors import IncomparableClaims
+    from consensus.errors import IncomparableClaims, ReturnedValue
     from consensus.external import command_of
 
-    if isinstance(error, ChildFailure | IncomparableClaims | ReturnedVerdict):
+    if isinstance(error, ChildFailure | IncomparableClaims | ReturnedValue):
         return str(error)
     code = {name: kind for name, kind in LOADED.get({}).items() if command_of(name) is None}
     what = f"{type(error).__name__}: {error}"

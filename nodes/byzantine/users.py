@@ -14,6 +14,7 @@ import msgspec
 
 from consensus.effects import Effect, Send, TimerKey
 from consensus.encoding import encode
+from consensus.errors import ReturnedValue
 from consensus.events import Boot, Event
 from consensus.external import Packet
 from consensus.messages import Message
@@ -163,4 +164,7 @@ class UsersBehaviour(Behaviour):
 
     def _call(self, hook: str, *arguments: object) -> None:
         if getattr(self._attack, hook)(*arguments) is not None:
-            raise TypeError(f"{hook} must not return or yield a value; call self.send(to, message)")
+            raise ReturnedValue(
+                f"{hook} of the attack {type(self._attack).__name__} must not return or yield a "
+                "value; call self.send(to, message) to send a message"
+            )

@@ -12,13 +12,14 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from chainsim.results.story.facts import story_of
-from chainsim.results.story.faults import DEEDS
 from chainsim.results.story.names import Names, party_names
 from chainsim.trace import records
 from chainsim.trace.recorder import Recorder
 from consensus.effects import Broadcast, Send
 from consensus.encoding import encode
 from consensus.messages import Message, NewView, Proposal, Request, Statement, Vote
+from nodes.byzantine import BEHAVIOURS
+from tests.own_attacks import SECOND_VOTE
 from tests.properties.attacks import Trial, attack_market
 from tests.properties.chain_relations import judge_chain
 from tests.properties.fork_relations import Ledgers, judge_fork
@@ -147,10 +148,10 @@ def story_names_only_actors(trial: Trial, messages: Messages) -> Iterator[str]:
     """A validator is told as acting only if the messages that it sent or withheld show it."""
     summary = trial.summary
     names = Names(summary, party_names(summary, trial.scenario))
+    phrases = {name: kind.DEED for name, kind in BEHAVIOURS.items()}
+    phrases |= {"censor": "censored", SECOND_VOTE: "ran the attack"}
     for clause in story_of(summary, trial.scenario).faults:
-        told = [
-            name for name, phrase in (DEEDS | {"censor": "censored"}).items() if phrase in clause
-        ]
+        told = [name for name, phrase in phrases.items() if phrase in clause]
         for node in summary.nodes if told else ():
             # The victims of censorship follow the verb.
             if re.search(rf"\b{names.party(node.id)}\b", clause.partition(" censored ")[0]):

@@ -13,7 +13,6 @@ from chainsim.checks import SPECIFICATION, Check, CheckResult
 from chainsim.checks.base import Stall
 from chainsim.checks.safety.agreement import Agreement
 from chainsim.checks.safety.claims import Claims
-from chainsim.checks.users import ReturnedVerdict
 from chainsim.explore.sweep.coverage import Coverage, own_verdicts
 from chainsim.explore.sweep.effect import Effect, effect_of
 from chainsim.explore.sweep.reach import Reach
@@ -30,6 +29,7 @@ from chainsim.runs.users_errors import origin_of
 from chainsim.simulation.status import Progress
 from chainsim.stopping import Abandoned, checkpoint
 from chainsim.trace.recorder import Recorder
+from consensus.errors import ReturnedValue
 from consensus.protocol import declaration_of
 from scenarios.loader import resolved_toml
 from scenarios.market.genesis import has_assets
@@ -289,7 +289,7 @@ def broken(error: Exception, scenario: Scenario) -> Found:
     """Describe an exception that ended a run as a violation."""
     if isinstance(error, ChildFailure):
         return Found(CHILD_FAILURE, "error", str(error), category=error.kind)
-    if isinstance(error, ForeignDigest | ReturnedVerdict):
+    if isinstance(error, ForeignDigest | ReturnedValue):
         return Found(BROKEN, "error", str(error), category="interface")
     if isinstance(error, EndlessLoop):
         return Found(BROKEN, "error", str(error)[:DETAIL], category=ENDLESS)

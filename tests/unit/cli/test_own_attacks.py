@@ -8,8 +8,6 @@ import pytest
 import chainsim as api
 from chainsim.runs.build import build
 from chainsim.testing import cluster
-from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import Skipped
 from tests.own_attacks import SECOND_VOTE, Harmless, Mute, SecondVote
 from tests.unit.dashboard.support import finish, live
 
@@ -67,14 +65,18 @@ def test_the_dashboard_runs_an_attack_like_a_plain_run():
     assert finish(live(scenario)).digest == build(scenario).run().digest
 
 
-@pytest.mark.parametrize("attack", [SecondVote, Unsteady])
-def test_idle_time_is_skipped_only_for_a_steady_attack(attack):
-    later = {"kind": "transfers", "rate": "2/s", "start": "200s", "stop": "201s"}
-    settings = {"duration": "3h", "workload": [later], "faults[0].behaviour": attack}
-    recorder, skips = Recorder(), []
-    recorder.subscribe(Skipped, skips.append)
-    build(api.load(text("silent"), settings), recorder).run()
-    assert bool(skips) == attack.STEADY
+def test_idle_time_is_skipped_only_for_a_steady_attack():
+    def skipped_messages(attack) -> int:
+        # Under any Byzantine fault, skipping begins only after the first hour.
+        fault = {"kind": "byzantine", "node": "v0", "behaviour": attack, "at": "1h"}
+        later = {"kind": "transfers", "rate": "2/s", "start": "3690s", "stop": "3691s"}
+        simulation = build(
+            api.load(BASE, {"duration": "2h", "workload": [later], "faults": [fault]})
+        )
+        simulation.run()
+        return simulation.world.network.skipped
+
+    assert skipped_messages(SecondVote) > skipped_messages(Unsteady)
 
 
 def test_a_stored_run_replays_and_is_read_without_the_attacks_module(chainsim, monkeypatch):
@@ -87,7 +89,7 @@ def test_a_stored_run_replays_and_is_read_without_the_attacks_module(chainsim, m
     monkeypatch.delitem(sys.modules, "tests.own_attacks")
     assert chainsim("export", folder, "--format", "csv").returncode == 0
     assert chainsim("compare", folder, folder).returncode == 0
-    assert SECOND_VOTE in api.open_run(folder).story
+    assert "proof that v0 cheated" in repr(api.open_run(folder))
     assert "tests.own_attacks" not in sys.modules
 
 
