@@ -147,7 +147,7 @@ class CheckResult(msgspec.Struct, frozen=True):
     repair: str = ""
     """A statement of how a split of the chain has ended; empty unless the trace proves an end."""
     reverted: bool = False
-    """Whether the repair undid a block that came first. Checks and exports follow such blocks."""
+    """Whether the repair undid a block that came first."""
     claim_rules: tuple[str, ...] = ()
     """For the check ``claims``: the rules that honest nodes used, in the order of ``RULES``."""
 

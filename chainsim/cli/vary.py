@@ -303,7 +303,7 @@ def _show(rows: Sequence[Row], answer: Capacity | None) -> None:
     if any(row.verdict == "unmet" for row in rows):
         console.print("unmet: no violation, but an expectation of the scenario failed", style="dim")
     if forks := sum(bool(row.money.story and row.money.story.fork) for row in rows):
-        note = "their figures describe one branch, or a mix of branches"
+        note = "their figures describe only one branch"
         console.print(f"the ledger forked in {forks} of {len(rows)} runs; {note}", style="red")
     if any(row.rising for row in rows):
         console.print("at least: a lower bound, because requests were still pending", style="dim")

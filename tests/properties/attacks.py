@@ -52,7 +52,7 @@ def attack_market(seed: int) -> Table:
     market["faults"] += [{"kind": "byzantine"} | attack | period for attack in attacks]
     _add_opportunities(draw, market, attacks, start)
     if turn % 3 == 0:
-        _add_conflicts(Stream(seed, "attacks/conflicts"), market, start)
+        add_conflicts(Stream(seed, "attacks/conflicts"), market, start)
     return market
 
 
@@ -134,7 +134,7 @@ def _add_opportunities(draw: Stream, market: Table, attacks: list[Table], start:
         market["faults"].append(crash | {"until": f"{60 * start + 90}s"})
 
 
-def _add_conflicts(draw: Stream, market: Table, start: int) -> None:
+def add_conflicts(draw: Stream, market: Table, start: int) -> None:
     """Add jitter, and rounds of payments that all spend one sum, so that their order decides which
     of them settle."""
     if draw.below(4):
