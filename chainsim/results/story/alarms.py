@@ -133,6 +133,10 @@ def _broken(summary: RunSummary) -> list[str]:
         kind = failed[name].kind
         if kind == "liveness":
             found.setdefault(kind, BROKEN.get(name) or _stall(summary, failed.values()))
+        elif _is_users(failed[name]):
+            found.setdefault(
+                "own", f"the run broke the rule {name} {failed[name].findings[0].text}"
+            )
         elif kind != "coverage":
             found.setdefault(kind, BROKEN.get(name, f"the ledger broke the rule {name}"))
     if "client-history" in failed and not _has_forked(summary):
@@ -155,6 +159,16 @@ def _has_forked(summary: RunSummary) -> bool:
     """Whether the chain is split, or the checks have followed a block that was undone."""
     forks = (it for it in summary.checks if it.name == "agreement" and not it.ok)
     return any(it.reverted or not it.repair for it in forks)
+
+
+def _is_users(check: CheckLine) -> bool:
+    return ":" in check.name  # as in module:Class
+
+
+def breaks_only_users_rules(summary: RunSummary) -> bool:
+    """Whether all broken safety rules are the user's own, which cast no doubt on the ledger."""
+    failed = [it for it in summary.checks if it.kind in ("safety", "money") and not it.ok]
+    return bool(failed) and all(map(_is_users, failed))
 
 
 def has_only_false_receipts(summary: RunSummary) -> bool:

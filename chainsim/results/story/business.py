@@ -13,7 +13,7 @@ from chainsim.results.money.summary.row_wording import is_exchange
 from chainsim.results.money.summary.setbacks import COLLECTIVE
 from chainsim.results.money.summary.values import Settlements
 from chainsim.results.outcome import Outcome
-from chainsim.results.story.alarms import has_only_false_receipts
+from chainsim.results.story.alarms import breaks_only_users_rules, has_only_false_receipts
 from chainsim.results.story.names import Names
 from chainsim.results.summary import RunSummary
 from chainsim.results.summary_parts.highlight_values import Highlights
@@ -109,7 +109,8 @@ def settled(summary: RunSummary, outcome: Outcome) -> Iterator[str]:
         worth += " in cash"
     elif count > 1:
         worth += " in all"
-    is_doubtful = "safety" in outcome.violated and not has_only_false_receipts(summary)
+    is_intact = has_only_false_receipts(summary) or breaks_only_users_rules(summary)
+    is_doubtful = "safety" in outcome.violated and not is_intact
     doubt = "by a record that may not stand, " if is_doubtful else ""
     if summary.fork:
         doubt = f"{scope(summary.fork)}, "

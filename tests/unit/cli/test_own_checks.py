@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import importlib
+import pickle
 import sys
 from pathlib import Path
 from typing import ClassVar
@@ -10,11 +11,15 @@ from typing import ClassVar
 import pytest
 
 import chainsim as api
+from chainsim.examples.paxos import Paxos
 from chainsim.explore.sweep.report import caveats
 from chainsim.explore.sweep.strategies import OFFERED
+from chainsim.planning.variation import measure
 from chainsim.runs.build import build
+from chainsim.runs.users_errors import origin_of
 from chainsim.testing import CheckFailed, NoVerdict, WrongUse, cluster
 from chainsim.trace.records import Executed
+from tests.cases import sized
 from tests.own_checks import Bookkeeper, Never, NoViewChange, Raises, Voted, setting
 from tests.unit.cli.conftest import SMALL, Chainsim
 from tests.unit.cli.kinds_of_run import FULL, STEPS, Selfish
@@ -78,6 +83,12 @@ def test_a_failure_violates_safety_in_the_checks_words_and_leaves_the_digest(pro
     assert run.digest == api.run(scenario).digest
 
 
+def test_the_story_quotes_a_check_and_does_not_doubt_the_ledger(chainsim: Chainsim, small) -> None:
+    printed = " ".join(chainsim("run", small, "--set", setting(Never)).stdout.split())
+    assert "height 1: no {block} of the primary is good. No money was misplaced" in printed
+    assert "may not stand" not in printed
+
+
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 def test_a_check_sees_the_votes_and_view_changes_of_honest_validators(protocol: str) -> None:
     faults = [
@@ -117,7 +128,7 @@ def test_after_a_fork_a_check_sees_the_blocks_of_one_validator(name: str) -> Non
         (Path, "not a subclass of chainsim.Check"),
         (api.Check, "checks nothing"),
         (Misspelt, 'never calls; did you mean "on_block"'),
-        (WithoutArgument, "must take self and one argument"),
+        (WithoutArgument, r"must take \(self, block\)"),
         (Configured, "must need no argument"),
         (Voted, "which this protocol doesn't show"),
     ],
@@ -144,16 +155,20 @@ def test_a_check_without_a_verdict_is_reported(
 def test_a_sweep_counts_the_seeds_in_which_each_check_has_a_verdict(tmp_path: Path) -> None:
     # This strategy replaces the workload, but must keep the balances on which a check relies.
     checks = {"expect.checks": [Solvent, UnknownParty]}
-    found = api.sweep(SMALL, checks, seeds=1, strategy="aimed", out=tmp_path)
+    found = api.sweep(SMALL, checks, seeds=1, strategy="stale", out=tmp_path)
     assert (found.exit_code, list(found.report.own_checks.values())) == (0, [1, 0])
     lines = "\n".join(caveats(found.report))
     assert f"not judged in 1 of 1 seed: {__name__}:UnknownParty" in lines
     assert "saw only the opening balances" in lines
 
 
+# Each strategy of the sample builds its own expectations; the others share one of these ways.
+STRATEGIES = sized(("random", "stale", "ledger"), OFFERED)
+
+
 @pytest.mark.parametrize(
     "options",
-    [*({"strategy": name} for name in OFFERED if name != "protocol"), {"worst": "finality_p99"}],
+    [*({"strategy": name} for name in STRATEGIES if name != "protocol"), {"worst": "finality_p99"}],
     ids=lambda options: options.get("strategy", "worst"),
 )
 def test_each_strategy_with_a_ledger_applies_the_check(options: dict, tmp_path: Path) -> None:
@@ -172,18 +187,35 @@ def test_runs_without_a_ledger_or_without_votes_refuse_the_check(tmp_path: Path)
         api.sweep(SMALL, setting(Voted), seeds=1, strategy="ledger", out=tmp_path)
 
 
+def test_a_default_sweep_says_that_runs_of_the_protocol_alone_skip_the_check(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("chainsim.explore.sweep.protocol_runs.EVENTS", 100)
+    settings = {"consensus.protocol": Paxos, "expect.checks": [Bookkeeper]}
+    found = api.sweep("explore-protocol", settings, seeds=1, out=tmp_path)
+    assert "did not judge the runs of the protocol alone" in "".join(caveats(found.report))
+
+
 def test_a_stress_test_applies_the_check_in_full_runs_and_counts_the_others(tmp_path: Path) -> None:
-    found = api.stress(MARKET, setting(Never), targets=["party"], every="6h", out=tmp_path)
+    found = api.stress(MARKET, setting(Never), targets=["birch"], every="1h", out=tmp_path)
     assert found.exit_code == 3
     assert "Only full runs apply expect.checks, so it did not judge" in found.verdict
 
 
-@pytest.mark.parametrize("more", ["", "--vary seed=1,2 --jobs 2"])
+@pytest.mark.parametrize("more", sized([""], ["", "--vary seed=1,2 --jobs 2"]))
 def test_an_exception_names_the_check_and_its_line(chainsim: Chainsim, small: str, more) -> None:
     done = chainsim("run", small, "--set", setting(Bookkeeper, Raises), *more.split())
     assert done.returncode == 70
     assert "The check tests.own_checks:Raises raised ValueError: unknown role" in done.stderr
     assert f"own_checks.py, line {RAISING_LINE})" in done.stderr
+
+
+def test_an_exception_keeps_its_line_when_it_leaves_a_worker() -> None:
+    with pytest.raises(ValueError, match="unknown role") as raised:
+        measure(api.load(SMALL, setting(Raises)), ())
+    origin = origin_of(pickle.loads(pickle.dumps(raised.value)), {})
+    assert origin is not None
+    assert origin.line == RAISING_LINE
 
 
 def test_an_exception_in_a_sweep_names_the_users_line(tmp_path: Path) -> None:
