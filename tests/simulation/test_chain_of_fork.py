@@ -6,10 +6,13 @@ import pytest
 
 import chainsim
 from chainsim.checks import CheckResult
+from chainsim.dashboard.app import App
+from chainsim.results.money.summary.totals import condense
 from chainsim.results.run_result import RunResult, receipts_of
 from chainsim.runs.build import Simulation, build
 from nodes.ledger.context import TxContext
 from tests.simulation.forks import forgetting, forked
+from tests.unit.dashboard.support import live, until
 
 
 def overtaken(*settings: str, further: tuple[str, ...] = ()) -> Simulation:
@@ -38,10 +41,14 @@ def test_chain_figures_and_checks_follow_the_branch_that_overtook(protocol: str)
     assert len(lost) == len(rows) - len(paid)
 
 
-def test_the_chain_leaves_a_dead_branch_before_the_run_ends() -> None:
-    simulation = overtaken()
-    simulation.run_before(6_000_000)
-    assert simulation.measurement.forks.fork().measured == ("B",)
+def test_the_dashboard_leaves_a_dead_branch_before_the_run_ends() -> None:
+    app = App(live(overtaken().scenario), 1_000)
+    for at_us in (1_500_000, 6_000_000):
+        until(app.run, at_us)
+        measurement = app.run.simulation.measurement
+        table = measurement.tables(app.run.now_us).settlements
+        assert app.scene().market.money.totals == condense(table).totals
+    assert measurement.forks.fork().measured == ("B",)
 
 
 def test_money_that_a_bug_creates_on_the_later_branch_is_found(

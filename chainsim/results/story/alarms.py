@@ -156,7 +156,7 @@ def _failures(summary: RunSummary) -> list[CheckLine]:
 
 
 def _has_forked(summary: RunSummary) -> bool:
-    """Whether the chain is split, or the checks have followed a block that was undone."""
+    """Whether the chain is split, or a block that was decided first has been undone."""
     forks = (it for it in summary.checks if it.name == "agreement" and not it.ok)
     return any(it.reverted or not it.repair for it in forks)
 
