@@ -43,11 +43,11 @@ def findings_table(
     summary: RunSummary, names: Names, console: Console, height: int
 ) -> RenderableType:
     """The most detailed table that fits into ``height`` lines, or else the shortest one."""
-    for name_lines in range(MAX_NAME_LINES, 0, -1):
+    for name_lines in range(MAX_NAME_LINES, 1, -1):
         table = _Findings(summary, names, console, name_lines).table()
         if len(console.render_lines(table)) <= height:
-            break
-    return table
+            return table
+    return _Findings(summary, names, console, name_lines=1).table()
 
 
 class _Findings:

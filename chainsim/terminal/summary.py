@@ -155,8 +155,9 @@ def _brief_sections(
         # The cause of an opaque protocol's stall is often unknown, and these are the only clues.
         yield Padding(Text(violation.stall.activity), (1, 0, 0, 2))
         yield observations(violation.stall.observations)
+    has_failed = summary.fork or outcome_of(summary).violated
     closing = Group(
-        *(() if outcome_of(summary).violated else _provenance(summary, marks)),
+        *(() if has_failed else _provenance(summary, marks)),
         _verdict(summary, marks, result_line(labelled)),
         Text("  --verbose prints every check and table", style="dim"),
     )
