@@ -102,7 +102,7 @@ class UsersBehaviour(Behaviour):
         self._attack._behaviour = self  # noqa: SLF001  (set first, so that __init__ can use it)
         kind.__init__(self._attack)
 
-    def queue(self, to: NodeId, message: Message, delay_us: int) -> None:
+    def queue(self, to: object, message: object, delay_us: int) -> None:
         """Accept a message from the attack. Errors arise here, where they show the user's line."""
         if not (isinstance(to, str) and isinstance(message, Message)):
             raise TypeError("send takes the name of one node, and then one message")
