@@ -24,7 +24,7 @@ from chainsim.dashboard.live_faults import (
     market_faults,
 )
 from chainsim.dashboard.live_run import LiveRun
-from chainsim.dashboard.margin import cut_off, groups
+from chainsim.dashboard.margin import cut_off
 from chainsim.dashboard.pacing import show_speed
 from chainsim.dashboard.panels.detail import detail
 from chainsim.dashboard.panels.footer import MARKET_LACKS, REAL_LACKS, footer, help_rows, menu_rows
@@ -36,6 +36,7 @@ from chainsim.dashboard.rows import Row, cells, row, span
 from chainsim.dashboard.scene import Collector, Scene, Statement, properties, statements
 from chainsim.dashboard.screen import Cell, FrameHistory
 from chainsim.text.names import shown_node
+from chainsim.trace.quorums import groups
 from consensus.types import Sequence, View
 
 IMMEDIATE_KEYS: Final = ("q", "space", "escape")
@@ -315,9 +316,10 @@ class App:
         """Collects the run state and UI state that the panels need to draw the current frame."""
         run, player = self.run, self.player
         probe = take_probe(run.simulation.world)
-        sides = groups(
-            [node.id for node in probe.nodes if node.up], probe.cut(), run.model.committee
-        )
+        voting, margin = run.voting, self._collector.margin(run, probe)
+        running = [node.id for node in probe.nodes if node.up]
+        sides = groups(running, voting.links.dead_at(run.now_us), voting.committee)
+        apart = cut_off(sides, voting.committee).difference(margin.taking_part)
         service, is_idle = run.service(), player.idle()
         has_figures = run.over or not self._shows_market
         reading = self._collector.reading(run, is_idle=is_idle, is_shown=has_figures)
@@ -328,9 +330,10 @@ class App:
             info=run.model.info,
             model=run.model,
             probe=probe,
-            margin=self._collector.margin(run, probe),
+            unable={node.id: voting.inability(node.id) for node in probe.nodes},
+            margin=margin,
             groups=sides,
-            cut_off=cut_off(sides, run.model.committee),
+            cut_off=apart,
             ledger=self._collector.ledger_status(run),
             properties=properties(run),
             service=service,

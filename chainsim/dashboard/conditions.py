@@ -6,23 +6,30 @@ from typing import Final
 
 from chainsim.dashboard.probe import NodeProbe
 from chainsim.dashboard.scene import Scene
-from chainsim.trace.records import DISPUTING, MUTED
+from chainsim.trace.inability import Inability
 from nodes.touched import Deeds
 
 MAX_LAG: Final = 2
 """The number of blocks by which a validator can trail in normal operation."""
+LABELS: Final = {
+    Inability.HALTED: "halted",
+    Inability.MUTED: "no longer voting",
+    Inability.DISPUTING: "diverged",
+    Inability.PAUSED: "frozen",
+    Inability.DISK_FULL: "out of disk space",
+    Inability.KEY_LOST: "without a valid key",
+    Inability.FEW_LINKS: "too few links",
+}
+"""The short words for the states of running validators. Silence is shown as an attack."""
 
 
 def faults_of(scene: Scene, node: NodeProbe | None) -> list[str]:
     """The faults of a validator other than Byzantine ones, worst first. Each can follow "is"."""
     if node is None or not node.up:  # a party can be a committee member without running a node
         return ["down"]
-    states = {
-        "halted": node.halted and node.unable != MUTED,
-        "no longer voting": node.unable == MUTED,
-        "diverged": node.unable == DISPUTING,
+    states = {label: scene.unable[node.id] is why for why, label in LABELS.items()}
+    states |= {
         "frozen": node.paused,
-        "out of disk space": node.unable not in ("", MUTED, DISPUTING) and not node.byzantine,
         "cut off": node.id in scene.cut_off,
         "losing writes": node.loses_fsyncs,
         f"slow (x{node.slow})": node.slow > 1,
@@ -41,7 +48,7 @@ def deeds_of(scene: Scene, node: NodeProbe) -> list[Deeds]:
 def state_of(scene: Scene, node: NodeProbe) -> tuple[str, str]:
     """The words and the style of a validator's state; no words if there is nothing to say."""
     labels = faults_of(scene, node)
-    style = "bad" if node.halted or node.loses_fsyncs or not node.up else "fault"
+    style = "bad" if scene.has_halted(node) or node.loses_fsyncs or not node.up else "fault"
     if node.up and node.byzantine:
         if deeds_of(scene, node):
             labels, style = ["Byzantine", *labels], "bad"

@@ -21,6 +21,7 @@ from chainsim.runs.build import Simulation
 from chainsim.runs.legacy import CURRENT, Legacy
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import FaultChanged, Record, Sent
+from chainsim.trace.voting import Voting
 from nodes.ledger.execution import Ledger
 from nodes.ledger.memo import ExecutionMemo
 from nodes.validator import Validator
@@ -99,6 +100,11 @@ class LiveRun:
     def live_faults(self) -> tuple[Fault, ...]:
         """The faults injected from the dashboard, in order."""
         return self.scenario.faults[len(self.given) :]
+
+    @property
+    def voting(self) -> Voting:
+        """Who can vote now, and why the other validators can't."""
+        return self.simulation.measurement.service.voting
 
     def service(self) -> Service:
         """The periods so far in which clients were served, and those of overload or outage."""

@@ -6,7 +6,7 @@ exchanges votes with a quorum of validators that also take part, counting itself
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Container, Iterable, Mapping
+from collections.abc import Callable, Collection, Container, Mapping
 from functools import partial
 from itertools import combinations
 from math import comb
@@ -15,8 +15,9 @@ from typing import Final
 import msgspec
 
 from chainsim.results.validators.coalitions import Coalition, smallest
-from chainsim.trace.quorums import taking_part
-from consensus.types import Bound, FaultBound, NodeId, Tolerance, quorum_size
+from chainsim.trace.inability import Inability
+from chainsim.trace.quorums import disconnected, sides_of, taking_part, votes
+from consensus.types import Bound, FaultBound, NodeId, quorum_size
 
 MAX_LINKS_EXAMINED: Final = 400_000
 """Links examined in the search for the fewest failures, before settling for an upper bound."""
@@ -49,6 +50,8 @@ class Margin(msgspec.Struct, frozen=True):
     """While halted: the number of validators by which the largest group misses a quorum."""
     sides: tuple[tuple[NodeId, ...], ...] = ()
     """While halted: the running validators in groups joined by working links, largest first."""
+    unlinked: Mapping[NodeId, Inability] = {}
+    """The validators that are missing only because of their links."""
 
     @property
     def halted(self) -> bool:
@@ -61,22 +64,22 @@ def margin(
     running: Collection[NodeId],
     cut: Collection[tuple[NodeId, NodeId]],
     bound: Bound = "byzantine",
+    *,
+    gossip: bool = False,
 ) -> Margin:
     """Computes how many more of the ``running`` validators can fail before no quorum is left.
     ``validators`` maps id to role, in proposer order; ``cut`` lists dead links as (from, to)."""
     n, quorum = len(validators), quorum_size(len(validators), bound)
     fault_model = FaultBound.of(bound).fault_model
-    working = partial(taking_part, cut=cut, quorum=quorum, fault_model=fault_model)
+    working = partial(taking_part, cut=cut, quorum=quorum, fault_model=fault_model, gossip=gossip)
     alive = [id_ for id_ in validators if id_ in running]
     core = working(alive)
-    missing = tuple(id_ for id_ in validators if id_ not in core)
+    unlinked = disconnected(alive, cut, quorum, fault_model, gossip=gossip)
+    missing = tuple(id_ for id_ in validators if id_ not in alive or id_ in unlinked)
     if not core:
-        sides = groups(alive, cut, alive)
-        largest = next(iter(sides), ())
-        ready = largest if len(largest) < quorum else _linked(largest, cut, quorum, fault_model)
-        blocking = tuple(id_ for id_ in validators if id_ not in ready)
-        short = max(1, quorum - len(largest))
-        return Margin(n, quorum, (), blocking, 0, (), short=short, sides=sides)
+        sides = sides_of(alive, cut, gossip=gossip)
+        short = max(1, quorum - max(map(len, sides), default=0))
+        return Margin(n, quorum, (), missing, 0, (), short=short, sides=sides, unlinked=unlinked)
     fully_connected = not any(one in core and other in core for one, other in cut)
     more = len(core) - quorum + 1
     if fully_connected:
@@ -96,47 +99,8 @@ def margin(
         coalitions,
         anyone=more == len(core) - quorum + 1,
         critical=tuple(critical),
+        unlinked=unlinked,
     )
-
-
-def _linked(
-    group: tuple[NodeId, ...],
-    cut: Collection[tuple[NodeId, NodeId]],
-    quorum: int,
-    fault_model: Tolerance,
-) -> tuple[NodeId, ...]:
-    """The members of a halted ``group`` that have working links to and from a quorum."""
-    if fault_model == "crash":  # one such member could lead a quorum
-        return ()
-    return tuple(
-        one
-        for one in group
-        if sum((other, one) not in cut for other in group) >= quorum
-        and sum((one, other) not in cut for other in group) >= quorum
-    )
-
-
-def groups(
-    alive: Iterable[NodeId], cut: Collection[tuple[NodeId, NodeId]], voters: Container[NodeId]
-) -> tuple[tuple[NodeId, ...], ...]:
-    """Splits the live nodes into groups joined by working links, those with most voters first."""
-    left = dict.fromkeys(alive)
-    order = {id_: place for place, id_ in enumerate(left)}
-    found: list[tuple[NodeId, ...]] = []
-    while left:
-        group = [next(iter(left))]
-        del left[group[0]]
-        for one in group:  # grows during the iteration
-            for other in [o for o in left if (one, o) not in cut and (o, one) not in cut]:
-                del left[other]
-                group.append(other)
-        found.append(tuple(sorted(group, key=order.__getitem__)))
-    return tuple(sorted(found, key=lambda group: votes(group, voters), reverse=True))
-
-
-def votes(group: Iterable[NodeId], voters: Container[NodeId]) -> int:
-    """Counts the nodes in ``group`` that may vote in consensus."""
-    return sum(id_ in voters for id_ in group)
 
 
 def cut_off(

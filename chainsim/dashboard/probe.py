@@ -28,8 +28,6 @@ class NodeProbe(msgspec.Struct, frozen=True, kw_only=True):
     up: bool
     paused: bool
     byzantine: bool
-    halted: bool
-    """Whether the validator stopped permanently because its state contradicts a quorum's."""
     loses_fsyncs: bool
     """Whether the disk acknowledges fsyncs without making writes durable."""
     slow: int
@@ -46,8 +44,6 @@ class NodeProbe(msgspec.Struct, frozen=True, kw_only=True):
     """Number of events waiting for the CPU."""
     disk_queue: int
     """Writes that no fsync has made durable yet."""
-    unable: str = ""
-    """The reason why the validator can't vote although it runs, such as "silent"; or empty."""
     moved_to: str = ""
     """The city of the validator's standby site while it is there; otherwise empty."""
 
@@ -66,30 +62,13 @@ class Probe(msgspec.Struct, frozen=True):
     deeds: dict[int, tuple[Deeds, ...]] = {}
     """By the index of a fault, what its Byzantine validators have done in its latest period."""
 
-    def cut(self) -> frozenset[tuple[NodeId, NodeId]]:
-        """The links (from, to) that deliver nothing."""
-        ids = [node.id for node in self.nodes]
-        return frozenset(
-            (source, target)
-            for source, row in zip(ids, self.links, strict=True)
-            for target, mark in zip(ids, row, strict=True)
-            if mark == CUT
-        )
-
 
 def take_probe(world: World) -> Probe:
     """Takes a snapshot of the world's validators and links."""
     sent, causes = world.traffic()
     ranked = sorted(causes.items(), key=lambda item: (-item[1], item[0]))
-    unable = {
-        host.id: reason
-        for window in world.faults.active
-        if (reason := window.planned.fault.inability())
-        for host in window.present
-    }
-    unable |= world.faults.miscalculations.disqualified
     return Probe(
-        tuple(_node(world, host, unable.get(host.id, "")) for host in world.validators),
+        tuple(_node(world, host) for host in world.validators),
         tuple(_links_from(world, host) for host in world.validators),
         sent,
         sum(causes.values()),
@@ -98,7 +77,7 @@ def take_probe(world: World) -> Probe:
     )
 
 
-def _node(world: World, host: Host, unable: str) -> NodeProbe:
+def _node(world: World, host: Host) -> NodeProbe:
     node = host.node
     view, active, executed, _ = (0, True, 0, 0) if node is None else node.status()  # type: ignore[attr-defined]
     return NodeProbe(
@@ -106,7 +85,6 @@ def _node(world: World, host: Host, unable: str) -> NodeProbe:
         up=host.up,
         paused=host.paused,
         byzantine=world.faults.is_hostile(host),
-        halted=bool(getattr(node, "halted", "")),
         loses_fsyncs=host.disk.lies,
         slow=host.factor_ppm // PPM,
         slow_disk=host.fsync_factor_ppm // PPM,
@@ -116,7 +94,6 @@ def _node(world: World, host: Host, unable: str) -> NodeProbe:
         executed=executed,
         cpu_queue=host.ingress.waiting,
         disk_queue=host.disk.appended - host.disk.synced if host.up else 0,
-        unable=unable,
         moved_to=host.city if host.city != host.home_city else "",
     )
 

@@ -27,6 +27,7 @@ from chainsim.results.measured import Measured
 from chainsim.results.outcome import Tone, outcome_of
 from chainsim.results.run_result import RunResult
 from chainsim.results.service.periods import Service
+from chainsim.trace.inability import Inability
 from consensus.lazy import lazy
 from consensus.types import Committee, NodeId, Sequence, View
 
@@ -61,11 +62,13 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     info: RunInfo
     model: ViewModel
     probe: Probe
+    unable: dict[NodeId, Inability | None]
+    """For each node, the reason why it couldn't vote even if all its links worked."""
     margin: Margin
     groups: tuple[tuple[NodeId, ...], ...]
     """Connected components of the running nodes, the one with the most votes first."""
     cut_off: frozenset[NodeId]
-    """The nodes outside the connected component with the most votes."""
+    """The nodes outside the connected component with the most votes, unless they take part."""
     ledger: LedgerStatus
     properties: tuple[Property, ...]
     service: Service
@@ -180,6 +183,10 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
                 nodes[index] = msgspec.structs.replace(node, active=False)
         return tuple(node for node in nodes if node.id in committee)
 
+    def has_halted(self, node: NodeProbe) -> bool:
+        """Whether a validator has stopped voting because a quorum contradicts its state."""
+        return self.unable[node.id] in (Inability.HALTED, Inability.MUTED)
+
     def _asked_for(self, node: NodeProbe) -> View | None:
         """The view that a validator has asked for, as the trace shows, and not entered yet."""
         _, view, is_entered = (self.model.history.views.get(node.id) or [(0, 0, True)])[-1]
@@ -188,7 +195,7 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     @lazy
     def callers(self) -> tuple[NodeProbe, ...]:
         """The running committee members that want a higher view than ``view``, and can enter it."""
-        changing = (node for node in self.voting if not node.active and not node.halted)
+        changing = (node for node in self.voting if not node.active and not self.has_halted(node))
         return tuple(node for node in changing if self.view < node.view == self._asked_for(node))
 
     @lazy
@@ -221,17 +228,20 @@ class Collector:
 
     def margin(self, run: LiveRun, probe: Probe) -> Margin:
         """The number of further failures of honest validators that the quorum can survive."""
-        working = [n for n in probe.nodes if n.up and not (n.paused or n.halted or n.unable)]
-        with_byzantine = tuple(node.id for node in working)
-        running = tuple(node.id for node in working if not node.byzantine)
-        committee = run.model.committee
-        key = (running, with_byzantine, probe.links, committee)
+        voting = run.voting
+        committee, cut = voting.committee, voting.links.dead_at(run.now_us)
+        byzantine = {node.id for node in probe.nodes if node.byzantine}
+        with_byzantine = [id_ for id_ in committee.ids if id_ not in voting.out]
+        running = [id_ for id_ in with_byzantine if id_ not in byzantine]
+        key = (running, with_byzantine, cut, committee)
         if self._margin is None or key != self._margin_of:
             known = {node.id: node.role for node in run.model.info.nodes}
             roles = {id_: known.get(id_, "") for id_ in committee.ids}
-            found = margin(roles, running, probe.cut(), committee.fault_bound)
+            found = margin(roles, running, cut, committee.fault_bound, gossip=voting.gossip)
             if found.halted:
-                best = margin(roles, with_byzantine, probe.cut(), committee.fault_bound)
+                best = margin(
+                    roles, with_byzantine, cut, committee.fault_bound, gossip=voting.gossip
+                )
                 found = (
                     best if best.halted else msgspec.structs.replace(found, needs_byzantine=True)
                 )

@@ -9,7 +9,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.dashboard.ballots import COMMITTED, Ballot
-from chainsim.dashboard.conditions import deeds_of, faults_of
+from chainsim.dashboard.conditions import LABELS, deeds_of, faults_of
 from chainsim.dashboard.scene import Scene, most_common_view
 from chainsim.dashboard.view_causes import fault_words, why
 from chainsim.results.service.periods import OUTAGE_STATES
@@ -17,6 +17,7 @@ from chainsim.results.validators.coalitions import Coalition
 from chainsim.text.names import NODES_NAMED, fit_names
 from chainsim.text.prose import listed, spelled
 from chainsim.text.quantities import plural, seconds
+from chainsim.trace.inability import Inability
 from consensus.types import NodeId
 from nodes.touched import Act
 
@@ -163,8 +164,9 @@ def quorum(scene: Scene) -> str:
     if margin.halted:
         verb = "can't rely on" if margin.needs_byzantine else "lacks"
         return f"{_shortfall(scene)} It {verb} {'; '.join(_blockers(scene))}."
-    # The margin leaves out the Byzantine validators, although they may well vote.
-    verb = "are reliable" if any(node.byzantine for node in scene.voting) else "take part"
+    verb = "can vote" if _alone(scene) else "take part"
+    if any(node.byzantine for node in scene.voting):
+        verb = "are reliable"  # the margin leaves out the others, although they may well vote
     text = f"{len(margin.taking_part)} of {margin.n} validators {verb}; {margin.quorum} needed. "
     if margin.more == 1 and margin.anyone:
         return f"{text}One more failure halts it."
@@ -177,6 +179,11 @@ def quorum(scene: Scene) -> str:
     if informative and len(present) > 1:
         return f"{text} (by role: {summarise_roles(informative, present)})."
     return f"{text}."
+
+
+def _alone(scene: Scene) -> list[NodeId]:
+    """The validators that don't vote until the others want a new leader too."""
+    return list(scene.service.voters.alone) if scene.service.voters else []
 
 
 def _shortfall(scene: Scene) -> str:
@@ -195,21 +202,17 @@ def _shortfall(scene: Scene) -> str:
 def _blockers(scene: Scene) -> list[str]:
     """Names the validators that keep a quorum from forming, grouped by their reason."""
     sides = scene.margin.sides
-    nodes = {node.id: node for node in scene.probe.nodes}
-    is_tied = len(sides) > 1 and len(sides[0]) == len(sides[1])
-    voters = {id_ for side in sides for id_ in side}
+    is_tied = Inability.SPLIT in scene.margin.unlinked.values()
     groups: dict[str, list[NodeId]] = {}
     for id_ in scene.margin.missing:
-        node = nodes.get(id_)
-        if id_ not in voters:
-            if node is None or not node.up or node.halted or node.paused:
-                groups.setdefault(faults_of(scene, node)[0], []).append(id_)
-            else:
-                groups.setdefault(node.unable or "Byzantine", []).append(id_)
-        elif id_ in sides[0]:
-            groups.setdefault("too few links", []).append(id_)
-        elif not is_tied:
-            groups.setdefault("cut off", []).append(id_)
+        # A party can be a member without running a node.
+        inability = scene.unable.get(id_, Inability.DOWN) or scene.margin.unlinked.get(id_)
+        if inability is None:
+            groups.setdefault("Byzantine", []).append(id_)
+        elif inability is Inability.DISPUTING:  # its label doesn't explain a halt
+            groups.setdefault(inability.words, []).append(id_)
+        elif inability is not Inability.SPLIT:
+            groups.setdefault(LABELS.get(inability, inability.words), []).append(id_)
     parts = [f"{_names(scene, ids)} ({reason})" for reason, ids in groups.items()]
     if is_tied and len(sides[0]) == 1:
         parts.append(f"links between {_names(scene, [side[0] for side in sides])}")
@@ -240,6 +243,8 @@ def outages(scene: Scene) -> str:
         is_named = node.id in scene.margin.missing or node.id in scene.cut_off
         if (faults := faults_of(scene, node)) and not (is_named and scene.margin.halted):
             groups.setdefault(listed(faults), []).append(node.id)
+    if alone := _alone(scene):
+        groups["waiting alone for a new leader"] = alone
     return " ".join(
         f"{_names(scene, ids)} {'are' if ids[1:] else 'is'} {state}."
         for state, ids in groups.items()

@@ -1,6 +1,6 @@
 """Explains a run's outcome: which nodes failed, and how many validators the network needs.
 
-The explanation uses recorded faults, stopped processes, leaders and resource use. If these don't
+The explanation uses the records of voters, faults, leaders and resource use. If these don't
 explain an outage, it states only what was observed. Money is explained separately, because only the
 run without faults can show that an outage is the reason for a loss.
 """
@@ -17,21 +17,23 @@ from chainsim.results.money.summary.obligations import Obligation
 from chainsim.results.money.summary.row_wording import LIMITS
 from chainsim.results.outcome import Outcome, outcome_of
 from chainsim.results.service.periods import ClientDowntime, Outage, Period, spans_of
+from chainsim.results.service.voters import Exclusion, Voters
 from chainsim.results.spans import NEVER_US
 from chainsim.results.story.names import city_name
 from chainsim.results.story.recovery import interruptions
 from chainsim.results.story.sites import cut_off_by
 from chainsim.results.summary import FaultLine, NodeLine
+from chainsim.results.validators.tolerance import voters_of, worst_coalition
 from chainsim.results.verdict import RESOURCES
 from chainsim.runs.settings import parameters
 from chainsim.text.prose import first_few, listed, sentences, spelled
 from chainsim.text.quantities import long_duration
 from chainsim.text.refusals import refusal
-from consensus.types import max_byzantine, quorum_size
+from chainsim.trace.inability import Inability
 from scenarios.schema import conduct
 
-MAX_FAULTS: Final = 20
-"""Limit on the faults that are searched for the worst moment of a run without an outage."""
+MAX_EXCLUSIONS: Final = 200
+"""Limit on the exclusions that are searched for the worst moment of a run without an outage."""
 MAX_ABSENCES: Final = 2
 """The number of different outages of users whose times are given."""
 PAID_BY: Final = {"coupon": "COUPON_PAY", "redemption": "REDEEM"}
@@ -77,6 +79,8 @@ class Causes:
         self._summary: Final = observed.summary
         self._names: Final = observed.names
         self._history: Final = observed.timeline.history
+        self._recorded: Final = observed.summary.service.voters or observed.replayed_voters
+        self._voters: Final = self._recorded or _from_older_run(observed)
         self._faults: Final = [it for it in observed.summary.effective_faults if it.began]
 
     def clauses(self) -> Iterator[str]:
@@ -88,13 +92,19 @@ class Causes:
         yield from found or [self._without_cause(outcome)]
 
     def _without_cause(self, outcome: Outcome) -> str:
-        service, starts_us = self._summary.service, (it.from_us for it in self._faults[:MAX_FAULTS])
-        worst_us = max(starts_us, key=lambda us: len(self._unable(us)), default=0)
+        service = self._summary.service
+        starts_us = sorted(each.from_us for each in self._voters.exclusions[:MAX_EXCLUSIONS])
+        # Real processes boot one after another, which is no effect of a fault.
+        first_us = min((fault.from_us for fault in self._faults), default=0)
+        moments_us = (max(at_us, first_us) for at_us in starts_us)
+        worst_us = min(moments_us, key=self._voters.spare_at, default=0)
         if outcome.violated or service.unknown_us or (self._faults and not service.periods):
             shortage = self._shortage(worst_us, is_halted=True)
             return shortage or "the record of this run shows no cause of a failure or a wait"
         if self._faults:
-            shortage = self._shortage(worst_us)
+            # A count that lacks the validators that were cut off would suggest spare ones.
+            are_stops = all(fault.kind in ("crash", "restart", "pause") for fault in self._faults)
+            shortage = self._shortage(worst_us) if self._recorded or are_stops else ""
             return "the network kept serving despite the faults" + (shortage and f": {shortage}")
         return "nothing went wrong" if outcome.tone == "good" else "the network itself did not fail"
 
@@ -106,11 +116,9 @@ class Causes:
         if is_broken and not faults and not conduct(self._observed.scenario).remembers_votes:
             faults = [it for it in self._faults if it.kind in ("crash", "restart")]
             verb = "restarted and, with these settings, forgot all votes"
-        at_us = summary.first_violation.at_us if summary.first_violation else None
-        hit = {node for it in faults if at_us is None or it.from_us <= at_us for node in it.nodes}
-        members = self._members(faults[0].from_us if faults else 0)
-        ids = [node.id for node in members if node.id in hit]
-        tolerated = max_byzantine(len(members), self._observed.protocol.fault_bound)
+        until_us = summary.first_violation.at_us if summary.first_violation else NEVER_US
+        ids, validators = worst_coalition(self._voters, faults, lasting=True, until_us=until_us)
+        members, tolerated = validators.members, validators.tolerated
         if ids:
             yield (
                 f"{spelled(len(ids))} of {spelled(len(members))} validators {verb} "
@@ -142,15 +150,22 @@ class Causes:
     def _shortage(self, at_us: int, *, is_halted: bool = False) -> str:
         """Describes how many validators are unavailable, relative to the quorum. Empty if all are
         available, or if their number contradicts ``is_halted``."""
-        members, unable = self._members(at_us), self._unable(at_us)
-        needed = quorum_size(len(members), self._observed.protocol.fault_bound)
-        if not unable or is_halted != (len(members) - len(unable) < needed):
+        validators, unable = self._voters.set_at(at_us), self._voters.out_at(at_us)
+        if not unable or is_halted != (self._voters.spare_at(at_us) < 0):
             return ""
+        members = [node for node in self._summary.nodes if node.id in validators.members]
+        needed = validators.quorum
+        if set(unable.values()) == {Inability.SPLIT} and 2 * len(unable) == len(members):
+            # Either half is apart from the other, and one that is a city says more.
+            rest = [node for node in validators.members if node not in unable]
+            if _city_of(set(rest), members) and not _city_of(set(unable), members):
+                unable = dict.fromkeys(rest, Inability.SPLIT)
         share = f"{spelled(len(unable))} of {spelled(len(members))} validators"
         if len(unable) == len(members):
             share = "all validators" if members[1:] else "the only validator"
         need = f"and {spelled(needed)} {'is' if needed == 1 else 'are'} needed"
-        how = f"{' or '.join(dict.fromkeys(unable.values()))} ({self._names.of(unable)})"
+        states = dict.fromkeys(why.words for why in unable.values())
+        how = f"{' or '.join(states)} ({self._names.of(unable)})"
         if len(unable) > 1 and (city := city_name(_city_of(set(unable), members))):
             return f"{share} are in {city}, {need}. Those in {city} were {how}"
         return f"{share} {'were' if len(unable) > 1 else 'was'} {how}, {need}"
@@ -166,11 +181,13 @@ class Causes:
 
     def _failed_leader(self, period: Period) -> str:
         leader = self._history.leader_before(period.from_us + 1)
-        failure = self._unable(period.from_us).get(leader)
+        failure = self._voters.out_at(period.from_us).get(leader)
         if failure is None:
             return f"the validators had to choose a new leader{self._during(period)}"
         who = self._names.party(leader)
-        return f"the leading validator ({who}) was {failure}, and the others had to replace it"
+        return (
+            f"the leading validator ({who}) was {failure.words}, and the others had to replace it"
+        )
 
     def _overload(self) -> Iterator[str]:
         slow = [it for it in self._summary.service.periods if it.state == "saturated"]
@@ -225,54 +242,23 @@ class Causes:
         begun = (it for it in self._faults if it.from_us < until_us)
         return [it for it in begun if it.until_us is None or from_us < it.until_us]
 
-    def _members(self, at_us: int) -> list[NodeLine]:
-        """The validator set at a time."""
-        reached = (it for points in self._observed.timeline.heights.values() for it in points)
-        height = 1 + max((height for us, height in reached if us <= at_us), default=0)
-        return [
-            node
-            for node in self._summary.nodes
-            if not node.terms
-            or any(it.from_height <= height <= (it.until_height or height) for it in node.terms)
-        ]
 
-    def _unable(self, at_us: int) -> dict[str, str]:
-        """The validators that can't take part at a time, each with a word such as ``down``."""
-        members, found = self._members(at_us), dict[str, str]()
-        for fault in self._active(at_us, at_us + 1):
-            hit = self._split_off(fault, members)
-            planned = self._observed.scenario.faults[fault.index]
-            why = planned.inability()
-            if why or fault.kind == "isolate":
-                hit = dict.fromkeys(fault.nodes, why or "cut off")
-            # A node that has moved to its standby site has left the fault behind.
-            for node, how in hit.items():
-                if at_us in self._history.at_site(fault, node, hits_both=planned.hits_both_sites):
-                    found[node] = how
-        records = self._history.divergences.disqualified
-        diverged = {it.node: it.state for it in records if it.at_us <= at_us}
-        found = diverged | found
-        for node, stops in self._history.stops.items():
-            found.update((node, it.state) for it in stops if it.from_us <= at_us < it.until_us)
-        return {node.id: found[node.id] for node in members if found.get(node.id)}
-
-    def _split_off(self, fault: FaultLine, members: list[NodeLine]) -> dict[str, str]:
-        """The validators that a partition separates from its largest side. If no side has a quorum,
-        a side that is exactly one city is named; it is cut off only if it is the smaller one."""
-        named = {it for group in fault.groups for it in group}
-        if not named or set(fault.targets) - named or any("random:" in it for it in named):
-            return {}  # it has a bridge, or its sides are not recorded
-        leader = {self._history.leader_before(fault.from_us + 1): "primary"}
-        selectors = {
-            n.id: {n.id, f"city:{n.city}", f"role:{n.role}", leader.get(n.id)} for n in members
-        }
-        sides = [{id_ for id_, own in selectors.items() if own & {*it}} for it in fault.groups]
-        sides = [*filter(None, (*sides, set(selectors).difference(*sides)))]
-        needed = quorum_size(len(members), self._observed.protocol.fault_bound)
-        kept = max(sides, key=lambda it: (len(it) >= needed, not _city_of(it, members), len(it)))
-        is_largest = all(len(side) < len(kept) for side in sides if side is not kept)
-        how = "cut off" if is_largest else "apart from the rest when the network was split"
-        return dict.fromkeys(set(selectors) - kept, how)
+def _from_older_run(observed: Observed) -> Voters:
+    """What a run without a record of voters shows of them, if it can't be replayed: its stopped
+    processes, and the validators that its outages name. The state of its links is unknown."""
+    summary, exclusions = observed.summary, []
+    if not summary.highlights and any(node.came_and_went for node in summary.nodes):
+        return voters_of(summary)  # it is unknown when the members changed
+    for node, stops in observed.timeline.history.stops.items():
+        for stop in stops:
+            exclusions.append(Exclusion(node, Inability(stop.state), stop.from_us, stop.until_us))
+    stored = {why.words: why for why in Inability}
+    for period in summary.service.periods:
+        if period.state in ("no-quorum", "changing-leader"):
+            for node, state in zip(period.reason.nodes, period.reason.states, strict=False):
+                if why := stored.get(state):
+                    exclusions.append(Exclusion(node, why, period.from_us, period.until_us))
+    return replace(voters_of(summary), exclusions=tuple(exclusions))
 
 
 def _city_of(ids: set[str], members: list[NodeLine]) -> str:

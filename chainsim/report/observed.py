@@ -23,6 +23,7 @@ from chainsim.report.timeline import Timeline
 from chainsim.report.workload import Workload
 from chainsim.results import run_folder
 from chainsim.results.history import History
+from chainsim.results.service.voters import Voters
 from chainsim.results.story.names import Names, party_names
 from chainsim.results.summary import RunSummary, from_json
 from chainsim.results.transactions.request_log import RequestLog
@@ -82,6 +83,8 @@ class Observed(msgspec.Struct, frozen=True, dict=True):
     """Set if the data comes from the recording, because there is no complete replay."""
     plan: Sequence[tuple[Submission, str]] = ()
     """The planned steps with their clients; only a replay has them."""
+    replayed_voters: Voters | msgspec.UnsetType = msgspec.UNSET
+    """The record of voters from an equal replay, for a summary that is too old to have one."""
 
     @lazy
     def protocol(self) -> Declaration:
@@ -183,7 +186,8 @@ def observe(
         baseline="unread",  # the stored summary has the comparison
     )
     if replayed.equal:
-        return msgspec.structs.replace(observed, plan=replayed.plan)
+        voters = replayed.summary.service.voters
+        return msgspec.structs.replace(observed, plan=replayed.plan, replayed_voters=voters)
     whole_trace = replayed.compared is not None and replayed.difference is None
     if whole_trace or (scenario.name, scenario.seed) != (summary.scenario, summary.seed):
         raise Diverged(str(replayed))

@@ -291,10 +291,15 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
         }
 
     def is_muted(self, node: NodeLine) -> bool:
-        """Whether a present validator has noticed a miscalculation, and so never votes again."""
-        lines = (self.highlights and self.highlights.divergences) or ()
-        has_noticed = any(it.node == node.id and it.noticed_us is not None for it in lines)
-        return has_noticed and node in self.nodes and not node.removed
+        """Whether a present validator has noticed a miscalculation, and was not repaired since."""
+        return node.id in self.muted and node in self.nodes and not node.removed
+
+    @property
+    def muted(self) -> tuple[str, ...]:
+        """The nodes that a noticed miscalculation bars from voting at the end."""
+        if self.service.voters:
+            return self.service.voters.muted
+        return tuple(line.node for line in self.divergences if line.noticed_us is not None)
 
     def finality(self, name: str) -> str:
         """The latency statistic ``name``, such as p99, as text."""

@@ -12,7 +12,7 @@ from chainsim.simulation.inbox import Inbox
 from chainsim.simulation.place import NodeSpec
 from chainsim.simulation.processor import NEVER_US, Processor, dead_handler, no_fast_path
 from chainsim.simulation.user import Order, User
-from chainsim.trace.records import NodeChanged, Reached, Rebooted, Recovered, VotesLost
+from chainsim.trace.records import KeyReplaced, NodeChanged, Reached, Rebooted, Recovered, VotesLost
 from consensus import effects as do
 from consensus.causes import Cause
 from consensus.effects import TimerKey
@@ -68,6 +68,9 @@ class Host(Processor):
         if contents.forgotten and not self._lost_its_key():
             self.disk.format()  # start as a new node
             contents = self.disk.open()
+            if self.keys is not None:
+                public_key = self.keys.signer.public_key
+                self._world.recorder.detail(KeyReplaced(now_us, self.id, public_key))
         if contents.forgotten:
             record = self._world.recorder.record
             record(NodeChanged(now_us, self.id, "up"))

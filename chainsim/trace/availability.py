@@ -1,4 +1,4 @@
-"""Follows the trace to tell whether a quorum works, and which clients a fault impairs.
+"""Follows the trace to tell which clients can be served, and which ones a fault impairs.
 
 ``Availability.obstacles`` is the one rule for whether a party can be served. The dispatcher, the
 standby sites and the measurement each have an instance, so that measuring a run can't steer it.
@@ -6,12 +6,12 @@ standby sites and the measurement each have an instance, so that measuring a run
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import Final
 
 from chainsim.trace.entry_access import Access, Health, Loss, Obstacle, access_of, block_sources
-from chainsim.trace.epochs import Epochs
+from chainsim.trace.inability import Inability
 from chainsim.trace.quorums import Link, outside, voters
 from chainsim.trace.recorder import Recorder, Subscriber
 from chainsim.trace.records import (
@@ -20,12 +20,13 @@ from chainsim.trace.records import (
     FaultChanged,
     Hindered,
     Installed,
+    KeyReplaced,
     Moved,
     NodeChanged,
     Reached,
     Record,
 )
-from consensus.causes import Cause, cause_of
+from chainsim.trace.voting import Voting
 from consensus.declaration import LEADER_ELECTED
 from consensus.messages import Reply, Request
 from consensus.types import Committee, NodeId
@@ -44,7 +45,7 @@ _CUT_OFF: Final = Obstacle("cut-off")
 
 
 class Availability:
-    """The validators that can vote, and the clients that can be served, according to the trace."""
+    """The clients that can be served, given the validators that can vote."""
 
     def __init__(
         self,
@@ -59,48 +60,21 @@ class Availability:
         via_leader: bool = False,
         entry_nodes: Mapping[NodeId, tuple[NodeId, ...]] = {},
     ) -> None:
-        """``fault`` looks up a fault by its index. ``gossip`` says that validators relay messages,
-        and ``rounds`` that views restart at each height. ``via_leader`` says that validators
-        forward a request only to a leader that stays until it fails, as in PBFT and Raft.
+        """``via_leader`` says that validators forward a request only to a leader that stays until
+        it fails, as in PBFT and Raft. ``Voting`` explains ``fault``, ``gossip`` and ``rounds``.
         ``entry_nodes`` has the nodes of each client that sends through any."""
         self._entry_nodes: Final = entry_nodes
         self._used: Final = sorted({node for nodes in entry_nodes.values() for node in nodes})
         self._access = Access()
         """The access through entry nodes while a quorum works."""
-        self.committee = committee
-        """The validators that decide the next block."""
-        self.honest: Final = honest
+        self.voting: Final = Voting(committee, honest, fault, gossip=gossip, rounds=rounds)
         self.clients: Final = clients
         """The honest clients."""
         self._client_settings: Final = client_settings
         self._fault: Final = fault
-        self._gossip: Final = gossip
-        self._rounds: Final = rounds
-        self._epochs: Final = Epochs(committee)
-        self._height = 0
         self._via_leader: Final = via_leader
-        self._elects: Final = committee.fault_model == "crash"
-        self._view = 0
-        """The highest view or term that has had a leader in the current epoch."""
-        self._elected: NodeId = ""
-        self._epoch_of: Final[dict[NodeId, int]] = defaultdict(lambda: committee.epoch)
-        """The epoch that each validator has last entered."""
-        self._stopped: Final[dict[NodeId, str]] = {}
-        """For each node that has booted: "down", "paused", or nothing while it runs."""
-        self._halted: Final[set[NodeId]] = set()
-        self._diverged: Final[dict[NodeId, str]] = {}
-        self._hit: Final[dict[int, tuple[NodeId, ...]]] = {}
-        """The nodes that the selectors of each active fault resolved to."""
-        self._changing: Final[set[NodeId]] = set()
-        self._asked_for: Final[dict[NodeId, int]] = {}
-        """The view to which each validator last began to change."""
-        self.untraced: Final[set[NodeId]] = set()
-        """Validators that may be running, though no trace shows it, until they next boot."""
-        self.links = Hindered(0, "", (), (), 0, 0)
-        self.out: Mapping[NodeId, str] = {}
-        """The members that can't vote, each with the reason."""
-        self.working: frozenset[NodeId] = frozenset()
-        """The members that take part while all flapping links are up; empty without a quorum."""
+        self._states: Final[dict[NodeId, str]] = {}
+        """The last state of each client that has booted, such as ``paused``."""
         self.down: Final[set[NodeId]] = set()
         """The clients that are down or paused."""
         self.cut_off: frozenset[NodeId] = frozenset()
@@ -122,23 +96,8 @@ class Availability:
         """Subscribe ``subscriber`` to all records that it must pass to ``follow``."""
         for kind in (NodeChanged, Hindered, FaultChanged, Moved, Executed, Installed, Disqualified):
             recorder.subscribe(kind, subscriber)
+        recorder.subscribe(KeyReplaced, subscriber)
         recorder.subscribe(Reached, subscriber, _EVENTS)
-
-    @property
-    def is_changing(self) -> bool:
-        """Whether the leader is being replaced: more than f honest members are between views, and
-        the others are no quorum. While a quorum works, members outside it don't count."""
-        committee = self.committee
-        if len(self._changing) <= committee.f:
-            return False
-        members = self.working or frozenset(committee.ids)
-        changing = len(members & self._changing)
-        return changing > committee.f and len(members) - changing < committee.quorum
-
-    @property
-    def quorum_works(self) -> bool:
-        """Whether a quorum can exchange votes, and is not replacing its leader."""
-        return bool(self.working) and not self.is_changing
 
     @property
     def blocks_all(self) -> bool:
@@ -158,15 +117,16 @@ class Availability:
     def obstacles(self) -> dict[NodeId, Obstacle]:
         """The clients that can't count on the service for a reason of their own. All others are
         served whenever the ledger works."""
+        voting = self.voting
         access = self._access
-        if self.working:
+        if voting.working:
             obstacles = dict.fromkeys(self.singled_out | access.lagging, Obstacle("degraded"))
             obstacles.update(dict.fromkeys(self.blocked, _CUT_OFF))
             # Better entry nodes would not help a client whose own site reaches no validator.
-            spare = len(self.working) - 1
-            stranded = self._clients_on(self.links.cut if access.losses else (), spare)
+            spare = len(voting.working) - 1
+            stranded = self._clients_on(voting.links.cut if access.losses else (), spare)
         else:
-            apart = self._apart(self.links.cut)
+            apart = self._apart(voting.links.cut)
             access, stranded = self._access_without_quorum(apart), frozenset(apart)
             obstacles = dict.fromkeys(self.singled_out, Obstacle("degraded"))
             obstacles.update(dict.fromkeys(stranded.intersection(self.clients), _CUT_OFF))
@@ -175,120 +135,60 @@ class Availability:
             if is_affected and client not in stranded:
                 obstacles[client] = obstacle
         # A client that a fault keeps down from the start has left no record of its own.
-        rebooting = (nodes for index, nodes in self._hit.items() if self._fault(index).REBOOTS)
-        unbooted = {node for nodes in rebooting for node in nodes if node not in self._stopped}
+        rebooting = (nodes for index, nodes in voting.hit.items() if self._fault(index).REBOOTS)
+        unbooted = {node for nodes in rebooting for node in nodes if node not in self._states}
         for client in self.down | unbooted.intersection(self.clients):
-            is_paused = self._stopped.get(client) == "paused"
+            is_paused = self._states.get(client) == "paused"
             obstacles[client] = Obstacle("paused" if is_paused else "down")
         return obstacles
 
     def sidelined(self) -> set[NodeId]:
         """The members that can't vote, that the others don't reach, or whose links keep failing."""
-        members = set(self.committee.ids)
-        apart = members - self.working if self.working else self._apart(self.links.cut)
-        flapping = self._apart([link for fault in self.links.flapping for link in fault.links])
-        return members & (apart | flapping).union(self.out)
+        voting = self.voting
+        members = set(voting.committee.ids)
+        apart = members - voting.working if voting.working else self._apart(voting.links.cut)
+        flapping = self._apart([link for fault in voting.links.flapping for link in fault.links])
+        return members & (apart | flapping).union(voting.out)
 
     def _apart(self, cut: Collection[Link]) -> set[NodeId]:
-        return outside({*self.committee.ids, *self.clients, *self._used}, cut) if cut else set()
+        return (
+            outside({*self.voting.committee.ids, *self.clients, *self._used}, cut) if cut else set()
+        )
 
     def impaired(self) -> frozenset[NodeId]:
         """The clients whose wait says nothing of the network: those that are down, cut off, or hit
         by a fault that spares a quorum. Any other fault may be an outage for all."""
+        voting = self.voting
         found = self.cut_off | self.down | self._access.unreliable
-        for index, nodes in self._hit.items():
+        for index, nodes in voting.hit.items():
             clients = [node for node in nodes if node in self.clients]
-            out = {*self.out, *(node for node in self.links.machines if node in nodes)}
-            links = self.links.by_fault.get(index, ())
-            if clients and voters(self.committee, out, frozenset(links), gossip=self._gossip):
+            out = {*voting.out, *(node for node in voting.links.machines if node in nodes)}
+            links = voting.links.by_fault.get(index, ())
+            if clients and voters(voting.committee, out, frozenset(links), gossip=voting.gossip):
                 found = found.union(clients)
         return found
 
     def follow(self, record: Record) -> bool:
         """Apply a record; return False if it has certainly changed nothing."""
-        match record:
-            case Executed() | Installed():
-                return self._on_height(record)
-            case Reached() if record.event == LEADER_ELECTED:
-                return self._on_election(record)
-            case Reached():
-                self._on_milestone(record)
-                self._leadership_changed()
-            case NodeChanged():
-                return self._on_process(record)
-            case Hindered():
-                before, self.links = self.links, record
-                if (before.cut, before.flapping) != (record.cut, record.flapping):
-                    self._members_changed()
-                else:
-                    self._access_changed()
-            case FaultChanged():
-                self._hit[record.index] = record.nodes
-                if not record.active:
-                    del self._hit[record.index]
-                if self._fault(record.index).inability():
-                    self._members_changed()
-                elif self._entry_nodes:
-                    self._access_changed()
-            case Disqualified():
-                self._diverged[record.node] = record.state
-                self._members_changed()
-            case Moved():
-                self._on_move(record)
-        return True
-
-    def _on_move(self, record: Moved) -> None:
-        for index, nodes in self._hit.items():
-            others = tuple(node for node in nodes if node != record.node)
-            self._hit[index] = (*others, record.node) if index in record.faults else others
-        self._members_changed()
-
-    def _on_height(self, record: Executed | Installed) -> bool:
-        ends_round = self._rounds and record.node in self._changing and not record.replayed
-        if ends_round:
-            self._changing.remove(record.node)
-        is_new = record.sequence > self._height and record.node in self.honest
-        if is_new and isinstance(record, Executed):
-            self._height = record.sequence
-            if record.block is not None and record.block.system_receipts:
-                self._epochs.learn(record.block)
-            if (committee := self._epochs.at(record.sequence + 1)) is not self.committee:
-                self.committee = committee
-                self._changing.clear()
-                self._view = 0
-                self._members_changed()
-                return True
-        return ends_round
-
-    def _on_milestone(self, record: Reached) -> None:
-        if record.event == "halted":
-            # Amnesia may end with a new key, and a diverged validator still serves as entry node.
-            if cause_of(record.cause) is not Cause.AMNESIA and not self._diverged.get(record.node):
-                self._halted.add(record.node)
-                self._members_changed()
-        elif record.event != "view-change-started":
-            self._changing.discard(record.node)
-            self._on_view(record)
-        elif record.node in self.honest:
-            self._changing.add(record.node)
-            self._asked_for[record.node] = record.view
-
-    def _on_view(self, record: Reached) -> None:
-        node = record.node
-        if record.event == "epoch-entered":
-            self._epoch_of[node] = self._epochs.at(record.sequence + 1).epoch
-        elif node in self.honest and self._epoch_of[node] == self.committee.epoch:
-            self._view = max(self._view, record.view)
-
-    def _on_election(self, record: Reached) -> bool:
-        if record.view < self._view:
+        if isinstance(record, NodeChanged) and record.node in self.clients:
+            return self._on_client(record)
+        revision = self.voting.revision
+        if not self.voting.follow(record):
             return False
-        self._view, self._elected = record.view, record.node
-        return self._leadership_changed()
+        if self.voting.revision != revision:
+            self._access_changed()
+            self.revision += 1
+        elif isinstance(record, Reached):
+            return self._leadership_changed() or record.event != LEADER_ELECTED
+        elif isinstance(record, Hindered) or (
+            isinstance(record, FaultChanged) and self._entry_nodes
+        ):
+            self._access_changed()
+        return True
 
     def _leadership_changed(self) -> bool:
         """Judge the paths to the leader again; return whether that has changed any obstacle."""
-        if not (self._via_leader and (self.links.cut or self.links.filtered)):
+        if not (self._via_leader and (self.voting.links.cut or self.voting.links.filtered)):
             return False
         before = self.cut_off, self.losses
         self._access_changed()
@@ -297,42 +197,18 @@ class Availability:
         self.revision += 1
         return True
 
-    def _on_process(self, record: NodeChanged) -> bool:
-        node, is_stopped = record.node, record.state in ("down", "paused")
-        self._stopped[node] = record.state if is_stopped else ""
-        if node in self.clients:
-            was_stopped = node in self.down
-            (self.down.add if is_stopped else self.down.discard)(node)
-            if self.blocked:
-                self._access_changed()
-            return is_stopped != was_stopped
-        (self._changing if record.state == "down" else self.untraced).discard(node)
-        self._members_changed()
-        return True
-
-    def _members_changed(self) -> None:
-        committee = self.committee
-        reasons = ((self._fault(index).inability(), nodes) for index, nodes in self._hit.items())
-        unable = {node: why for why, nodes in reasons if why for node in nodes}
-        unable |= dict.fromkeys(self._halted, "halted")
-        # A wrong state is the reason only if the validator runs, and the others can hear it.
-        diverged = {node: state for node, state in self._diverged.items() if state}
-        if diverged:
-            diverged |= dict.fromkeys(self._apart(self.links.cut) & diverged.keys(), "cut off")
-        self.out = {
-            node: why
-            for node in committee.ids
-            if (why := unable.get(node) or self._stopped.get(node, "down") or diverged.get(node))
-            and node not in self.untraced
-        }
-        cut = frozenset(self.links.cut)
-        self.working = frozenset(voters(committee, self.out, cut, gossip=self._gossip))
-        self._access_changed()
-        self.revision += 1
+    def _on_client(self, record: NodeChanged) -> bool:
+        is_stopped, was_stopped = record.state in ("down", "paused"), record.node in self.down
+        self._states[record.node] = record.state
+        (self.down.add if is_stopped else self.down.discard)(record.node)
+        if self.blocked:
+            self._access_changed()
+        return is_stopped != was_stopped
 
     def _access_changed(self) -> None:
-        committee, clients, links = self.committee, self.clients, self.links
-        spare = len(self.working) - self._client_settings.replies_needed(committee)
+        voting = self.voting
+        committee, clients, links = voting.committee, self.clients, voting.links
+        spare = len(voting.working) - self._client_settings.replies_needed(committee)
         lost = (*links.cut, *links.filtered)
         self.cut_off = frozenset(self._losses(frozenset(links.cut), spare))
         unforwarded = (
@@ -349,8 +225,8 @@ class Availability:
         self.cut_off = self.cut_off.union(entries.losses)
         outgoing = [link for link in lost if link[0] in clients]
         self._unlinked = (
-            self._clients_on(outgoing, len(self.working) - 1) | entries.unlinked
-            if self.working
+            self._clients_on(outgoing, len(voting.working) - 1) | entries.unlinked
+            if voting.working
             else frozenset(clients)
         )
         slow = (node for node in links.machines if node in clients)
@@ -367,12 +243,12 @@ class Availability:
         """For each client that gets no result, the ``lost`` links that are to blame. Each member
         sends its own reply, and a client can do without only ``spare`` of them."""
         blocked: dict[NodeId, frozenset[Loss]] = {}
-        if not self.working:
+        if not self.voting.working:
             return blocked
         on_lost = {node for link in lost for node in link if node in self.clients}
         for client in sorted(on_lost.difference(self._entry_nodes)):
             losses = {(Request.TYPE, link) for link in self._stopping_requests(client, lost)}
-            unheard = lost.intersection((member, client) for member in self.working)
+            unheard = lost.intersection((member, client) for member in self.voting.working)
             if len(unheard) > spare:
                 losses.update((Reply.TYPE, link) for link in unheard)
             if losses:
@@ -380,82 +256,78 @@ class Availability:
         return blocked
 
     def _judge_entry_nodes(self, lost: frozenset[Link]) -> Access:
-        if not (self._entry_nodes and self.working):
+        voting = self.voting
+        if not (self._entry_nodes and voting.working):
             return Access()
-        running = [node for node in {*self._used, *self.honest} if not self._inability(node)]
-        leader = self._elected if self._elects and self._elected in self.working else ""
-        sources = block_sources(running, self.working, self.links, leader)
+        running = [node for node in {*self._used, *voting.honest} if not voting.failure(node)]
+        leader = voting.leader if voting.elects and voting.leader in voting.working else ""
+        sources = block_sources(running, voting.working, voting.links, leader)
         health = {node: self._health(node, lost, sources.get(node)) for node in self._used}
-        return access_of(self._entry_nodes, health, lost, frozenset(self.links.degraded))
+        return access_of(self._entry_nodes, health, lost, frozenset(voting.links.degraded))
 
     def _access_without_quorum(self, apart: Collection[NodeId]) -> Access:
         """Judge the entry nodes by their own state and links, since none can get a result now."""
+        voting = self.voting
         if not self._entry_nodes:
             return Access()
-        health, lost = {}, frozenset((*self.links.cut, *self.links.filtered))
+        health, lost = {}, frozenset((*voting.links.cut, *voting.links.filtered))
         for node in self._used:
-            links = {(node, member) for member in self.committee.ids if member != node}
+            links = {(node, member) for member in voting.committee.ids if member != node}
             is_cut_off = node in apart or (links and links <= lost)
-            state = self._inability(node) or ("cut off" if is_cut_off else "")
-            health[node] = Health(state, forwards=not state, follows=not state)
-        return access_of(self._entry_nodes, health, lost, frozenset(self.links.degraded))
-
-    def _faults_of(self, node: NodeId) -> list[Fault]:
-        return [self._fault(index) for index, nodes in self._hit.items() if node in nodes]
-
-    def _inability(self, node: NodeId) -> str:
-        """The reason why a node can do nothing, such as ``down``; empty if it works."""
-        state = self._stopped.get(node, "down") or ("halted" if node in self._halted else "")
-        return state or next(filter(None, (it.inability() for it in self._faults_of(node))), "")
+            why = voting.failure(node) or (Inability.CUT_OFF if is_cut_off else None)
+            health[node] = Health(why.words, forwards=False, follows=False) if why else Health()
+        return access_of(self._entry_nodes, health, lost, frozenset(voting.links.degraded))
 
     def _health(self, node: NodeId, lost: frozenset[Link], source: NodeId | None) -> Health:
-        if state := self._inability(node):
-            return Health(state, forwards=False, follows=False)
-        faults, forwards = self._faults_of(node), not self._stopping_requests(node, lost)
+        voting = self.voting
+        if why := voting.failure(node):
+            return Health(why.words, forwards=False, follows=False)
+        faults, forwards = voting.faults_of(node), not self._stopping_requests(node, lost)
         if not forwards or source is None:
             return Health("cut off", forwards=forwards, follows=source is not None)
-        if source not in self.working:
+        if source not in voting.working:
             return Health("badly connected", lags=True)
         if behaviours := [it.traits for it in faults if isinstance(it, ByzantineFault)]:
             return Health("censoring" if any(kind.CENSORS for kind in behaviours) else "Byzantine")
-        if node in self.links.machines:
+        if node in voting.links.machines:
             return Health("slow")
-        unreliable = {peer for link in self.links.lines if node in link for peer in link}
-        if len(self.working - (unreliable - {node})) < self.committee.quorum:
+        unreliable = {peer for link in voting.links.lines if node in link for peer in link}
+        if len(voting.working - (unreliable - {node})) < voting.committee.quorum:
             return Health("badly connected")
         return Health()
 
     def _stopping_requests(self, client: NodeId, lost: frozenset[Link]) -> set[Link]:
         """The ``lost`` links that keep a client's requests from being ordered; none if they can
         be. One member is enough, provided that it can forward them."""
-        running = [member for member in self.committee.ids if member not in self.out]
+        voting = self.voting
+        running = [member for member in voting.committee.ids if member not in voting.out]
         reached = {member for member in running if (client, member) not in lost}
         unreached = {(client, member) for member in running if member not in reached}
-        if reached.isdisjoint(self.working):
+        if reached.isdisjoint(voting.working):
             return unreached
         if not (self._via_leader and unreached):
             return set()
-        leader = self._elected if self._elects else self.committee.primary(self._view)
+        leader = voting.leader
         relays = {(member, leader) for member in reached}
         if leader in running and not relays <= lost:
             reached.add(leader)
-        if leader in reached and leader in self.working:
+        if leader in reached and leader in voting.working:
             return set()
         # Raft replaces a failed leader unasked. PBFT needs f+1 members that give up on it, and a
         # member does so only if a request waits there (rules 18 and 19).
-        if self._elects:
-            is_replaced = leader not in self.working
+        if voting.elects:
+            is_replaced = leader not in voting.working
         else:
-            # A member that only catches up with the current view has not given up on its leader.
-            given_up = {node for node in self._changing if self._asked_for[node] > self._view}
-            is_replaced = len(reached | given_up) > self.committee.f
+            is_replaced = len(reached | voting.given_up()) > voting.committee.f
         return set() if is_replaced else unreached | (relays & lost)
 
     def _clients_on(self, links: Iterable[Link], spare: int) -> frozenset[NodeId]:
         """The clients that ``links`` join to more than ``spare`` working members, either way."""
         clients = self.clients
         pairs = {link if link[0] in clients else link[::-1] for link in links}
-        counts = Counter(node for node, peer in pairs if node in clients and peer in self.working)
+        counts = Counter(
+            node for node, peer in pairs if node in clients and peer in self.voting.working
+        )
         return frozenset(node for node, count in counts.items() if count > spare)
 
     def _leaves_none(self, nodes: frozenset[NodeId]) -> bool:

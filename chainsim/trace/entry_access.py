@@ -62,8 +62,7 @@ def block_sources(
 ) -> dict[NodeId, NodeId]:
     """For each running node that gets the blocks of the ``working`` quorum, a node from which it
     can get them. ``leader`` is given if only it sends blocks, as in Raft."""
-    silenced = (dropped for types, dropped in links.dropped if not types)
-    cut = set(links.cut).union(*silenced)
+    cut = links.dead()
     if leader:
         return {node: leader for node in running if (leader, node) not in cut}
     # A node outside the quorum asks all others for blocks, so a chain of links is enough.

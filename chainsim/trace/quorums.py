@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Container, Iterable, Sequence
 
+from chainsim.trace.inability import Inability
 from consensus.types import Committee, NodeId, Tolerance
 
 Link = tuple[NodeId, NodeId]
@@ -15,8 +16,7 @@ def voters(
 ) -> list[NodeId]:
     """The members that take part while those in ``out`` can't vote; none without a quorum."""
     alive = [node for node in committee.ids if node not in out]
-    cut = unbridged(cut, alive) if gossip else cut
-    return taking_part(alive, cut, committee.quorum, committee.fault_model)
+    return taking_part(alive, cut, committee.quorum, committee.fault_model, gossip=gossip)
 
 
 def taking_part(
@@ -24,25 +24,105 @@ def taking_part(
     cut: Collection[Link],
     quorum: int,
     fault_model: Tolerance = "byzantine",
+    *,
+    gossip: bool = False,
 ) -> list[NodeId]:
     """The running validators that can exchange votes with a quorum despite the ``cut`` links. For
     crash-tolerant protocols, two-way links between a possible leader and a quorum suffice."""
-    left = list(alive)
+    left = running = list(alive)
+    if gossip:
+        cut = unbridged(frozenset(cut), running)
     if cut and fault_model == "crash":
         peers = ([b for b in left if (a, b) not in cut and (b, a) not in cut] for a in left)
         linked = {node for group in peers if len(group) >= quorum for node in group}
         return [node for node in left if node in linked]
     while cut:
-        kept = [
-            one
-            for one in left
-            if sum((other, one) not in cut for other in left) >= quorum
-            and sum((one, other) not in cut for other in left) >= quorum
-        ]
+        kept = _linked(left, cut, quorum)
         if len(kept) == len(left):
             break
         left = kept
-    return left if len(left) >= quorum else []
+    return left if len(left) >= quorum else _deciding(running, cut, quorum)
+
+
+def _deciding(alive: list[NodeId], cut: Collection[Link], quorum: int) -> list[NodeId]:
+    """The validators that can vote for a block that some leader can get decided. That takes fewer
+    links than an exchange within a quorum, since only one validator has to collect the commits."""
+    if len(alive) < quorum:
+        return []
+    hears = {to: {sender for sender in alive if (sender, to) not in cut} for to in alive}
+    voting: set[NodeId] = set()
+    for leader in alive:
+        preparing = {node for node in alive if leader in hears[node]}
+        committing = {node for node in preparing if len(hears[node] & preparing) >= quorum}
+        if any(len(hears[node] & committing) >= quorum for node in alive):
+            voting |= preparing
+    return [node for node in alive if node in voting]
+
+
+def disconnected(
+    alive: Sequence[NodeId],
+    cut: Collection[Link],
+    quorum: int,
+    fault_model: Tolerance,
+    *,
+    gossip: bool,
+) -> dict[NodeId, Inability]:
+    """The running validators that the ``cut`` links keep from voting. The others are a quorum
+    exactly if one takes part; otherwise they are the group that comes closest to it."""
+    if not (cut and alive):
+        return {}
+    if working := taking_part(alive, cut, quorum, fault_model, gossip=gossip):
+        return {node: Inability.CUT_OFF for node in alive if node not in working}
+    largest, *others = sides_of(alive, cut, gossip=gossip)
+    is_tied = others and len(others[0]) == len(largest)
+    apart = Inability.SPLIT if is_tied else Inability.CUT_OFF
+    reasons = {node: apart for node in alive if node not in largest}
+    if len(largest) >= quorum:
+        linked = _linked(largest, cut, quorum)
+        if fault_model == "crash" or len(linked) >= quorum:  # their links don't suffice either
+            linked = []
+        reasons |= {node: Inability.FEW_LINKS for node in largest if node not in linked}
+    return reasons
+
+
+def _linked(group: Sequence[NodeId], cut: Collection[Link], quorum: int) -> list[NodeId]:
+    """The members of ``group`` that have working links to and from a quorum in it."""
+    return [
+        one
+        for one in group
+        if sum((other, one) not in cut for other in group) >= quorum
+        and sum((one, other) not in cut for other in group) >= quorum
+    ]
+
+
+def sides_of(
+    alive: Sequence[NodeId], cut: Collection[Link], *, gossip: bool
+) -> tuple[tuple[NodeId, ...], ...]:
+    """The groups of running validators that working links or gossip join, largest first."""
+    return groups(alive, unbridged(frozenset(cut), alive) if gossip else cut, alive)
+
+
+def groups(
+    alive: Iterable[NodeId], cut: Collection[Link], voters: Container[NodeId]
+) -> tuple[tuple[NodeId, ...], ...]:
+    """Splits the live nodes into groups joined by working links, those with most voters first."""
+    left = dict.fromkeys(alive)
+    order = {id_: place for place, id_ in enumerate(left)}
+    found: list[tuple[NodeId, ...]] = []
+    while left:
+        group = [next(iter(left))]
+        del left[group[0]]
+        for one in group:  # grows during the iteration
+            for other in [o for o in left if (one, o) not in cut and (o, one) not in cut]:
+                del left[other]
+                group.append(other)
+        found.append(tuple(sorted(group, key=order.__getitem__)))
+    return tuple(sorted(found, key=lambda group: votes(group, voters), reverse=True))
+
+
+def votes(group: Iterable[NodeId], voters: Container[NodeId]) -> int:
+    """Counts the nodes in ``group`` that may vote in consensus."""
+    return sum(id_ in voters for id_ in group)
 
 
 def unbridged(cut: frozenset[Link], relays: Collection[NodeId]) -> frozenset[Link]:

@@ -9,6 +9,7 @@ from typing import Any, Literal, get_args
 
 import msgspec
 
+from chainsim.trace.inability import Inability
 from consensus.effects import Claim, Effect
 from consensus.events import Event
 from consensus.messages import Message, Proposal
@@ -92,17 +93,12 @@ class Diverged(Record, frozen=True, tag="diverged"):
     """The height and the account of the ledger's first miscalculation."""
 
 
-MUTED = "no longer voting after a miscalculation"
-DISPUTING = "at odds with the others' checkpoints"
-"""The states of a ``Disqualified`` validator that has noticed its error, and of one that hasn't."""
-
-
 class Disqualified(Record, frozen=True, tag="disqualified"):
     """A diverged validator can't help to decide further blocks: it has stopped voting, or no block
     can follow without a checkpoint that it disputes. For subscribers only."""
 
-    state: str
-    """``MUTED`` or ``DISPUTING``; empty once a fetched state has ended the dispute."""
+    state: Inability | None
+    """``MUTED`` or ``DISPUTING``; None once a fetched state or a new disk has ended that."""
 
 
 class TimerExpired(Record, frozen=True, tag="timer"):
@@ -264,6 +260,12 @@ class VotesLost(Record, frozen=True, tag="votes-lost"):
     """A node boots from a disk whose vote log a fault damaged or erased. For subscribers only."""
 
 
+class KeyReplaced(Record, frozen=True, tag="key-replaced"):
+    """A validator is about to boot with an empty disk and only a new key. For subscribers only."""
+
+    public_key: bytes
+
+
 class Recovered(Record, frozen=True, tag="recovered"):
     """The state that a validator has rebuilt from its disk. For subscribers only."""
 
@@ -422,6 +424,14 @@ class Hindered(Record, frozen=True, tag="hindered"):
     losses: tuple[tuple[int, tuple[str, ...], tuple[tuple[NodeId, NodeId], ...]], ...] = ()
     """(fault's index, message types, links) wherever a fault stops every message of these types,
     if only while it flaps; none means all."""
+
+    def dead(self) -> frozenset[tuple[NodeId, NodeId]]:
+        """The links that are cut, or on which every message is dropped."""
+        return frozenset(self.cut).union(*(links for types, links in self.dropped if not types))
+
+    def dead_at(self, at_us: int) -> frozenset[tuple[NodeId, NodeId]]:
+        """The dead links, and the flapping ones that are down at a time."""
+        return self.dead().union(*(each.links for each in self.flapping if each.is_down(at_us)))
 
 
 Queue = Literal["cpu", "requests", "link", "downlink", "disk"]

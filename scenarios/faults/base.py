@@ -200,7 +200,7 @@ class Fault(
         return self.OUTAGE
 
     def inability(self) -> str:
-        """A label such as "silent" if the fault keeps running validators from voting; else ""."""
+        """The value of an ``Inability`` if the fault keeps validators from voting; else ""."""
         return ""
 
     def check(self) -> None:

@@ -101,7 +101,7 @@ class Full(NodeFault, frozen=True, kw_only=True, tag="full"):
     REBOOTS = True
 
     def inability(self) -> str:
-        return "out of disk space"
+        return "disk-full"
 
     def primitives(self) -> tuple[Primitive, ...]:
         return (FullDisk(nodes=self.selectors()),)

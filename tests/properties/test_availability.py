@@ -50,6 +50,9 @@ class Model:
         sizes = range(committee.quorum, len(self.alive) + 1)
         groups = (group for size in sizes for group in combinations(self.alive, size))
         self.working = {node for group in groups if self._decides(group) for node in group}
+        if not self.working and self.tolerance == "byzantine":
+            leaders = list(filter(self._gets_a_block_decided, self.alive))
+            self.working = {to for sender, to in self.arrives if sender in leaders}
         self.down = {it for it in CLIENTS if not self._runs(it)}
         needed = replies.replies_needed(committee)
         self.cut_off = {it for it in CLIENTS if self.working and not self._is_served(it, needed)}
@@ -91,6 +94,16 @@ class Model:
         heard = (sum((other, one) in self.arrives for other in group) for one in group)
         hearers = (sum((one, other) in self.arrives for other in group) for one in group)
         return min(*heard, *hearers) >= self.committee.quorum
+
+    def _gets_a_block_decided(self, leader):
+        informed = [node for node in self.alive if (leader, node) in self.arrives]
+
+        def hears_quorum(node, senders):
+            quorums = combinations(senders, self.committee.quorum)
+            return any(self.arrives.issuperset(product(quorum, [node])) for quorum in quorums)
+
+        prepared = [node for node in informed if hears_quorum(node, informed)]
+        return any(hears_quorum(node, prepared) for node in self.alive)
 
     def _is_served(self, client, needed):
         can_ask = any((client, it) not in self.cut for it in self.working)
@@ -145,8 +158,12 @@ def test_availability_agrees_with_the_brute_force_model_after_each_record(case, 
         trace.append(record)
         availability.follow(record)
         model = Model(committee, protocol, clients, trace)
-        assert availability.out.keys() == set(committee.ids) - set(model.alive)
-        for name in ("working", "quorum_works", "down", "cut_off", "offline"):
+        assert availability.voting.out.keys() == set(committee.ids) - set(model.alive)
+        assert availability.voting.working == model.working
+        assert availability.voting.quorum_works == model.quorum_works
+        voters = set(committee.ids).difference(availability.voting.excluded())
+        assert voters == model.working if model.working else len(voters) < committee.quorum
+        for name in ("down", "cut_off", "offline"):
             assert getattr(availability, name) == getattr(model, name), name
         assert availability.blocked == model.cut_off
         assert availability.impaired() == model.cut_off | model.down

@@ -13,7 +13,6 @@ from chainsim.results.story.facts import story_of
 from chainsim.results.story.wording import sentences_of
 from chainsim.results.verdict import headline
 from chainsim.runs.build import build
-from chainsim.trace.records import DISPUTING
 from nodes.ledger.records import Balance
 from tests.mutants.recovery import MUTANTS
 from tests.unit.dashboard.support import live, screen, until
@@ -61,7 +60,7 @@ def test_too_many_diverged_validators_stall_the_chain_at_the_end_of_the_window(p
     (outage,) = summary.service.outages()
     assert outage.periods[-1].state == "no-quorum"
     assert outage.periods[-1].reason.nodes == nodes
-    assert set(outage.periods[-1].reason.states) == {DISPUTING}
+    assert set(outage.periods[-1].reason.states) == {"at odds with the others' checkpoints"}
     assert "too few validators agreed to make one stable" in story(summary)
     assert "will stop" not in story(summary)
     assert summary.first_violation.stall.cause == "diverged"

@@ -15,7 +15,8 @@ from chainsim.checks.liveness.bounds import STEPS
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.text.names import names, shown_node
 from chainsim.text.quantities import long_duration, percent, seconds
-from chainsim.trace.records import DISPUTING, MUTED, Queue
+from chainsim.trace.inability import Inability
+from chainsim.trace.records import Queue
 from consensus.leader_timeout import LeaderTimeout, leader_timeout
 from consensus.protocol import declaration_of
 from consensus.types import NodeId
@@ -31,8 +32,8 @@ MIN_LOSS_PPM: Final = 10_000
 ABSENCES: Final = {
     "down": "not running",
     "cut-off": "cut off",
-    MUTED: MUTED,
-    DISPUTING: DISPUTING,
+    Inability.MUTED: Inability.MUTED.words,
+    Inability.DISPUTING: Inability.DISPUTING.words,
     "wrong-clock": "too far off the right time",
     "byzantine": "Byzantine",
 }
@@ -170,7 +171,7 @@ class Causes:
         )
         faults = self._faults(absent, wait.now_us) or self._faults(absent, 0)
         name = "partition" if "cut-off" in groups else "validators-down"
-        name = "diverged" if MUTED in groups or DISPUTING in groups else name
+        name = "diverged" if groups.keys() & {Inability.MUTED, Inability.DISPUTING} else name
         name = "byzantine" if "byzantine" in groups else name
         return Cause(name, clause, "" if faults else "validators", faults)
 

@@ -11,6 +11,7 @@ from collections.abc import Collection, Iterable, Mapping
 from itertools import starmap
 from typing import Final, NamedTuple
 
+from chainsim.trace.inability import Inability
 from chainsim.trace.quorums import unbridged
 from chainsim.trace.records import Disqualified, Hindered, NodeChanged
 from consensus.types import Committee, NodeId
@@ -49,7 +50,7 @@ class Connectivity:
         self._clients: Final = clients
         self._client_settings: Final = client_settings or Clients()
         self.running: Final[set[NodeId]] = set()
-        self.diverged: Final[dict[NodeId, str]] = {}
+        self.diverged: Final[dict[NodeId, Inability]] = {}
         """The state of each ``Disqualified`` validator; it may still follow the chain."""
         self._honest: Final = honest
         self._slow: frozenset[NodeId] = frozenset()
@@ -75,8 +76,9 @@ class Connectivity:
         self._quorums = None
 
     def disqualified(self, record: Disqualified) -> None:
-        self.diverged[record.node] = record.state
-        if not record.state:
+        if record.state:
+            self.diverged[record.node] = record.state
+        else:
             del self.diverged[record.node]
         self._node_since[record.node] = self.changed_us = record.at_us
         self._quorums = None

@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from chainsim.results.summary_parts.highlight_values import Divergence
 from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import Disqualified, Diverged, Executed, Installed, Reached
+from chainsim.trace.records import Diverged, Executed, Installed, Reached
 from consensus.causes import Cause, cause_of
 from consensus.types import Digest, NodeId
 
@@ -25,11 +25,9 @@ class Divergences:
         """The first divergence of each validator, without the count of transactions."""
         self._announced: NodeId = ""
         """The validator whose next block only stands for a wrong one."""
-        self.disqualified: Final[list[Disqualified]] = []
 
     def listen(self, recorder: Recorder) -> None:
         recorder.subscribe(Diverged, self._on_diverged)
-        recorder.subscribe(Disqualified, self.disqualified.append)
         recorder.subscribe(Reached, self._on_halt, ("halted",))
         recorder.subscribe(Executed, self._on_block)
         recorder.subscribe(Installed, self._on_block)

@@ -95,11 +95,8 @@ class ForkFinder:
         if cluster.context.protocol.opaque:  # Raft's validators don't compare their states
             return UNSET
         committee = cluster.connectivity.committee
-        muted = {it.node for it in divergences.lines.values() if it.noticed_us is not None}
-        able = cluster.connectivity.running.intersection(committee.ids) - {
-            *divergences.tips,
-            *muted,
-        }
+        diverged = {*divergences.tips, *cluster.connectivity.diverged}
+        able = cluster.connectivity.running.intersection(committee.ids) - diverged
         # A validator that is a quorum by itself makes even a wrong checkpoint stable.
         if committee.quorum == 1 or len(able) >= committee.quorum:
             return UNSET

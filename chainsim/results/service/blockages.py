@@ -11,10 +11,11 @@ from typing import Final, NamedTuple
 from chainsim.checks.context import CheckContext
 from chainsim.results.service.periods import Period, State, append_uncovered
 from chainsim.results.service.reasons import Kind, Reason
-from chainsim.trace.availability import Availability
 from chainsim.trace.entry_access import Loss
+from chainsim.trace.inability import Inability
 from chainsim.trace.quorums import Link, unbridged, voters
 from chainsim.trace.records import Hindered
+from chainsim.trace.voting import Voting
 from consensus.types import NodeId
 
 MAX_FLAPS: Final = 20_000
@@ -53,7 +54,7 @@ class Blockages:
         self._gossip: Final = context.conduct.relays
         self._protocol: Final = context.protocol
         self._committee = context.committee
-        self.out: Mapping[NodeId, str] = dict.fromkeys(context.committee.ids, "down")
+        self.out: Mapping[NodeId, Inability] = dict.fromkeys(self._committee.ids, Inability.DOWN)
         self._links = Hindered(0, "", (), (), 0, 0)
         self._blocks_all = False
         self._entry_states: Mapping[NodeId, str] = {}
@@ -68,7 +69,7 @@ class Blockages:
         """The members that take part while all flapping links are up; empty without a quorum."""
 
     def change(
-        self, at_us: int, now: Availability, obstacles: frozenset[Loss], entry: Mapping[NodeId, str]
+        self, at_us: int, now: Voting, obstacles: frozenset[Loss], entry: Mapping[NodeId, str]
     ) -> None:
         """Record which validators can vote from now on, and what cuts off all users."""
         append_uncovered(self._periods, self._pending(at_us))
@@ -130,7 +131,8 @@ class Blockages:
         if not (members := voters(self._committee, self.out, cut, gossip=self._gossip)):
             are_enough = self._committee.n - len(self.out) >= self._committee.quorum
             kind: Kind = "links-cut" if are_enough else "validators-out"
-            return "no-quorum", Reason(kind, tuple(self.out), states=tuple(self.out.values()))
+            states = tuple(why.words for why in self.out.values())
+            return "no-quorum", Reason(kind, tuple(self.out), states=states)
         for phase, name in enumerate(self._protocol.needed if self._links.dropped else ()):
             dropped = (links for types, links in self._links.dropped if not types or name in types)
             lost = unbridged(cut.union(*dropped), members) if self._gossip else cut.union(*dropped)

@@ -25,8 +25,9 @@ from chainsim.results.service.reasons import Kind, Reason
 from chainsim.results.service.saturation import Saturation
 from chainsim.results.spans import NEVER_US
 from chainsim.results.transactions.request_log import Agreement, RequestLog
-from chainsim.trace.availability import Availability
+from chainsim.trace.inability import Inability
 from chainsim.trace.records import Reached
+from chainsim.trace.voting import Voting
 from consensus.types import NodeId
 from nodes.block import Block
 from scenarios.rng import PPM
@@ -39,7 +40,7 @@ class Gaps:
         self,
         cluster: ClusterState,
         log: RequestLog,
-        availability: Availability,
+        voting: Voting,
         blockages: Blockages,
         absences: Absences,
         saturation: Saturation,
@@ -47,7 +48,7 @@ class Gaps:
         self._cluster: Final = cluster
         self._context: Final = cluster.context
         self._history: Final = log.history
-        self._availability: Final = availability
+        self._voting: Final = voting
         self._blockages: Final = blockages
         self._absences: Final = absences
         self._saturation: Final = saturation
@@ -84,7 +85,7 @@ class Gaps:
 
     def update(self, at_us: int) -> None:
         """Begin or end the gap, according to the work that waits now."""
-        since_us = at_us if self._availability.is_changing else self._absences.witnessed_us(at_us)
+        since_us = at_us if self._voting.is_changing else self._absences.witnessed_us(at_us)
         if since_us == NEVER_US:
             self._end(at_us)
         self._begin(since_us)
@@ -133,7 +134,7 @@ class Gaps:
         """Validators give up on a leader after a request has waited for a time-out, which is longer
         if they were stalled before. That request's client may have left since."""
         at_us, asked_us = record.at_us, self._cluster.requests.unordered_since()
-        if self._availability.is_changing and asked_us is not None:
+        if self._voting.is_changing and asked_us is not None:
             timeouts, served_us = self._cluster.validators[record.node].timeouts, self.served_us[-1]
             was_stalled = self._ended and self._ended[-1].until_us > served_us
             waited_us = timeouts.longest_at(at_us - 1) if was_stalled else self._timeout_us
@@ -150,13 +151,13 @@ class Gaps:
         before = self._blockages.working
         if self._blame_leader() or not before:
             self._note_blocked(at_us)
-        self._blockages.change(at_us, self._availability, *self._absences.shared_obstacle())
+        self._blockages.change(at_us, self._voting, *self._absences.shared_obstacle())
         working = self._blockages.working
         if working != before:
             self._regrouped_us = at_us
         if working and not before:
             rounds = Counter(self._cluster.validators[node].view for node in working)
-            quorum = self._availability.committee.quorum
+            quorum = self._voting.committee.quorum
             self._returned_in_one_round = max(rounds.values()) >= quorum
         if self._history.elected and working and self._history.elected not in working:
             self._end_term(at_us)
@@ -196,9 +197,9 @@ class Gaps:
         if self._since_us == NEVER_US or not working or not leader:
             return False
         if leader not in working:
-            state = self._blockages.out.get(leader, "cut off")
+            state = self._blockages.out.get(leader, Inability.CUT_OFF).words
             reason = Reason("leader-out", (leader,), states=(state,))
-        elif self._availability.is_changing:
+        elif self._voting.is_changing:
             reason = Reason("leader-abandoned", (leader,))
         else:
             return False
@@ -285,5 +286,5 @@ class Gaps:
         elif full := self._saturation.queue(since_us, until_us, late_us):
             reason = replace(full, kind="queue-stuck")
         else:
-            reason = Reason("unanswered" if self._availability.untraced else "unexplained")
+            reason = Reason("unanswered" if self._voting.untraced else "unexplained")
         return [Period("stalled", due_us, until_us, reason=reason)]

@@ -12,6 +12,7 @@ from msgspec.structs import force_setattr, replace
 
 from chainsim.results.service.reasons import NO_REASON, Reason, recorded_reason
 from chainsim.results.service.triggers import Trigger
+from chainsim.results.service.voters import Voters
 from chainsim.results.spans import Spans
 from chainsim.text.names import shown_node
 from chainsim.text.quantities import long_duration, seconds
@@ -189,6 +190,8 @@ class Service(msgspec.Struct, frozen=True):
     """If set, totals and shares count only these hours. Periods and outages keep their lengths."""
     down_and_cut_off: dict[str, list[tuple[int, int]]] | msgspec.UnsetType = msgspec.UNSET
     """By client, the intervals in which it was down, and could not have got a result anyway."""
+    voters: Voters | msgspec.UnsetType = msgspec.UNSET
+    """Who could vote, and when; unset up to release 0.10.0."""
 
     @property
     def length_us(self) -> int:

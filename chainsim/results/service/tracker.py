@@ -30,6 +30,7 @@ from chainsim.results.service.periods import (
 from chainsim.results.service.reasons import Reason
 from chainsim.results.service.saturation import Saturation
 from chainsim.results.service.triggers import Trigger, trigger_of
+from chainsim.results.service.voters import VoterLog
 from chainsim.results.spans import NEVER_US, Membership, Spans
 from chainsim.results.transactions.request_log import RequestLog, RequestRow
 from chainsim.trace import records
@@ -68,6 +69,8 @@ class ServiceTracker:
         self._log: Final = log
         self._history: Final = log.history
         self._availability: Final = cluster.context.availability(fault)
+        self.voting: Final = self._availability.voting
+        self._voters: Final = VoterLog(self.voting)
         self._revision = 0
         """The revision of ``_availability`` that the periods have taken account of."""
         bounds, parameters = cluster.bounds, cluster.context.parameters
@@ -86,9 +89,9 @@ class ServiceTracker:
         self.sidelined: Final = Membership()
         """The validators that are down, can't vote or are cut off."""
         self._gaps: Final = Gaps(
-            cluster, log, self._availability, self._blockages, self.absences, self._saturation
+            cluster, log, self.voting, self._blockages, self.absences, self._saturation
         )
-        self.untraced: Final = self._availability.untraced
+        self.untraced: Final = self.voting.untraced
         """Validators that may be running, though no trace shows it, until they next boot."""
         self.inferred: Final[list[Period]] = []
         """Sorted periods that ``collect`` derives from waits whose ends no client recorded."""
@@ -119,7 +122,7 @@ class ServiceTracker:
         for layer in (self.inferred, self._blockages.unknown(until_us), saturated, unopened):
             periods = overlay(periods, layer)
         periods = append_uncovered([], overlay(periods, outages))
-        service = Service(tuple(periods), hours=self.hours or UNSET)
+        service = Service(tuple(periods), hours=self.hours or UNSET, voters=self._voters.read())
         absences = self.absences.read(service)
         service = replace(service, periods=self._with_faults(periods, absences))
         return self.absences.added_to(service, absences)
@@ -242,12 +245,13 @@ class ServiceTracker:
         if not (self._availability.follow(record) or is_late_boot):
             return
         self.absences.update(record.at_us, self._trigger)
-        now = self._availability
+        now = self.voting
         barriers = bool(now.working), self.absences.blocks_all, now.links.dropped
         if barriers != self._barriers:
             self._barriers, self._triggers[record.at_us] = barriers, self._trigger
         if self._revision != self._availability.revision or isinstance(record, records.Hindered):
             self._revision = self._availability.revision
+            self._voters.update(record.at_us)
             self.sidelined.update(record.at_us, self._availability.sidelined())
             self._gaps.on_change(record.at_us)
         self._gaps.update(record.at_us)

@@ -10,7 +10,7 @@ from chainsim.results.story.faults import moment
 from chainsim.results.story.names import Names
 from chainsim.results.summary import RunSummary
 from chainsim.text.quantities import plural
-from chainsim.trace.records import DISPUTING
+from chainsim.trace.inability import Inability
 
 MAX_DIVERGENCES: Final = 2
 
@@ -23,7 +23,8 @@ def divergence_clauses(summary: RunSummary, names: Names) -> Iterator[tuple[int,
         deed = f"miscalculated the balance of {line.account} in block {line.height:,}"
         yield line.at_us, f"at {moment(summary, line.at_us)}, {who} {deed}"
         if line.noticed_us is not None:
-            end_us, end = line.noticed_us, "noticed its error, and stopped voting for good"
+            end_us, end = line.noticed_us, "noticed its error, and stopped voting "
+            end += "for good" if line.node in summary.muted else "until its data was replaced"
         elif line.replaced_us is not None:
             end_us = line.replaced_us
             end = "had the correct ledger again, so the unnoticed error did not bar it from voting"
@@ -48,7 +49,7 @@ def disputed_checkpoints(outage: Outage | None, names: Names) -> Iterator[str]:
         return
     reason = outage.origin.reason
     states = zip(reason.nodes, reason.states, strict=False)
-    if nodes := [node for node, state in states if state == DISPUTING]:
+    if nodes := [node for node, state in states if state == Inability.DISPUTING.words]:
         yield (
             f"the checkpoints (signed summaries of the ledger) of {names.of(nodes)} matched no "
             "other validator's, and too few validators agreed to make one stable"

@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from typing import Final
 
 from chainsim.results.outcome import Outcome
-from chainsim.results.spans import NEVER_US
 from chainsim.results.story.business import noun_of
 from chainsim.results.story.faults import moment
 from chainsim.results.story.names import Names
-from chainsim.results.summary import FaultLine, RunSummary
+from chainsim.results.summary import RunSummary
 from chainsim.results.summary_parts.highlight_values import Highlights, Reconfiguration
+from chainsim.results.validators.tolerance import voters_of, worst_coalition
 from chainsim.text.prose import MAX_NAMED, listed
 from chainsim.text.quantities import plural
 from scenarios.units import PPM
@@ -41,24 +41,16 @@ def defences(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[st
     cheats = [node for fault in faults if fault.behaviour for node in fault.nodes]
     if unproven := [node for node in cheats if node not in (*proven, *caught)]:
         yield f"the run recorded no proof against {names.of(unproven)}"
-    faulty = {node for fault in faults if fault.hostile for node in fault.nodes}
-    if not outcome.violated:  # attacks that follow one another may each be tolerated
-        faulty = _largest_coalition([fault for fault in faults if fault.behaviour])
-    if highlights.tolerated is not None and len(faulty) > highlights.tolerated:
+    # Unless a rule broke, attacks that follow one another may each have been tolerated.
+    is_broken = bool(outcome.violated)
+    counted = [fault for fault in faults if (fault.hostile if is_broken else fault.behaviour)]
+    faulty, validators = worst_coalition(voters_of(summary), counted, lasting=is_broken)
+    if highlights.tolerated is not None and len(faulty) > validators.tolerated:
         yield (
             f"{plural(len(faulty), 'validator')} could not be relied on, and this network "
-            f"tolerates {highlights.tolerated or 'none'}"
+            f"tolerates {validators.tolerated or 'none'}"
         )
     yield from _attacks(summary, highlights, names)
-
-
-def _largest_coalition(attacks: Sequence[FaultLine]) -> set[str]:
-    """The most validators that attacked at one time."""
-    coalition: set[str] = set()
-    for at_us in {attack.from_us for attack in attacks}:
-        active = [it for it in attacks if it.from_us <= at_us < (it.until_us or NEVER_US)]
-        coalition = max(coalition, {node for it in active for node in it.nodes}, key=len)
-    return coalition
 
 
 def _attacks(summary: RunSummary, highlights: Highlights, names: Names) -> Iterator[str]:
@@ -84,6 +76,7 @@ def aftermath(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[s
         yield _agreement(summary, names)
         return
     yield _fate_of_censored(summary)
+    yield from _waiting_alone(summary, names)
     for event, template in _REPAIRS.items():
         if nodes := highlights.repairs.get(event):
             yield template.format(who=names.of(nodes))
@@ -96,6 +89,18 @@ def aftermath(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[s
     if not (summary.clock.is_real and summary.money.totals):
         yield from _pace(summary)
         yield _agreement(summary, names)
+
+
+def _waiting_alone(summary: RunSummary, names: Names) -> Iterator[str]:
+    if not (alone := voters_of(summary).alone):
+        return
+    who, when = names.of(alone), moment(summary, max(alone.values()))
+    if len(alone) == 1:
+        yield f"at {when}, {who} gave up on the leader, but the others did not"
+        yield "it waits alone for a new leader, and has not voted since"
+    else:
+        yield f"by {when}, {who} had given up on the leader, but the others had not"
+        yield "they wait alone for a new leader, and have not voted since"
 
 
 def _fate_of_censored(summary: RunSummary) -> str:

@@ -27,7 +27,7 @@ from consensus.types import NodeId
 
 def conditions_of(at_us: int, availability: Availability) -> Conditions:
     """The present state of the network, as the dispatcher's event."""
-    can_serve = availability.quorum_works and not availability.blocks_all
+    can_serve = availability.voting.quorum_works and not availability.blocks_all
     return Conditions(at_us, can_serve, availability.impaired(), availability.offline)
 
 
@@ -113,7 +113,7 @@ class DispatchDriver:
 
     def on_executed(self, record: Executed) -> None:
         """Show the dispatcher each block once, when an honest validator first executes it."""
-        honest = self._availability.honest if self._availability else ()
+        honest = self._availability.voting.honest if self._availability else ()
         if record.sequence > self._height and record.block and record.node in honest:
             self._height = record.sequence
             is_full = bool(self._block_limit(record.block.batch))

@@ -18,10 +18,9 @@ from msgspec.structs import replace
 
 from chainsim.simulation.cluster import Cluster
 from chainsim.simulation.effect_records import RECORDS
+from chainsim.trace.inability import Inability
 from chainsim.trace.records import (
-    DISPUTING,
     DIVERGED,
-    MUTED,
     STILL_DIVERGED,
     Disqualified,
     Diverged,
@@ -82,7 +81,7 @@ class Miscalculations:
         self._since: Final[dict[NodeId, Sequence]] = {}
         """The first wrong height of each validator whose last recorded block is wrong."""
         self._muted: Final[set[NodeId]] = set()
-        self.disqualified: dict[NodeId, str] = {}
+        self._disqualified: dict[NodeId, Inability] = {}
         self._top = self._epoch_end = 0
         self._spare: Ledger | None = None
 
@@ -115,6 +114,8 @@ class Miscalculations:
                 steps = (n for n, effect in enumerate(effects) if isinstance(effect, Milestone))
                 halt = Milestone("halted", 0, validator.ledger.height, cause=validator.halted)
                 effects.insert(next(steps, len(effects)), halt)
+            elif not (validator.halted or is_twin) and validator.id in self._muted:
+                self._forget(validator.id)
             return effects
 
         def appending(height: Sequence, *decision: Any) -> tuple[Block, BlockOutcome]:
@@ -129,6 +130,13 @@ class Miscalculations:
             return block, outcome
 
         vars(validator).update(_boot=booting, _append=appending)
+
+    def _forget(self, node: NodeId) -> None:
+        """Count a validator again that has lost its decision to stop voting, as with a new disk.
+        If it still has wrong blocks, their replay shows that."""
+        self._muted.remove(node)
+        self._since.pop(node, None)
+        self._disqualify(self._world.now_us)
 
     def _append(
         self,
@@ -232,16 +240,16 @@ class Miscalculations:
         votes are of use only up to the end of its window, or of the epoch (PBFT rules 10 and 27).
         """
         parameters = self.spec.parameters
-        states = dict.fromkeys(sorted(self._muted), MUTED)
+        states = dict.fromkeys(sorted(self._muted), Inability.MUTED)
         if not self.spec.declared.opaque:
             for node, since in self._since.items():
                 agreed = since - 1 - (since - 1) % parameters.checkpoint_interval
                 if self._top >= agreed + parameters.window or self._epoch_end >= since:
-                    states.setdefault(node, DISPUTING)
-        for node in sorted({*states, *self.disqualified}):
-            if states.get(node) != self.disqualified.get(node):
-                self._world.recorder.detail(Disqualified(at_us, node, states.get(node, "")))
-        self.disqualified = states
+                    states.setdefault(node, Inability.DISPUTING)
+        for node in sorted({*states, *self._disqualified}):
+            if states.get(node) != self._disqualified.get(node):
+                self._world.recorder.detail(Disqualified(at_us, node, states.get(node)))
+        self._disqualified = states
 
 
 def _execute(

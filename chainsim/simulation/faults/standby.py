@@ -122,7 +122,7 @@ class Standbys:
             obstacle = self.availability.obstacles().get(host.id)
             if obstacle and obstacle.kind != "degraded":
                 return True
-            if self.availability.working:
+            if self.availability.voting.working:
                 return False
         return is_hit and not self._reaches_quorum(host)
 

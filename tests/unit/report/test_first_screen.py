@@ -113,7 +113,7 @@ def run(place: Path, text: str, *settings: str) -> Observed:
             'kind = "pause", nodes = ["cb", "west"]',
             "Two of four validators were paused (Central Bank and west), and three are needed.",
         ),
-        ('kind = "partition", groups = [["random:2"]]', "Too few validators could work together"),
+        ('kind = "partition", groups = [["random:2"]]', "Two of four validators were apart from"),
         ('kind = "crash", node = "primary"', "The leading validator (Treasury) was down"),
         (
             'kind = "crash", node = "west"',

@@ -1,0 +1,51 @@
+"""Reads a summary's validator sets, and compares faulty validators with what each set tolerates."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from chainsim.results.service.voters import ValidatorSet, Voters
+from chainsim.results.spans import NEVER_US
+from chainsim.results.summary import FaultLine, RunSummary
+from consensus.protocol import known
+from consensus.types import NodeId, max_byzantine, quorum_size
+
+
+def voters_of(summary: RunSummary) -> Voters:
+    """A summary's record of voters. Up to release 0.10.0, only its sets are known."""
+    if summary.service.voters:
+        return summary.service.voters
+    first = (node for node in summary.nodes if not node.terms or node.terms[0].from_height == 1)
+    ids = tuple(node.id for node in first)
+    members = {0: ids}
+    for change in summary.highlights.reconfigurations if summary.highlights else ():
+        ids = members[change.at_us] = (
+            *(id_ for id_ in ids if id_ not in change.left),
+            *change.joined,
+        )
+    bound = known(summary.protocol).fault_bound
+    sets = (
+        ValidatorSet(at_us, ids, quorum_size(len(ids), bound), max_byzantine(len(ids), bound))
+        for at_us, ids in members.items()
+    )
+    return Voters(tuple(sets))
+
+
+def worst_coalition(
+    voters: Voters, faults: Sequence[FaultLine], *, lasting: bool, until_us: int = NEVER_US
+) -> tuple[list[NodeId], ValidatorSet]:
+    """The members under ``faults``, and their set, at the time up to ``until_us`` at which they
+    were most in relation to its tolerance. With ``lasting``, a fault also counts after its end."""
+    coalitions = []
+    changes_us = {fault.from_us for fault in faults} | {each.from_us for each in voters.sets}
+    for at_us in sorted(at_us for at_us in changes_us if at_us <= until_us):
+        faulty: set[NodeId] = set()
+        for fault in faults:
+            if fault.from_us <= at_us and (lasting or at_us < (fault.until_us or NEVER_US)):
+                faulty.update(fault.nodes)
+        validators = voters.set_at(at_us)
+        if members := [node for node in validators.members if node in faulty]:
+            coalitions.append((members, validators))
+    return max(
+        coalitions, key=lambda pair: len(pair[0]) - pair[1].tolerated, default=([], voters.sets[0])
+    )

@@ -1,0 +1,47 @@
+"""The reasons why a validator can't vote, and their wording."""
+
+from __future__ import annotations
+
+from enum import StrEnum
+from typing import Final
+
+
+class Inability(StrEnum):
+    """Why a validator's votes can't help to decide a block."""
+
+    DOWN = "down"
+    PAUSED = "paused"
+    HALTED = "halted"
+    """A quorum contradicts the blocks that it has executed."""
+    SILENT = "silent"
+    DISK_FULL = "disk-full"
+    KEY_LOST = "key-lost"
+    """It has a new disk, and its new key is not in force yet."""
+    MUTED = "muted"
+    """It has noticed its miscalculation, and only follows the chain."""
+    DISPUTING = "disputing"
+    """It has not noticed its miscalculation, and the next block needs a checkpoint after that."""
+    CUT_OFF = "cut-off"
+    SPLIT = "split"
+    """The network is split, and no side is the largest. One side counts as the voters."""
+    FEW_LINKS = "few-links"
+    """Its side is large enough for a quorum, but too many links within that side are cut."""
+    FLAPPING = "flapping"
+    """It can vote only while flapping links are up."""
+
+    @property
+    def words(self) -> str:
+        """A phrase that can follow "is". Summaries store it in the reasons of service periods."""
+        return _WORDS.get(self, self.value)
+
+
+_WORDS: Final = {
+    Inability.DISK_FULL: "out of disk space",
+    Inability.KEY_LOST: "without a valid key",
+    Inability.MUTED: "no longer voting after a miscalculation",
+    Inability.DISPUTING: "at odds with the others' checkpoints",
+    Inability.CUT_OFF: "cut off",
+    Inability.SPLIT: "apart from the rest when the network was split",
+    Inability.FEW_LINKS: "linked to too few others",
+    Inability.FLAPPING: "cut off at times",
+}

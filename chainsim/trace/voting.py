@@ -1,0 +1,260 @@
+"""Follows the trace to tell which validators can vote now, and why the others can't.
+
+This is the one rule for all outputs. The dashboard reads it directly, and
+``chainsim.results.service.voters`` records it for the others. The checks have their own rule.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Collection, Mapping
+from typing import Final
+
+from chainsim.trace.epochs import Epochs
+from chainsim.trace.inability import Inability
+from chainsim.trace.quorums import disconnected, outside, voters
+from chainsim.trace.records import (
+    Disqualified,
+    Executed,
+    FaultChanged,
+    Hindered,
+    Installed,
+    KeyReplaced,
+    Moved,
+    NodeChanged,
+    Reached,
+    Record,
+)
+from consensus.causes import Cause, cause_of
+from consensus.declaration import LEADER_ELECTED
+from consensus.types import Committee, NodeId
+from scenarios.faults import Fault
+
+_STOPS: Final = {"down": Inability.DOWN, "paused": Inability.PAUSED}
+
+
+class Voting:
+    """The validator set, the state of its members and their links, and its leader."""
+
+    def __init__(
+        self,
+        committee: Committee,
+        honest: Collection[NodeId],
+        fault: Callable[[int], Fault],
+        *,
+        gossip: bool,
+        rounds: bool,
+    ) -> None:
+        """``fault`` looks up a fault by its index. ``gossip`` says that validators relay messages,
+        and ``rounds`` that views restart at each height."""
+        self.committee = committee
+        """The validators that decide the next block."""
+        self.honest: Final = honest
+        self.gossip: Final = gossip
+        self.elects: Final = committee.fault_model == "crash"
+        self._fault: Final = fault
+        self._rounds: Final = rounds
+        self._epochs: Final = Epochs(committee)
+        self._height = 0
+        self._view = 0
+        """The highest view or term that has had a leader in the current epoch."""
+        self._elected: NodeId = ""
+        self._epoch_of: Final[dict[NodeId, int]] = defaultdict(lambda: committee.epoch)
+        """The epoch that each validator has last entered."""
+        self._stopped: Final[dict[NodeId, Inability | None]] = defaultdict(lambda: Inability.DOWN)
+        self._halted: Final[set[NodeId]] = set()
+        self._diverged: Final[dict[NodeId, Inability | None]] = {}
+        self._lost_keys: Final[set[bytes]] = set()
+        self.hit: Final[dict[int, tuple[NodeId, ...]]] = {}
+        """The nodes that the selectors of each active fault resolved to."""
+        self._changing: Final[set[NodeId]] = set()
+        self._asked_for: Final[dict[NodeId, int]] = {}
+        """The view to which each validator last began to change."""
+        self._left_us: Final[dict[NodeId, int]] = {}
+        """When each validator that is in no view left its last one. A restart doesn't undo that."""
+        self.untraced: Final[set[NodeId]] = set()
+        """Validators that may be running, though no trace shows it, until they next boot."""
+        self.links = Hindered(0, "", (), (), 0, 0)
+        self.out: Mapping[NodeId, Inability] = dict.fromkeys(committee.ids, Inability.DOWN)
+        """The members that couldn't vote even if all links worked."""
+        self.working: frozenset[NodeId] = frozenset()
+        """The members that take part while all flapping links are up; empty without a quorum."""
+        self.revision = 0
+        """Grows whenever the members, their processes or their links change."""
+
+    @property
+    def is_changing(self) -> bool:
+        """Whether the leader is being replaced: more than f honest members are between views, and
+        the others are no quorum. While a quorum works, members outside it don't count."""
+        committee = self.committee
+        if len(self._changing) <= committee.f:
+            return False
+        members = self.working or frozenset(committee.ids)
+        changing = len(members & self._changing)
+        return changing > committee.f and len(members) - changing < committee.quorum
+
+    @property
+    def quorum_works(self) -> bool:
+        """Whether a quorum can exchange votes, and is not replacing its leader."""
+        return bool(self.working) and not self.is_changing
+
+    @property
+    def leader(self) -> NodeId:
+        """The leader, in protocols that keep theirs until it fails."""
+        return self._elected if self.elects else self.committee.primary(self._view)
+
+    def given_up(self) -> set[NodeId]:
+        """The validators that want a later view, and don't just catch up with the current one."""
+        return {node for node in self._changing if self._asked_for[node] > self._view}
+
+    def alone(self) -> dict[NodeId, int]:
+        """The members that have left a view in which the leader and a quorum go on, each with the
+        time. They vote again only in a later view (PBFT rule 20), whereas a round ends anyway."""
+        left = {
+            node: at_us
+            for node, at_us in self._left_us.items()
+            if node in self.working and self._asked_for[node] > self._view
+        }
+        staying = self.working.difference(left)
+        goes_on = self.leader in staying and len(staying) >= self.committee.quorum
+        return left if goes_on and not self._rounds else {}
+
+    def muted(self) -> tuple[NodeId, ...]:
+        return tuple(node for node, why in self._diverged.items() if why is Inability.MUTED)
+
+    def excluded(self) -> dict[NodeId, Inability]:
+        """All members that can't vote, whether their own state or their links are the reason."""
+        alive = [node for node in self.committee.ids if node not in self.out]
+        rule = self.committee.quorum, self.committee.fault_model
+        dead = self.links.dead()
+        excluded = {**self.out, **disconnected(alive, dead, *rule, gossip=self.gossip)}
+        if self.links.flapping and self.working:
+            at_worst = dead.union(*(fault.links for fault in self.links.flapping))
+            for node in disconnected(alive, at_worst, *rule, gossip=self.gossip):
+                excluded.setdefault(node, Inability.FLAPPING)
+        return excluded
+
+    def faults_of(self, node: NodeId) -> list[Fault]:
+        return [self._fault(index) for index, nodes in self.hit.items() if node in nodes]
+
+    def failure(self, node: NodeId) -> Inability | None:
+        """The reason why a node can't even serve as an entry node."""
+        return self._stopped[node] or self._disabled(node)
+
+    def inability(self, node: NodeId) -> Inability | None:
+        """The reason why a node couldn't vote even if all its links worked."""
+        # A full disk also ends the process, and is the better reason.
+        if why := self._disabled(node) or self._stopped[node]:
+            return why
+        if node in self.committee and self.committee.public_key(node) in self._lost_keys:
+            return Inability.KEY_LOST
+        return self._diverged.get(node)
+
+    def _disabled(self, node: NodeId) -> Inability | None:
+        if node in self._halted:
+            return Inability.HALTED
+        codes = (fault.inability() for fault in self.faults_of(node))
+        return next((Inability(code) for code in codes if code), None)
+
+    def follow(self, record: Record) -> bool:
+        """Apply a record; return False if it has certainly changed nothing."""
+        match record:
+            case Executed() | Installed():
+                return self._on_height(record)
+            case Reached() if record.event == LEADER_ELECTED:
+                return self._on_election(record)
+            case Reached():
+                self._on_milestone(record)
+            case NodeChanged():
+                self._stopped[record.node] = _STOPS.get(record.state)
+                (self._changing if record.state == "down" else self.untraced).discard(record.node)
+                self._members_changed()
+            case Hindered():
+                before, self.links = self.links, record
+                if (before.cut, before.flapping) != (record.cut, record.flapping):
+                    self._members_changed()
+            case FaultChanged():
+                self.hit[record.index] = record.nodes
+                if not record.active:
+                    del self.hit[record.index]
+                if self._fault(record.index).inability():
+                    self._members_changed()
+            case Disqualified():
+                self._diverged[record.node] = record.state
+                self._members_changed()
+            case KeyReplaced():
+                self._on_new_key(record)
+            case Moved():
+                self._on_move(record)
+        return True
+
+    def _on_new_key(self, record: KeyReplaced) -> None:
+        node = record.node
+        self._halted.discard(node)  # that decision was on the old disk
+        if node in self.committee and self.committee.public_key(node) != record.public_key:
+            self._lost_keys.add(self.committee.public_key(node))
+
+    def _on_move(self, record: Moved) -> None:
+        for index, nodes in self.hit.items():
+            others = tuple(node for node in nodes if node != record.node)
+            self.hit[index] = (*others, record.node) if index in record.faults else others
+        self._members_changed()
+
+    def _on_height(self, record: Executed | Installed) -> bool:
+        ends_round = self._rounds and record.node in self._changing and not record.replayed
+        if ends_round:
+            self._changing.remove(record.node)
+        is_new = record.sequence > self._height and record.node in self.honest
+        if is_new and isinstance(record, Executed):
+            self._height = record.sequence
+            if record.block is not None and record.block.system_receipts:
+                self._epochs.learn(record.block)
+            if (committee := self._epochs.at(record.sequence + 1)) is not self.committee:
+                self.committee = committee
+                self._changing.clear()
+                self._left_us.clear()
+                self._view = 0
+                self._members_changed()
+                return True
+        return ends_round
+
+    def _on_milestone(self, record: Reached) -> None:
+        if record.event == "halted":
+            # Amnesia may end with a new key, and a diverged validator still serves as entry node.
+            if cause_of(record.cause) is not Cause.AMNESIA and not self._diverged.get(record.node):
+                self._halted.add(record.node)
+                self._members_changed()
+        elif record.event != "view-change-started":
+            self._changing.discard(record.node)
+            self._left_us.pop(record.node, None)
+            self._on_view(record)
+        elif record.node in self.honest:
+            self._changing.add(record.node)
+            self._asked_for[record.node] = record.view
+            self._left_us.setdefault(record.node, record.at_us)
+
+    def _on_view(self, record: Reached) -> None:
+        node = record.node
+        if record.event == "epoch-entered":
+            self._epoch_of[node] = self._epochs.at(record.sequence + 1).epoch
+        elif node in self.honest and self._epoch_of[node] == self.committee.epoch:
+            self._view = max(self._view, record.view)
+
+    def _on_election(self, record: Reached) -> bool:
+        if record.view < self._view:
+            return False
+        self._view, self._elected = record.view, record.node
+        return True
+
+    def _members_changed(self) -> None:
+        committee, cut = self.committee, frozenset(self.links.cut)
+        out = {}
+        for node in committee.ids:
+            why = self.inability(node)
+            if why and node not in self.untraced:
+                # A wrong state is the reason only if the others can hear the validator.
+                is_unheard = why is self._diverged.get(node) and node in outside(committee.ids, cut)
+                out[node] = Inability.CUT_OFF if is_unheard else why
+        self.out = out
+        self.working = frozenset(voters(committee, out, cut, gossip=self.gossip))
+        self.revision += 1

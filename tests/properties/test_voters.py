@@ -1,0 +1,120 @@
+"""Story, report and dashboard say rightly who can vote, in generated runs and in chosen ones."""
+
+from collections import Counter
+
+import pytest
+from msgspec import UNSET
+from msgspec.structs import replace
+
+from chainsim.dashboard.app import App
+from chainsim.report.cause import cause
+from chainsim.report.observed import observe
+from chainsim.results.outcome import outcome_of
+from chainsim.results.story.network import aftermath, defences
+from chainsim.trace.inability import Inability
+from scenarios.loader import load_text
+from tests.cases import sized
+from tests.properties.voter_relations import GOSSIP, PBFT, QBFT, contradictions, generate, text_of
+from tests.unit.dashboard.support import label, live, screen, until
+from tests.unit.report.conftest import recorded
+
+BRIEFLY = 'at = "1s", for = "2s"'
+NEW_DISK = (
+    'kind = "crash", mode = "amnesia", node = "v3", at = "2s", for = "200ms"',
+    'kind = "rotate-key", node = "v3", at = "2300ms"',
+)
+
+
+def run(folder, text, *settings):
+    scenario = load_text(text, overrides=("workload[0].rate=2/s", *settings))
+    return observe(scenario, recorded(folder, scenario))
+
+
+def frame(text, at_s):
+    app = App(live(load_text(text)), 1_000)
+    until(app.run, at_s * 1_000_000)
+    return screen(app, 100, 30)
+
+
+def told(part, observed):
+    return ". ".join(part(observed.summary, outcome_of(observed.summary), observed.names))
+
+
+def as_older_run(observed, replayed_voters=UNSET):
+    service = replace(observed.summary.service, voters=UNSET)
+    summary = replace(observed.summary, service=service)
+    return replace(observed, summary=summary, replayed_voters=replayed_voters)
+
+
+@pytest.mark.parametrize("seed", range(sized(3, 200)))
+def test_outputs_count_the_same_voters_and_no_block_is_decided_without_a_quorum(seed, tmp_path):
+    seen = Counter()
+    assert list(contradictions(generate(seed), tmp_path, seen)) == []
+    assert seen["moments"] > 2
+
+
+@pytest.mark.parametrize(
+    ("protocol", "words"),
+    [(GOSSIP, "4 of 4 validators take part; 3 needed. It halts if"), (QBFT, "too many links")],
+)
+def test_validators_behind_a_bridge_take_part_only_with_gossip(protocol, words):
+    star = f'kind = "partition", groups = [["v1"], ["v2"], ["v3"]], bridge = ["v0"], {BRIEFLY}'
+    assert words in label(frame(text_of(protocol, 4, star), 2), "QUORUM")
+
+
+@pytest.mark.parametrize("loss", ['kind = "link", loss = 1.0', 'kind = "mangle", drop = true'])
+def test_report_counts_a_validator_whose_messages_are_all_lost(loss, tmp_path):
+    faults = f'{loss}, from = "v2", {BRIEFLY}', f'kind = "crash", node = "v3", {BRIEFLY}'
+    observed = run(tmp_path, text_of(PBFT, 7, *faults), "workload[0].stop=3s")
+    assert "two of seven validators were cut off or down (v2 and v3)" in cause(observed)
+    assert cause(as_older_run(observed)) == "The network kept serving despite the faults."
+    assert cause(as_older_run(observed, observed.replayed_voters)) == cause(observed)
+
+
+def test_one_way_cuts_that_let_blocks_be_decided_are_no_outage(tmp_path):
+    faults = (
+        f'kind = "link", loss = 1.0, from = "v3", to = ["v1", "v2"], {BRIEFLY}',
+        f'kind = "link", loss = 1.0, from = "v1", to = "v0", {BRIEFLY}',
+    )
+    summary = run(tmp_path, text_of(PBFT, 4, *faults)).summary
+    assert summary.finality_us.max < 200_000
+    assert summary.service.outages() == []
+
+
+def test_validator_that_left_the_view_alone_is_named_until_the_others_follow(tmp_path):
+    deaf = f'kind = "link", loss = 1.0, from = ["v0", "v1", "v2"], to = "v3", {BRIEFLY}'
+    text = text_of(PBFT, 4, deaf, 'kind = "restart", node = "v3", at = "4s"')
+    story = told(aftermath, run(tmp_path, text))
+    assert "v3 gave up on the leader, but the others did not. it waits alone" in story
+    assert label(frame(text, 5), "OUT") == "v3 is waiting alone for a new leader."
+    joined = text_of(PBFT, 4, deaf, 'kind = "crash", node = "v2", at = "4s"')
+    assert "alone" not in told(aftermath, run(tmp_path, joined))
+
+
+@pytest.mark.parametrize("protocol", [PBFT, QBFT])
+def test_diverged_validator_votes_again_with_a_new_disk_and_key(protocol, tmp_path):
+    faults = 'kind = "diverge", node = "v3"', *NEW_DISK, 'kind = "crash", node = "v2", at = "4s"'
+    text = text_of(protocol, 4, *faults)
+    summary = run(tmp_path, text, "consensus.checkpoint_interval=2").summary
+    reasons = [each.why for each in summary.service.voters.exclusions if each.node == "v3"]
+    assert reasons == [Inability.MUTED, Inability.DOWN, Inability.KEY_LOST]
+    assert summary.service.time_us("no-quorum") == 0
+    assert not any(map(summary.is_muted, summary.nodes))
+
+
+def test_validator_whose_new_key_lacks_a_quorum_does_not_count(tmp_path):
+    text = text_of(PBFT, 4, *NEW_DISK, 'kind = "crash", node = "v2", at = "2s", for = "2s"')
+    observed = run(tmp_path, text)
+    assert observed.summary.service.time_us("no-quorum") == 2_000_000
+    for version in (observed, as_older_run(observed)):
+        assert "Two of four validators were down or without a valid key" in cause(version)
+
+
+@pytest.mark.parametrize(("removed", "is_exceeded"), [("v1", False), ("v3", True)])
+def test_cheats_are_compared_with_the_tolerance_of_their_own_set(removed, is_exceeded, tmp_path):
+    cheats = 'kind = "byzantine", behaviour = "false-reply", nodes = ["v1", "v2"]'
+    text = text_of(PBFT, 7, cheats, f'kind = "remove-validator", node = "{removed}", at = "1s"')
+    observed = run(tmp_path, text, "workload[0].stop=2s")
+    for version in (observed, as_older_run(observed)):
+        assert ("this network tolerates 1" in told(defences, version)) is is_exceeded
+        assert f"Two of {'six' if is_exceeded else 'seven'} validators cheated" in cause(version)

@@ -1,0 +1,156 @@
+"""Generates runs that lose voters, and compares what the outputs say of them with each other and
+with the blocks. ``python -m tests.properties.voter_relations FIRST END`` tries further seeds."""
+
+from __future__ import annotations
+
+import re
+import sys
+from collections import Counter
+from collections.abc import Iterator
+from itertools import pairwise
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from chainsim.dashboard.app import App
+from chainsim.dashboard.situation import quorum
+from chainsim.report.cause import Causes
+from chainsim.report.observed import observe
+from chainsim.text.prose import spelled
+from chainsim.trace.inability import Inability
+from scenarios.loader import load_text
+from scenarios.rng import Stream
+from tests.unit.dashboard.support import live, until
+from tests.unit.report.conftest import recorded
+
+END_US = 6_000_000
+NETWORK = """
+schema = 4
+name = "voters"
+seed = {seed}
+duration = "6s"
+validators = {size}
+observers = [{{ id = "new" }}]
+network.latency = {{ kind = "uniform", low = "2ms", high = "9ms" }}
+workload = [{{ kind = "transfers", rate = "4/s", stop = "5900ms" }}]
+faults = [{faults}]
+expect = {{ safety = "ignore" }}
+
+[consensus]
+signatures = "fast"
+request_timeout = "500ms"
+view_change_timeout = "500ms"
+{protocol}
+"""
+PBFT, QBFT, RAFT = 'protocol = "pbft"', 'protocol = "qbft"', 'protocol = "raft"'
+GOSSIP = f"{QBFT}\nqbft.gossip = true"
+
+
+def text_of(protocol: str, size: int, *faults: str, seed: int = 1) -> str:
+    tables = ", ".join(f"{{ {fault} }}" for fault in faults)
+    return NETWORK.format(seed=seed, size=size, faults=tables, protocol=protocol)
+
+
+def generate(seed: int) -> str:
+    stream = Stream(seed, "voters")
+    protocol, size = (
+        stream.pick((PBFT, PBFT, QBFT, GOSSIP, GOSSIP, GOSSIP, RAFT)),
+        stream.pick((4, 4, 5, 7)),
+    )
+    ids = [f"v{number}" for number in range(size)]
+    faults = [] if protocol == RAFT else _membership(stream, ids)
+    for _ in range(stream.pick((2, 3, 4))):
+        at_ms, for_ms = stream.pick(range(300, 3_000)), stream.pick(range(800, 2_800))
+        fault = _impairment(stream, ids, protocol)
+        faults.append(f'{fault}, at = "{at_ms}ms", for = "{for_ms}ms"')
+    return text_of(protocol, size, *faults, seed=seed)
+
+
+def _membership(stream: Stream, ids: list[str]) -> list[str]:
+    node, at = f'node = "{stream.pick(ids)}"', f'at = "{stream.pick(range(200, 2_000))}ms"'
+    addition = [f'kind = "add-validator", node = "new", {at}']
+    removal = [f'kind = "remove-validator", {node}, {at}'] if len(ids) > 4 else addition
+    repair = [
+        f'kind = "diverge", {node}, at = "0s"',
+        f'kind = "crash", mode = "amnesia", {node}, at = "2s", for = "200ms"',
+        f'kind = "rotate-key", {node}, at = "2300ms"',
+    ]
+    return stream.pick((addition, removal, repair))
+
+
+def _impairment(stream: Stream, ids: list[str], protocol: str) -> str:
+    one = stream.pick(ids)
+    others = [node for node in ids if node != one]
+    some = sorted({stream.pick(others), stream.pick(others)})
+    faults = [f'kind = "{kind}", node = "{one}"' for kind in ("crash", "pause", "isolate", "full")]
+    faults += [
+        f'kind = "partition", groups = [{some}]',
+        f'kind = "partition", groups = {[[node] for node in others]}, bridge = ["{one}"]',
+        f'kind = "link", from = "{one}", loss = 1.0',
+        f'kind = "link", from = "{one}", to = {some}, loss = 1.0',
+        f'kind = "link", from = {some}, to = "{one}", loss = 1.0',
+        f'kind = "link", from = {others}, to = "{one}", loss = 1.0',
+        f'kind = "mangle", from = "{one}", drop = true',
+        f'kind = "flapping", from = "{one}", up = "300ms", down = "400ms"',
+    ]
+    if protocol != RAFT:
+        faults.append(f'kind = "byzantine", behaviour = "silent", node = "{one}"')
+    return stream.pick(faults)
+
+
+def contradictions(text: str, folder: Path, seen: Counter[str]) -> Iterator[str]:
+    """Yield each broken relation of a scenario, and count in ``seen`` what was compared."""
+    scenario = load_text(text)
+    observed = observe(scenario, recorded(folder, scenario))
+    summary, app = observed.summary, App(live(scenario), 1_000)
+    voters, end_us = summary.service.voters, min(END_US, summary.virtual_time_us)
+    seen.update({each.why.value for each in voters.exclusions})
+    seen.update(
+        changed_sets=len(voters.sets) - 1, gossip=int(GOSSIP in text), alone=len(voters.alone)
+    )
+    edges_us = {end_us, *(each.from_us for each in voters.sets)}
+    for each in (*voters.exclusions, *summary.service.periods, *summary.faults):
+        edges_us.update((each.from_us, each.until_us or end_us))
+    halts = list(summary.service.spans("no-quorum"))
+    for from_us, until_us in pairwise(sorted(at_us for at_us in edges_us if at_us <= end_us)):
+        at_us = (from_us + until_us) // 2
+        until(app.run, at_us)
+        scene, out = app.scene(), voters.out_at(at_us)
+        seen["moments"] += 1
+        if Inability.FLAPPING in out.values():  # the dashboard shows each phase
+            continue
+        if scene.margin.halted:
+            halts.append((from_us, until_us))
+        report = Causes(observed)._shortage(at_us, is_halted=scene.margin.halted)
+        if scene.margin.missing != tuple(out) or not _agree(quorum(scene), report):
+            yield f"at {at_us} us: {quorum(scene)!r}, but {report!r}"
+    seen["halts"] += bool(halts)
+    seen["blocks"] += summary.height
+    decisions = [(block.proposed_us, block.executed_us) for block in observed.log.batches.values()]
+    # The trace doesn't show Raft's proposals, but a request's block lies within its wait.
+    decisions += [(row.sent_us, row.final_us) for row in observed.log.rows.values()]
+    for proposed_us, decided_us in decisions:
+        if proposed_us and decided_us and any(a < proposed_us and decided_us < b for a, b in halts):
+            yield f"a block was decided without a quorum, from {proposed_us} to {decided_us} us"
+    for node in summary.nodes:
+        if node.id in voters.alone and node.active:
+            yield f"{node.id} is said to wait alone, but is in a view"
+
+
+def _agree(dashboard: str, report: str) -> bool:
+    """Whether the numbers in the line QUORUM are those of the report's clause."""
+    if halted := re.match(r"A quorum needs (\d+)", dashboard):
+        return f"{spelled(int(halted[1]))} are needed" in report
+    voting, size, needed = map(int, re.findall(r"\d+", dashboard)[:3])
+    if voting == size:
+        return not report
+    share = f"{spelled(size - voting)} of {spelled(size)} validators"
+    return report.startswith(share) and f"{spelled(needed)} are needed" in report
+
+
+if __name__ == "__main__":
+    totals = Counter[str]()
+    for number in range(int(sys.argv[1]), int(sys.argv[2])):
+        with TemporaryDirectory() as runs:
+            for line in contradictions(generate(number), Path(runs), totals):
+                sys.stdout.write(f"seed {number}: {line}\n")
+    sys.stdout.write(f"{dict(totals)}\n")
