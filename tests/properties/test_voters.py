@@ -14,7 +14,15 @@ from chainsim.results.story.network import aftermath, defences
 from chainsim.trace.inability import Inability
 from scenarios.loader import load_text
 from tests.cases import sized
-from tests.properties.voter_relations import GOSSIP, PBFT, QBFT, contradictions, generate, text_of
+from tests.properties.voter_relations import (
+    GOSSIP,
+    PBFT,
+    QBFT,
+    VIA_V3,
+    contradictions,
+    generate,
+    text_of,
+)
 from tests.unit.dashboard.support import label, live, screen, until
 from tests.unit.report.conftest import recorded
 
@@ -83,19 +91,23 @@ def test_one_way_cuts_that_let_blocks_be_decided_are_no_outage(tmp_path):
 
 def test_validator_that_left_the_view_alone_is_named_until_the_others_follow(tmp_path):
     deaf = f'kind = "link", loss = 1.0, from = ["v0", "v1", "v2"], to = "v3", {BRIEFLY}'
-    text = text_of(PBFT, 4, deaf, 'kind = "restart", node = "v3", at = "4s"')
+    text = text_of(PBFT + VIA_V3, 4, deaf, 'kind = "restart", node = "v3", at = "4s"')
     story = told(aftermath, run(tmp_path, text))
     assert "v3 gave up on the leader, but the others did not. it waits alone" in story
     assert label(frame(text, 5), "OUT") == "v3 is waiting alone for a new leader."
-    joined = text_of(PBFT, 4, deaf, 'kind = "crash", node = "v2", at = "4s"')
+    joined = text_of(PBFT + VIA_V3, 4, deaf, 'kind = "crash", node = "v2", at = "4s"')
     assert "alone" not in told(aftermath, run(tmp_path, joined))
 
 
 @pytest.mark.parametrize("protocol", [PBFT, QBFT])
 def test_diverged_validator_votes_again_with_a_new_disk_and_key(protocol, tmp_path):
-    faults = 'kind = "diverge", node = "v3"', *NEW_DISK, 'kind = "crash", node = "v2", at = "4s"'
+    faults = (
+        'kind = "diverge", node = "v3", at = "0s"',
+        *NEW_DISK,
+        'kind = "crash", node = "v2", at = "4s"',
+    )
     text = text_of(protocol, 4, *faults)
-    summary = run(tmp_path, text, "consensus.checkpoint_interval=2").summary
+    summary = run(tmp_path, text).summary
     reasons = [each.why for each in summary.service.voters.exclusions if each.node == "v3"]
     assert reasons == [Inability.MUTED, Inability.DOWN, Inability.KEY_LOST]
     assert summary.service.time_us("no-quorum") == 0

@@ -29,7 +29,7 @@ name = "voters"
 seed = {seed}
 duration = "6s"
 validators = {size}
-observers = [{{ id = "new" }}]
+observers = [{observers}]
 network.latency = {{ kind = "uniform", low = "2ms", high = "9ms" }}
 workload = [{{ kind = "transfers", rate = "4/s", stop = "5900ms" }}]
 faults = [{faults}]
@@ -41,21 +41,27 @@ request_timeout = "500ms"
 view_change_timeout = "500ms"
 {protocol}
 """
-PBFT, QBFT, RAFT = 'protocol = "pbft"', 'protocol = "qbft"', 'protocol = "raft"'
+PBFT = 'protocol = "pbft"\ncheckpoint_interval = 2'
+QBFT = 'protocol = "qbft"\ncheckpoint_interval = 2'
+RAFT = 'protocol = "raft"'
 GOSSIP = f"{QBFT}\nqbft.gossip = true"
+BESU = 'protocol = "besu"'
+VIA_V3 = '\n[clients]\nvia = ["v3", "v1"]'
+"""Lets requests wait at a backup, which may then give up on the leader by itself."""
 
 
 def text_of(protocol: str, size: int, *faults: str, seed: int = 1) -> str:
     tables = ", ".join(f"{{ {fault} }}" for fault in faults)
-    return NETWORK.format(seed=seed, size=size, faults=tables, protocol=protocol)
+    observers = '{ id = "new" }' if "add-validator" in tables else ""
+    return NETWORK.format(
+        observers=observers, seed=seed, size=size, faults=tables, protocol=protocol
+    )
 
 
 def generate(seed: int) -> str:
     stream = Stream(seed, "voters")
-    protocol, size = (
-        stream.pick((PBFT, PBFT, QBFT, GOSSIP, GOSSIP, GOSSIP, RAFT)),
-        stream.pick((4, 4, 5, 7)),
-    )
+    protocol = stream.pick((PBFT, PBFT + VIA_V3, QBFT, GOSSIP, GOSSIP, BESU, RAFT))
+    size = stream.pick((4, 4, 5, 7))
     ids = [f"v{number}" for number in range(size)]
     faults = [] if protocol == RAFT else _membership(stream, ids)
     for _ in range(stream.pick((2, 3, 4))):
@@ -105,7 +111,9 @@ def contradictions(text: str, folder: Path, seen: Counter[str]) -> Iterator[str]
     voters, end_us = summary.service.voters, min(END_US, summary.virtual_time_us)
     seen.update({each.why.value for each in voters.exclusions})
     seen.update(
-        changed_sets=len(voters.sets) - 1, gossip=int(GOSSIP in text), alone=len(voters.alone)
+        changed_sets=len(voters.sets) - 1,
+        gossip=int(app.run.voting.gossip),
+        alone=len(voters.alone),
     )
     edges_us = {end_us, *(each.from_us for each in voters.sets)}
     for each in (*voters.exclusions, *summary.service.periods, *summary.faults):
