@@ -93,7 +93,7 @@ class Causes:
 
     def _without_cause(self, outcome: Outcome) -> str:
         service = self._summary.service
-        starts_us = sorted(each.from_us for each in self._voters.exclusions[:MAX_EXCLUSIONS])
+        starts_us = (each.from_us for each in self._voters.exclusions[:MAX_EXCLUSIONS])
         # Real processes boot one after another, which is no effect of a fault.
         first_us = min((fault.from_us for fault in self._faults), default=0)
         moments_us = (max(at_us, first_us) for at_us in starts_us)

@@ -9,7 +9,6 @@ from __future__ import annotations
 from typing import Final
 
 import msgspec
-from msgspec.structs import replace
 
 from chainsim.trace.inability import Inability
 from chainsim.trace.voting import Voting
@@ -69,8 +68,8 @@ class VoterLog:
     def __init__(self, voting: Voting) -> None:
         self._voting: Final = voting
         self._sets: Final[list[ValidatorSet]] = []
-        self._ended: Final[list[Exclusion]] = []
-        self._open: Final[dict[NodeId, Exclusion]] = {}
+        self._changes: Final[dict[NodeId, list[tuple[int, Inability | None]]]] = {}
+        """For each validator, the times at which its inability changed, with the new one."""
         self.update(0)
 
     def update(self, at_us: int) -> None:
@@ -78,14 +77,21 @@ class VoterLog:
         if not self._sets or self._sets[-1].members != committee.ids:
             limits = committee.quorum, committee.max_byzantine
             self._sets.append(ValidatorSet(at_us, committee.ids, *limits))
-        for node, exclusion in list(self._open.items()):
-            if out.get(node) is not exclusion.why:
-                del self._open[node]
-                if exclusion.from_us < at_us:  # records of one instant pass through other states
-                    self._ended.append(replace(exclusion, until_us=at_us))
-        for node, why in out.items():
-            self._open.setdefault(node, Exclusion(node, why, at_us))
+        for node in {*self._changes, *out}:
+            changes = self._changes.setdefault(node, [])
+            if changes and changes[-1][0] == at_us:
+                changes.pop()  # only the last state of an instant counts
+            before = changes[-1][1] if changes else None
+            if out.get(node) is not before:
+                changes.append((at_us, out.get(node)))
 
     def read(self) -> Voters:
-        exclusions = (*self._ended, *self._open.values())
-        return Voters(tuple(self._sets), exclusions, self._voting.alone(), self._voting.muted())
+        exclusions = []
+        for node, changes in self._changes.items():
+            ends_us = [*(at_us for at_us, _ in changes[1:]), None]
+            for (from_us, why), until_us in zip(changes, ends_us, strict=False):
+                if why:
+                    exclusions.append(Exclusion(node, why, from_us, until_us))
+        exclusions.sort(key=lambda exclusion: (exclusion.from_us, exclusion.node))
+        voting = self._voting
+        return Voters(tuple(self._sets), tuple(exclusions), voting.alone(), voting.muted())
