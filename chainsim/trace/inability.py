@@ -27,7 +27,7 @@ class Inability(StrEnum):
     FEW_LINKS = "few-links"
     """Its side is large enough for a quorum, but too many links within that side are cut."""
     FLAPPING = "flapping"
-    """It can vote only while flapping links are up."""
+    """It is apart from the voters while flapping links are down."""
 
     @property
     def words(self) -> str:

@@ -128,7 +128,7 @@ class Voting:
         rule = self.committee.quorum, self.committee.fault_model
         dead = self.links.dead()
         excluded = {**self.out, **disconnected(alive, dead, *rule, gossip=self.gossip)}
-        if self.links.flapping and self.working:
+        if self.links.flapping:
             at_worst = dead.union(*(fault.links for fault in self.links.flapping))
             for node in disconnected(alive, at_worst, *rule, gossip=self.gossip):
                 excluded.setdefault(node, Inability.FLAPPING)

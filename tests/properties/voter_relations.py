@@ -124,7 +124,11 @@ def contradictions(text: str, folder: Path, seen: Counter[str]) -> Iterator[str]
         until(app.run, at_us)
         scene, out = app.scene(), voters.out_at(at_us)
         seen["moments"] += 1
-        if Inability.FLAPPING in out.values():  # the dashboard shows each phase
+        if Inability.FLAPPING in out.values():
+            # The dashboard shows the present phase, and the record the worst one.
+            seen["flapping moments"] += 1
+            if voters.spare_at(at_us) >= 0 and not out.keys() >= set(scene.margin.missing):
+                yield f"at {at_us} us: {quorum(scene)!r} is worse than {out}"
             continue
         if scene.margin.halted:
             halts.append((from_us, until_us))
