@@ -104,10 +104,11 @@ def test_diverged_validator_votes_again_with_a_new_disk_and_key(protocol, tmp_pa
     faults = (
         'kind = "diverge", node = "v3", at = "0s"',
         *NEW_DISK,
-        'kind = "crash", node = "v2", at = "4s"',
+        'kind = "crash", node = "v2", at = "5200ms"',
     )
     text = text_of(protocol, 4, *faults)
-    summary = run(tmp_path, text).summary
+    # The key takes effect after a window of blocks, and QBFT waits in each turn of v3.
+    summary = run(tmp_path, text, "consensus.window=4").summary
     reasons = [each.why for each in summary.service.voters.exclusions if each.node == "v3"]
     assert reasons == [Inability.MUTED, Inability.DOWN, Inability.KEY_LOST]
     assert summary.service.time_us("no-quorum") == 0

@@ -115,7 +115,7 @@ class Miscalculations:
                 halt = Milestone("halted", 0, validator.ledger.height, cause=validator.halted)
                 effects.insert(next(steps, len(effects)), halt)
             elif not (validator.halted or is_twin) and validator.id in self._muted:
-                self._forget(validator.id)
+                self._forget(validator)
             return effects
 
         def appending(height: Sequence, *decision: Any) -> tuple[Block, BlockOutcome]:
@@ -131,9 +131,13 @@ class Miscalculations:
 
         vars(validator).update(_boot=booting, _append=appending)
 
-    def _forget(self, node: NodeId) -> None:
+    def _forget(self, validator: Validator) -> None:
         """Count a validator again that has lost its decision to stop voting, as with a new disk.
         If it still has wrong blocks, their replay shows that."""
+        node = validator.id
+        if not validator.ledger.height:
+            # Only a replay of its own disk repeats the error, and not blocks that it fetches.
+            self._heights.difference_update([place for place in self._heights if place[0] == node])
         self._muted.remove(node)
         self._since.pop(node, None)
         self._disqualify(self._world.now_us)
