@@ -107,7 +107,7 @@ class Chain:
     def __init__(self, honest: Container[NodeId], checks: Iterable[Check]) -> None:
         self._honest: Final = honest
         self.branch: Final = FollowedBranch()
-        self.followers: list[Callable[[Executed, Block], None]] = []
+        self.followers: Iterable[Callable[[Executed, Block], None]] = []
         """The receivers of the blocks of ``branch``."""
         self._tips: Final[dict[NodeId, Digest]] = {}
         self._on_all_branches: Final = [it for it in checks if isinstance(it, BlockProperty)]
