@@ -148,6 +148,8 @@ class UsersCheck(ChainProperty):
         self._has_raised = False
 
     def _fail(self, record: AtHeight, message: object) -> None:
+        if unknown := self._unknown_name():  # a misspelt name reads as zero, and may be the cause
+            message = f"{message} (the check asked about {unknown}, which does not exist)"
         self.fail_at(record, Text("{}", str(message)))  # as an argument, it is never translated
 
     def empty(self) -> str:
@@ -155,12 +157,18 @@ class UsersCheck(ChainProperty):
             return f"the run had no {' or '.join(NOUNS[hook] for hook in self._hooks)}"
         if self._early:
             return f"no honest validator has reported block {self._height + 1}"
+        if unknown := self._unknown_name():
+            return f"it asked about {unknown}, which the ledger never had"
+        return ""
+
+    def _unknown_name(self) -> str:
+        """A party, account or asset that the check asked about, and that doesn't exist so far."""
         books = self._audit.books
         assets = {*books.genesis.currencies, *books.securities, *books.supply}
         known = {"party": books.parties.keys(), "account": books.accounts.keys(), "asset": assets}
         for kind, name in sorted(self._asked, key=str):
             if name not in known[kind]:
-                return f'it asked about the {kind} "{name}", which the ledger never had'
+                return f'the {kind} "{name}"'
         return ""
 
     def held(self) -> str:

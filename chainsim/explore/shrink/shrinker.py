@@ -18,7 +18,7 @@ from chainsim.explore.shrink.cuts import Cuts
 from chainsim.explore.shrink.passes import PASSES, Pass, size_of, spelt_out
 from chainsim.explore.shrink.step_shrinker import StepShrinker
 from chainsim.explore.shrink.steps import steps_of
-from chainsim.explore.sweep.outcome import Outcome, Runner, judges_of, run_scenario
+from chainsim.explore.sweep.outcome import Found, Outcome, Runner, judges_of, run_scenario
 from chainsim.simulation.status import Progress
 from chainsim.stopping import Abandoned, checkpoint, grace, left_s, time_limit
 from consensus.types import max_byzantine
@@ -115,7 +115,17 @@ def shrink(
         outcome = (run or judged)(scenario)
     failure = outcome.failure(check)
     run = run or _limited(judges_of(scenario, failure.check), MAX_GROWTH * max(messages))
-    work = Shrinker(scenario, outcome, lambda _, it: it.fails_like(failure), run, until_ns, tell)
+    # A user's rule may rely on the scenario's business: a minimum balance breaks without any fault
+    # once the payment that funds it is removed. That would be another failure.
+    is_users = failure.check in (scenario.expect.checks or ())
+    needs_faults = is_users and _holds_without_faults(scenario, failure, run)
+
+    def keeps(candidate: Scenario, result: Outcome) -> bool:
+        if not result.fails_like(failure):
+            return False
+        return not needs_faults or _holds_without_faults(candidate, failure, run)
+
+    work = Shrinker(scenario, outcome, keeps, run, until_ns, tell)
     complete = work.minimise(cuts.candidates(scenario, failure.check) if cuts else ())
     return Shrunk(
         scenario=work.scenario,
@@ -128,6 +138,17 @@ def shrink(
         wall_s=wall_clock.seconds_since(start_ns),
         complete=complete,
     )
+
+
+def _holds_without_faults(scenario: Scenario, failure: Found, run: Runner) -> bool:
+    """Whether a failing scenario is known not to have that failure once its faults are removed."""
+    undisturbed = msgspec.structs.replace(scenario, faults=())
+    if not scenario.faults or problems(undisturbed):
+        return False
+    try:
+        return not run(undisturbed).fails_like(failure)
+    except Abandoned:
+        return False
 
 
 def _shrink_steps(
