@@ -12,7 +12,14 @@ from msgspec.structs import replace
 from chainsim.api.table import Table
 from chainsim.exit_codes import Refused
 from chainsim.results.downtime.wording import cause
-from chainsim.results.validators.coalitions import cities_needed, smallest, to_fork, to_halt
+from chainsim.results.validators.coalitions import (
+    cities_needed,
+    smallest,
+    thresholds,
+    to_fork,
+    to_halt,
+    to_hold_lead,
+)
 from chainsim.runs.failover import yearly_downtime
 from consensus.types import max_byzantine, max_faulty, quorum_size
 from scenarios.errors import did_you_mean, join
@@ -34,6 +41,7 @@ class Seats:
         """``add``, ``remove`` and ``move`` use the command line's syntax. Raises ``Refused``."""
         current, times = seats(scenario), scenario.reliability
         changed = _changed(scenario, add, remove, move)
+        self._scenario: Final = scenario
         self.fault_model: Final = declared(scenario).fault_model
         self.fault_bound: Final = declared(scenario).fault_bound
         self.sets: Final = {"current": current} | (
@@ -121,6 +129,8 @@ class Seats:
             "fault_model": self.fault_model,
             "max_faulty": max_faulty(n, bound),
             "cities_needed": cities_needed(n, bound),
+            "hold_lead": coalitions(to_hold_lead(self._scenario, n)),
+            "goals": {goal.value: needed for goal, needed in thresholds(self._scenario, n).items()},
         }
 
     def _unused(self, reliability: Reliability) -> Iterator[str]:

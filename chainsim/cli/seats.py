@@ -11,6 +11,7 @@ from chainsim.cli.scenario_argument import complete, load
 
 if TYPE_CHECKING:
     from chainsim.api.seats import Seats
+    from scenarios.schema import Scenario
 
 
 @click.command("seats")
@@ -37,16 +38,17 @@ def command(
     """
     from chainsim.api.seats import Seats
 
-    found = Seats(load(scenario, overrides), add, remove, move)
+    loaded = load(scenario, overrides)
+    found = Seats(loaded, add, remove, move)
     for warning in found.warnings:
         output.note(f"note: {warning}")
     if as_json:
         output.write_json(found.report)
     else:
-        _show(found)
+        _show(loaded, found)
 
 
-def _show(found: Seats) -> None:
+def _show(scenario: Scenario, found: Seats) -> None:
     from chainsim.terminal.downtime import assumptions_view, downtime_view
     from chainsim.terminal.seats import committee_view, placement_warning
 
@@ -55,7 +57,7 @@ def _show(found: Seats) -> None:
         if name == "changed":
             console.print()
         label = name if len(found.sets) > 1 else ""
-        console.print(committee_view(members, label, found.fault_bound))
+        console.print(committee_view(scenario, members, label))
         if warning := placement_warning(members, found.fault_bound):
             console.print(warning, style="yellow")
         if found.downtime:

@@ -24,7 +24,7 @@ from scenarios.market.genesis import has_assets
 from scenarios.market.genesis_merge import merged
 from scenarios.market.party_names import obscured_names
 from scenarios.places.sites import NEAREST, entry_nodes, party_standbys
-from scenarios.schema import Scenario, Validator, declared
+from scenarios.schema import Scenario, Validator
 from scenarios.short_lists import listed
 from scenarios.table import ROLES
 from scenarios.units import parse_amount, show_duration
@@ -135,9 +135,7 @@ def _parties(scenario: Scenario) -> str:
 def _coalitions(scenario: Scenario) -> Iterator[RenderableType]:
     for sitting in sittings(scenario):
         when = f" (ordered at {show_duration(sitting.from_us)})" if sitting.change else ""
-        yield committee_view(
-            sitting.members, f"{sitting.change}{when}", declared(scenario).fault_bound
-        )
+        yield committee_view(scenario, sitting.members, f"{sitting.change}{when}")
 
 
 def _expected(scenario: Scenario) -> Iterable[str]:

@@ -17,34 +17,42 @@ from chainsim.results.validators.coalitions import (
     smallest,
     to_fork,
     to_halt,
+    to_hold_lead,
 )
-from consensus.types import Bound, FaultBound, max_faulty, quorum_size
+from consensus.types import Bound, max_faulty, quorum_size
 from scenarios.plan.owners import named_owners, owner_of
-from scenarios.schema import Validator
+from scenarios.schema import Scenario, Validator, declared
 from scenarios.units import show_duration
 
 MAX_ALTERNATIVES: Final = 6
 
 
 def committee_view(
-    members: Sequence[Validator], change: str = "", fault_model: Bound = "byzantine"
+    scenario: Scenario, members: Sequence[Validator], change: str = ""
 ) -> RenderableType:
     """Renders a validator set's quorum and the smallest groups that can halt or fork the chain."""
     n = len(members)
-    only_crashes = FaultBound.of(fault_model).fault_model == "crash"
+    bound = declared(scenario).fault_bound
+    only_crashes = bound.fault_model == "crash"
     may = "may crash, none may be Byzantine" if only_crashes else "may be Byzantine"
-    quorum, f = quorum_size(n, fault_model), max_faulty(n, fault_model)
+    quorum, f = quorum_size(n, bound), max_faulty(n, bound)
     facts = f"{n} validators, quorum {quorum}, {f} {may}"
     table = Table(box=None, show_header=False, pad_edge=False)
     table.add_column(no_wrap=True)
     table.add_column(no_wrap=True, style="dim")
-    halt, fork = to_halt(n, fault_model), to_fork(n, fault_model)
-    for is_fork, needed in ((False, halt), (True, fork)):
-        what = "fork: collusion of" if is_fork else "halt: silence of"
-        if is_fork and fork == halt:
-            table.add_row(f"{what} {fork}", "", "the same")
-            continue
+    harms = {"halt: silence of": to_halt(n, bound)}
+    lead = to_hold_lead(scenario, n)
+    is_race = lead < to_halt(n, bound) and not only_crashes
+    if is_race:
+        harms["halt: collusion of"] = lead
+    harms["fork: collusion of"] = to_fork(n, bound)
+    previous = None
+    for what, needed in harms.items():
         label = f"{what} {needed}"
+        if needed == previous:
+            table.add_row(label, "", "the same")
+            continue
+        previous = needed
         for grouping, coalitions in _by_grouping(members, needed):
             table.add_row(label, f"by {grouping}", coalitions)
             label = ""
@@ -56,9 +64,17 @@ def committee_view(
             site = f"in {member.second_site.city} after {show_duration(member.second_site.after)}"
             table.add_row(label, member.id, site)
             label = ""
+    parts: list[RenderableType] = [table]
+    if is_race:
+        parts.append(
+            Text(
+                f"A collusion of {lead} may keep any request out by holding the lead. It must "
+                "depose each honest leader before that leader commits a block."
+            )
+        )
     return Group(
         Text(f"{change}: {facts}" if change else facts),
-        Padding(table, (0, 0, 0, 2)),
+        Padding(Group(*parts), (0, 0, 0, 2)),
     )
 
 

@@ -1,28 +1,89 @@
-"""Finds the roles, cities or owners that together can halt or fork the network.
+"""Says what a coalition of validators can do, and which roles, cities or owners form one.
 
 Of n validators with quorum Q, ``n - Q + 1`` silent ones leave no quorum, and ``2Q - n`` Byzantine
 ones fill the overlap of two quorums. Both numbers depend on the epoch. If only crashes are
 tolerated, one Byzantine leader is enough for a fork, because followers believe it.
+
+A coalition of ``f + 1`` can also take the lead: its members call for the next view that one of them
+leads, and honest validators must join, since they take one of the callers to be honest.
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from enum import Enum
 from itertools import combinations
 from typing import Final
 
 import msgspec
 
-from consensus.types import Bound, Committee, FaultBound, max_byzantine, quorum_size
+from consensus.types import Bound, Committee, FaultBound, Member, max_byzantine, quorum_size
+from nodes.chain_spec import Clients
+from nodes.ledger.governance.validators import FEWEST
 from scenarios.expect_spec import Group
 from scenarios.faults.membership import CommitteeChange
 from scenarios.plan.owners import owner_of
-from scenarios.schema import Scenario, Validator, ledger_nodes, seats
+from scenarios.schema import Scenario, Validator, conduct, declared, ledger_nodes, seats
 from scenarios.table import ROLES
 
 MAX_GROUPS: Final = 4
 """Larger coalitions aren't listed: there would be thousands among many cities."""
+ANALYSED: Final = ("pbft", "qbft")
+"""The protocols whose behaviour with more than f Byzantine validators is known."""
+
+
+class Goal(Enum):
+    """What a coalition of validators tries to achieve."""
+
+    HALT_BY_SILENCE = "halt_by_silence"
+    HALT = "halt"
+    """Keep all requests out, by silence or by holding the lead."""
+    VETO = "veto"
+    """Keep one request out for good, such as a freeze or a bid."""
+    DELAY = "delay"
+    """Keep one request out for a while."""
+    SPEND_TWICE = "spend_twice"
+    """Make two honest validators execute different payments of the same money."""
+    FAKE_PAYMENT = "fake_payment"
+    """Make a client accept the confirmation of a payment that never ran."""
+    SURVIVE_BY_NOT_SIGNING = "survive_by_not_signing"
+    SURVIVE_VOTE = "survive_vote"
+    """Prevent a member's removal, by not signing it or by keeping it out."""
+    SURVIVE_REVOCATION = "survive_revocation"
+    """Keep a member in the validator set although its licensor revokes its licence."""
+    EXPEL = "expel"
+    """Remove an honest validator."""
+    FORGE = "forge"
+    """Make honest nodes accept the effect of a transaction that its party never signed."""
+
+
+class Prospect(Enum):
+    """Whether a coalition reaches a goal, if no other validator fails."""
+
+    CERTAIN = "certain"
+    POSSIBLE = "possible"
+    """It depends on timing, or the protocol doesn't exclude it."""
+    IMPOSSIBLE = "impossible"
+
+
+class Threshold(msgspec.Struct, frozen=True):
+    """The fewest members with which a goal is possible, and certain; None if no number is."""
+
+    possible: int | None
+    certain: int | None
+    max_members: int | None = None
+    """The largest coalition that leaves the honest validators at which the goal aims, if any."""
+
+    def prospect(self, members: int) -> Prospect:
+        """Whether a coalition of ``members`` validators reaches the goal."""
+        if self.possible is None or members < self.possible:
+            return Prospect.IMPOSSIBLE
+        if self.max_members is not None and members > self.max_members:
+            return Prospect.IMPOSSIBLE
+        if self.certain is None or members < self.certain:
+            return Prospect.POSSIBLE
+        return Prospect.CERTAIN
 
 
 class Coalition(msgspec.Struct, frozen=True):
@@ -72,6 +133,81 @@ def to_fork(n: int, fault_model: Bound = "byzantine") -> int:
     if bound == FaultBound():
         return 2 * quorum_size(n) - n
     return max_byzantine(n, bound) + 1  # the protocol promises no more
+
+
+def to_hold_lead(scenario: Scenario, n: int) -> int:
+    """The fewest of ``n`` validators that may keep requests out for good. If they are too few to
+    halt by silence, they must depose each honest leader before it commits a block: a race."""
+    bound = declared(scenario).fault_bound
+    if conduct(scenario).joins_early:
+        return max_byzantine(n, bound) + 1
+    # Only a quorum ends a view early, so an honest leader fails only if it lacks votes.
+    return to_halt(n, bound)
+
+
+def thresholds(scenario: Scenario, n: int) -> dict[Goal, Threshold]:
+    """The threshold of each goal among ``n`` validators with the scenario's settings. That of a
+    faked payment holds for clients without entry nodes; ``prospect`` covers the others."""
+    bound = declared(scenario).fault_bound
+    silence = to_halt(n, bound)
+    fork = to_fork(n, bound)
+    lead = to_hold_lead(scenario, n)
+    committee = Committee(0, tuple(Member(str(index), b"") for index in range(n)), bound)
+    replies = (scenario.clients or Clients()).replies_needed(committee)
+    # Under every protocol, the ledger wants a Byzantine quorum to sign a change of membership.
+    signatures = quorum_size(n)
+    refusals = n - signatures + 1
+    # Members that can't take the lead must wait for their turn, which may come too late.
+    certain_fork = fork if conduct(scenario).joins_early else None
+    needed = {
+        Goal.HALT_BY_SILENCE: Threshold(silence, silence),
+        Goal.HALT: Threshold(lead, silence),
+        Goal.VETO: Threshold(lead, silence),
+        Goal.DELAY: Threshold(1, silence),  # one member suffices while it leads
+        Goal.SPEND_TWICE: Threshold(fork, certain_fork, max_members=n - 2),
+        # A valid payment must also be kept out; one that the ledger refuses need not be.
+        Goal.FAKE_PAYMENT: Threshold(replies, max(replies, silence)),
+        Goal.SURVIVE_BY_NOT_SIGNING: Threshold(refusals, refusals),
+        Goal.SURVIVE_VOTE: Threshold(min(refusals, lead), min(refusals, silence)),
+        Goal.SURVIVE_REVOCATION: Threshold(lead, silence),
+        Goal.EXPEL: Threshold(signatures, signatures, max_members=n - 1),
+        # Honest nodes check what they execute, but install any state that a quorum certifies.
+        Goal.FORGE: Threshold(committee.quorum, None),
+    }
+    if n <= FEWEST:  # the ledger refuses every removal
+        for goal in (Goal.SURVIVE_BY_NOT_SIGNING, Goal.SURVIVE_VOTE, Goal.SURVIVE_REVOCATION):
+            needed[goal] = Threshold(1, 1)
+        needed[Goal.EXPEL] = Threshold(None, None)
+    if scenario.consensus.protocol not in ANALYSED:
+        # Beyond its bound, the protocol promises nothing, and no attack is known to succeed.
+        for goal in (Goal.SPEND_TWICE, Goal.FAKE_PAYMENT, Goal.EXPEL, Goal.FORGE):
+            needed[goal] = Threshold(committee.weak_quorum, None, needed[goal].max_members)
+    return needed
+
+
+def prospect(
+    scenario: Scenario, goal: Goal, members: Collection[str], entry_nodes: Sequence[str] = ()
+) -> Prospect:
+    """Whether the nodes ``members`` reach ``goal`` in the scenario's initial validator set.
+    ``entry_nodes`` are those of the client whose request they attack, in the order of its use."""
+    validators = [seat.id for seat in seats(scenario)]
+    count = sum(id_ in members for id_ in validators)
+    by_number = thresholds(scenario, len(validators))[goal].prospect(count)
+    if not entry_nodes:
+        return by_number
+    has_entry_node = any(node in members for node in entry_nodes)
+    if goal is Goal.FAKE_PAYMENT:
+        # The client believes any entry node that it has sent the request through, and no other
+        # node. It turns to a later one only after a time-out.
+        if entry_nodes[0] in members:
+            return Prospect.CERTAIN
+        return Prospect.POSSIBLE if has_entry_node else Prospect.IMPOSSIBLE
+    if has_entry_node and goal in (Goal.VETO, Goal.DELAY, Goal.SURVIVE_REVOCATION):
+        if all(node in members for node in entry_nodes):
+            return Prospect.CERTAIN  # no honest node ever sees the request
+        if by_number is Prospect.IMPOSSIBLE:
+            return Prospect.POSSIBLE  # after a faked confirmation, the client tries no other node
+    return by_number
 
 
 def cities_needed(n: int, fault_model: Bound = "byzantine") -> int | None:

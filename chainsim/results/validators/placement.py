@@ -12,7 +12,7 @@ from chainsim.results.downtime.model import HOUR_US, YEAR_HOURS
 from chainsim.results.downtime.wording import cause, length
 from chainsim.results.downtime.yearly import Downtime
 from chainsim.results.summary import ExpectationLine, Shown
-from chainsim.results.validators.coalitions import closest, to_fork, to_halt
+from chainsim.results.validators.coalitions import closest, to_fork, to_halt, to_hold_lead
 from chainsim.text.names import names
 from chainsim.text.quantities import plural
 from consensus.types import Committee
@@ -45,7 +45,26 @@ def alone(
     if group not in ROLES:
         groups = {"city": "cities", "owner": "owners"}[group] if len(share.counts) > 1 else group
         covered += f" and {len(share.counts)} {groups}"
-    return ExpectationLine(name=name, ok=share.spare > 0, wanted=wanted, got=got, covered=covered)
+    is_met = share.spare > 0
+    doubt = _lead_warning(scenario, group, committees) if is_met and harm == "halt" else None
+    return ExpectationLine(
+        name=name, ok=is_met, wanted=wanted, got=got, covered=covered, doubt=doubt or msgspec.UNSET
+    )
+
+
+def _lead_warning(scenario: Scenario, group: Group, committees: Sequence[Committee]) -> str | None:
+    """Warn of a group that can't halt the network by silence, but may by holding the lead."""
+    if committees[0].fault_model == "crash":
+        return None  # the choice of such a protocol assumes that all validators are honest
+    share = closest(scenario, group, committees, lambda n, _: to_hold_lead(scenario, n))
+    if share.spare > 0:
+        return None
+    able = [name for name, count in share.counts.items() if count >= share.needed]
+    kind = "role" if group in ROLES else group
+    return (
+        f"one {kind} ({names(able)}) has {share.have} of {share.n} validators, which may halt the "
+        "network by holding the lead, though not by silence"
+    )
 
 
 def downtime_within(downtime: Downtime, bound_us: int) -> ExpectationLine:
