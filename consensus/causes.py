@@ -22,6 +22,7 @@ class Cause(StrEnum):
     INVALID_NEW_VIEW = "invalid NEW-VIEW"
     JOINED_VIEW_CHANGE = "{count} others changed view"
     JOINED_ROUND_CHANGE = "{count} others changed round"
+    REQUESTED = "its operator called for another leader"
     AMNESIA = "{damage}: amnesia, so its key may never vote again (rule 25)"
     DIVERGED = "own state at {number} differs from a quorum's"
 

@@ -121,6 +121,9 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     forwards_to_leader: bool = False
     """Whether one leader stays until it fails, and validators forward requests only to it. Uptime
     then counts a client as served if its requests can reach that leader."""
+    leaves_on_request: bool = False
+    """Whether a replica starts a view change on the event ``LeaveView``. The behaviours ``veto``,
+    ``spend-twice`` and ``fake-payment`` need this."""
     specified: bool = False
     """Whether the protocol has PBFT's messages and rules, so that checks can judge each step, and
     sweeps compare it with ``chainsim/specification``. A subclass doesn't inherit it."""

@@ -9,7 +9,7 @@ import msgspec
 from consensus.checkpoint_state import CheckpointState
 from consensus.effects import TimerKey
 from consensus.messages import CertifiedState, Message
-from consensus.types import NodeId, Sequence
+from consensus.types import NodeId, Sequence, View
 
 
 class Event(msgspec.Struct, frozen=True):
@@ -48,6 +48,16 @@ class LinkChanged(Event, frozen=True):
 
     peer: NodeId
     up: bool
+
+
+class LeaveView(Event, frozen=True):
+    """The replica's host calls for the later view ``view``, without waiting for a time-out.
+
+    That is always safe, since a timer may expire at any moment. Only a protocol that declares
+    ``leaves_on_request`` gets this event.
+    """
+
+    view: View
 
 
 class Submit(Event, frozen=True):

@@ -376,7 +376,9 @@ def is_external(name: str) -> bool:
 @cache
 def _undeclared() -> Declaration:
     """The default declaration: PBFT's, without forensics and specification checks."""
-    return msgspec.structs.replace(declaration_of(DEFAULT), forensics=None, specified=False)
+    return msgspec.structs.replace(
+        declaration_of(DEFAULT), forensics=None, specified=False, leaves_on_request=False
+    )
 
 
 def log_record_of(name: str) -> Any:

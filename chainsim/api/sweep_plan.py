@@ -7,7 +7,6 @@ from typing import Final
 
 import msgspec
 
-from chainsim.checks.variants import lost_checks_note
 from chainsim.exit_codes import Refused
 from chainsim.explore.generate.budget import CantDraw
 from chainsim.explore.generate.declared import excluded_in, excluded_kinds, named_anyway
@@ -24,6 +23,7 @@ from chainsim.explore.sweep.outcome import judges
 from chainsim.explore.sweep.strategies import DEFAULT, OFFERED, STRATEGIES, WORST
 from chainsim.results.money.valuation import Valuation
 from chainsim.runs.baseline import is_comparison
+from chainsim.runs.variants import lost_checks_note
 from chainsim.stress_testing.outages.variants import require_figure
 from consensus.errors import ConfigurationError
 from nodes.byzantine import is_users

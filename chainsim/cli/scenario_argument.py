@@ -52,8 +52,8 @@ def load(
         else:
             for warning in item.run_warnings:
                 _warn_once(f"warning: {warning}")
-    if ":" in scenario.consensus.protocol:  # importing the checks would slow down other commands
-        from chainsim.checks.variants import lost_checks_note
+    if ":" in scenario.consensus.protocol:
+        from chainsim.runs.variants import lost_checks_note
 
         if note := lost_checks_note(scenario.consensus.protocol):
             _warn_once(f"warning: {note}")

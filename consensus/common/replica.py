@@ -17,7 +17,7 @@ from consensus.common.requests import FORWARD
 from consensus.common.state_transfer import TRANSFER, StateTransfer
 from consensus.effects import Effect
 from consensus.errors import ConfigurationError
-from consensus.events import Boot, Event, Executed, Installed, Receive, TimerFired
+from consensus.events import Boot, Event, Executed, Installed, LeaveView, Receive, TimerFired
 from consensus.idle import Idle, Skip
 from consensus.messages import (
     CertifiedBatch,
@@ -87,6 +87,10 @@ class Replica(ABC):
     @abstractmethod
     def on_executed(self, event: Executed) -> None:
         """Continue after the validator has executed the delivered block."""
+
+    def leave_view(self, view: View) -> None:
+        """Start a change to ``view``; needed only with ``Declaration.leaves_on_request``."""
+        raise NotImplementedError
 
     @abstractmethod
     def held(self) -> dict[str, int]:
@@ -198,6 +202,8 @@ class Replica(ABC):
                 self.boot(event)  # type: ignore[arg-type]
             elif kind is Installed:
                 core.transfer.on_installed(event)  # type: ignore[arg-type]
+            elif kind is LeaveView:
+                self.leave_view(event.view)  # type: ignore[attr-defined]
             if core.transfer.due:
                 core.transfer.proceed()
             if core.catch_up.back_off.active:

@@ -42,6 +42,7 @@ PBFT: Final = Declaration(
     opens=opened,
     backs=_backs,
     evidence=KINDS,
+    leaves_on_request=True,
     forwards_to_leader=True,
     specified=True,
     forensics=Forensics(_recall, blame),

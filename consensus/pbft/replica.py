@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from typing import ClassVar, Final
 
+from consensus.causes import Cause
 from consensus.common import replica
 from consensus.common.catch_up import STATUS
 from consensus.common.containers import Bound, LedgerFacts
@@ -43,6 +44,7 @@ from consensus.pbft.view_entrance import Entrance
 from consensus.pbft.waits import waits_for
 from consensus.promises import Promises
 from consensus.protocol import Environment
+from consensus.types import View
 
 __all__ = [
     "BATCH",
@@ -110,6 +112,9 @@ class Replica(replica.Replica):
 
     def on_executed(self, event: Executed) -> None:
         self.core.normal.on_executed(event)
+
+    def leave_view(self, view: View) -> None:
+        self.core.views.start(view, Cause.REQUESTED.text())
 
     def held(self) -> dict[str, int]:
         """Peak sizes of the log (``slots``), and of the per-sender buffers for later views

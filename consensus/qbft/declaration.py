@@ -62,6 +62,7 @@ QBFT: Final = Declaration(
     qbft_rules=True,
     buffered=20,  # rule 14
     evidence=KINDS,
+    leaves_on_request=True,
     forensics=Forensics(_recall, blame),
     words={
         "view": "round",

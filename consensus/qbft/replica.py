@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from typing import ClassVar, Final
 
+from consensus.causes import Cause
 from consensus.common import replica
 from consensus.common.containers import Bound, LedgerFacts
 from consensus.declaration import Declaration
@@ -29,6 +30,7 @@ from consensus.qbft.requests import Requests
 from consensus.qbft.rounds import ROUND, Rounds
 from consensus.qbft.schedule import EMPTY, Schedule
 from consensus.qbft.waits import waits_for
+from consensus.types import View
 
 
 class Replica(replica.Replica):
@@ -84,6 +86,9 @@ class Replica(replica.Replica):
 
     def on_executed(self, event: Executed) -> None:
         self.core.agreement.on_executed(event)
+
+    def leave_view(self, view: View) -> None:
+        self.core.rounds.leave(view, Cause.REQUESTED.text())
 
     def held(self) -> dict[str, int]:
         core = self.core

@@ -18,10 +18,9 @@ import msgspec
 
 from consensus.crypto import Signer
 from consensus.declaration import Declaration
-from consensus.messages import Message, Request, Statement, signed
+from consensus.messages import Batch, Message, Proposal, Statement, signed
 from consensus.protocol import DEFAULT, Parameters, declaration_of
 from consensus.types import Committee, NodeId, View
-from nodes.ledger.transactions import type_of
 
 T = TypeVar("T")
 M = TypeVar("M", bound=Message)
@@ -123,6 +122,19 @@ class Attacker(msgspec.Struct, frozen=True, kw_only=True):
         )
         return [self.sign(kind(*head, *what)) for kind in self.protocol.votes]
 
+    def proposal_and_votes(self, honest: Proposal, batch: Batch) -> list[Message]:
+        """Sign the proposal ``honest`` with ``batch``, and the whole coalition's votes for it."""
+        messages: list[Message] = [self.sign(honest, digest=batch.digest, batch=batch)]
+        first = self.protocol.votes[0] if self.protocol.proposal_votes else None
+        for kind in self.protocol.votes:
+            for member in self.options.members:
+                if kind is first and member == self.id:
+                    continue  # its proposal stands for that vote (rule 4)
+                head = (self.chain, honest.epoch, member)
+                vote = kind(*head, honest.view, honest.sequence, batch.digest)
+                messages.append(self.sign_for(vote))
+        return messages
+
     def opened(self, view: View, view_changes: Items[Message]) -> Any:
         """Build and sign the new-view message for ``view`` from view-change messages."""
         opens = self.protocol.opens
@@ -143,13 +155,6 @@ class Attacker(msgspec.Struct, frozen=True, kw_only=True):
         held = {accessory.id: accessory.keys for accessory in self.accessories}
         keys = held[message.sender]()
         return signed(message, _key_in(self.committee, message.sender, keys) or keys[-1])
-
-    def concerns(self, request: Request) -> bool:
-        """Whether the attack targets this request; an attack without a filter targets all."""
-        clients, kinds = self.options.clients, self.options.transactions
-        if not clients and not kinds:
-            return True
-        return request.sender in clients or type_of(request.operation) in kinds
 
     def halves(self) -> tuple[tuple[NodeId, ...], tuple[NodeId, ...]]:
         """Two groups of peers to send conflicting messages to: as configured, or else halves."""

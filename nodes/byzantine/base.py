@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from typing import Any, ClassVar, Final, TypeVar
 
 from consensus.declaration import Declaration
 from consensus.effects import Broadcast, Effect, Send, SetTimer, TimerKey
 from consensus.events import Event, Receive
-from consensus.messages import Message, Statement
-from consensus.types import NodeId
+from consensus.messages import Message, Request, Statement
+from consensus.types import NodeId, Sequence, View
 from nodes.byzantine.attacker import Attacker
 from nodes.byzantine.sampling import Sampling
+from nodes.ledger.transactions import type_of
 from nodes.touched import Act
 
 SENDING: Final = (Send, Broadcast)
@@ -47,6 +48,10 @@ class Behaviour:
     # What it does
     SHARES_KEYS: ClassVar[bool] = False
     """Whether the validators of one fault are a coalition, and hold each other's keys."""
+    TAKES_LEAD: ClassVar[bool] = False
+    """Whether the validators of one fault change views on purpose, through ``wanted_view``."""
+    DEFENDS_MEMBERS: ClassVar[bool] = False
+    """Whether they neither propose nor sign the removal of one of them."""
     HAS_TWIN: ClassVar[bool] = False
     """Whether a second copy of the validator runs with the same key."""
     CENSORS: ClassVar[bool] = False
@@ -92,12 +97,28 @@ class Behaviour:
         """Whether the behaviour can attack ``protocol``."""
         if protocol.opaque and cls.READS_MESSAGES:
             return False
+        if cls.TAKES_LEAD and not protocol.leaves_on_request:
+            return False
         return set(cls.NEEDS) <= set(protocol.messages)
+
+    @classmethod
+    def selects(
+        cls, clients: Collection[str], transactions: Collection[str], party: str, type_: str
+    ) -> bool:
+        """Whether the options ``clients`` and ``transactions`` aim at a party's transaction."""
+        if not clients and not transactions:
+            return True
+        return party in clients or type_ in transactions
 
     @classmethod
     def valid_changes(cls, protocol: Declaration, asked: tuple[str, ...]) -> tuple[str, ...]:
         """The values that the entries of a scenario's ``changes``, ``asked``, must be among."""
         return cls.CHANGES
+
+    def is_target(self, request: Request) -> bool:
+        """Whether the scenario aims the behaviour at ``request``."""
+        options, type_ = self.attacker.options, type_of(request.operation)
+        return self.selects(options.clients, options.transactions, request.sender, type_)
 
     def is_attack(self, act: Act, message: Message) -> bool:
         """Whether this act on ``message`` is what the behaviour is named for."""
@@ -123,6 +144,10 @@ class Behaviour:
 
     def hear(self, message: Message) -> None:
         """Observe an incoming message."""
+
+    def wanted_view(self, height: Sequence, view: View) -> View:
+        """With ``TAKES_LEAD``: the view that the node should be in, given ``Validator.turn``."""
+        return view
 
     def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
         """Return the effects to perform in place of the wrapped node's ``effects``."""

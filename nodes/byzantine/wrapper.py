@@ -9,7 +9,7 @@ from typing import Any, Protocol
 import msgspec
 
 from consensus.effects import Effect, Send, SetTimer, TimerKey
-from consensus.events import Event, TimerFired
+from consensus.events import Event, LeaveView, TimerFired
 from consensus.types import NodeId
 from nodes.byzantine.alterations import alterations, difference, sendings
 from nodes.byzantine.base import SENDING, Behaviour
@@ -50,12 +50,7 @@ class Byzantine:
     def handle(self, event: Event) -> list[Effect]:
         """Pass the filtered event to the wrapped node and return its rewritten effects."""
         behaviour = self.behaviour
-        committee = getattr(self.inner, "committee", None)
-        if committee is not None and committee is not behaviour.attacker.committee:
-            behaviour.attacker = behaviour.attacker.for_committee(committee)
-        proposer = getattr(self.inner, "proposer", "")
-        if proposer != behaviour.attacker.proposer:
-            behaviour.attacker = msgspec.structs.replace(behaviour.attacker, proposer=proposer)
+        self._learn_from(self.inner)
         if self._armed and isinstance(event, TimerFired) and event.key == behaviour.alarm_key:
             self._armed = False
             due = behaviour.woken(event.now_us)
@@ -68,15 +63,38 @@ class Byzantine:
         for passed in behaviour.inbound(event):
             heard = heard or passed is event
             effects.extend(self.inner.handle(passed))
+        all_effects = effects
+        if behaviour.TAKES_LEAD:
+            all_effects = effects + self._steer(event.now_us)
         behaviour.is_leader = behaviour.AS_PRIMARY and is_leading(self.inner)
-        done = behaviour.outbound(event.now_us, effects)
+        done = behaviour.outbound(event.now_us, all_effects)
         is_entrusted = not heard and type(getattr(event, "message", None)) is EntryRequest
         if is_entrusted and behaviour.AS_PRIMARY and not behaviour.is_leader:
             self.touched.add(IGNORED)  # an entry node needn't lead to keep a request out
         self._count(heard, effects, done)
-        is_ignored = not heard and (is_entrusted or behaviour.is_leader)
+        is_ignored = not heard and (is_entrusted or behaviour.is_leader or behaviour.TAKES_LEAD)
         self._record(event.now_us, effects, done, is_ignored=is_ignored)
         return self._track_alarm(done)
+
+    def _learn_from(self, node: Node) -> None:
+        """Give the attacker the committee and the last proposer that ``node`` knows."""
+        behaviour = self.behaviour
+        committee = getattr(node, "committee", None)
+        if committee is not None and committee is not behaviour.attacker.committee:
+            behaviour.attacker = behaviour.attacker.for_committee(committee)
+        proposer = getattr(node, "proposer", "")
+        if proposer != behaviour.attacker.proposer:
+            behaviour.attacker = msgspec.structs.replace(behaviour.attacker, proposer=proposer)
+
+    def _steer(self, now_us: int) -> list[Effect]:
+        """Make the node leave for the view that the behaviour wants; return the node's effects."""
+        validator = _unwrapped(self.inner)
+        self._learn_from(validator)  # the event may have executed a block
+        height, view = validator.turn
+        wanted = self.behaviour.wanted_view(height, view)
+        if wanted == view:
+            return []
+        return self.inner.handle(LeaveView(now_us, wanted))
 
     def _record(
         self, local_us: int, honest: list[Effect], done: list[Effect], *, is_ignored: bool
@@ -87,7 +105,7 @@ class Byzantine:
         at_us = self.touched.virtual_us(self.id, local_us)
         own.has_led = own.has_led or leads
         if is_ignored:
-            own.add("ignored", at_us, is_attack=True, leads=leads)
+            own.add("ignored", at_us, is_attack=not behaviour.CONFLICTS, leads=leads)
         for _, message in sendings(done):
             if behaviour.conflicts(message):  # in a coalition, the key may be another member's
                 signer = deeds.setdefault(message.sender, Deeds(message.sender))
@@ -129,6 +147,12 @@ class Byzantine:
 
 def is_leading(node: Any) -> bool:
     """Whether a validator is the leader of a view that it has entered."""
-    while hasattr(node, "inner"):  # the wrappers of other faults
-        node = node.inner
+    node = _unwrapped(node)
     return getattr(node, "leader", "") == node.id and bool(node.status()[1])
+
+
+def _unwrapped(node: Any) -> Any:
+    """The honest node inside the wrappers of any other faults."""
+    while hasattr(node, "inner"):
+        node = node.inner
+    return node

@@ -49,9 +49,10 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
     """The probability of acting, or of one of two wrong times (bad-block-time)."""
     clients: tuple[PartyId, ...] = ()
     """Parties whose transactions are left out (censor), put first (reorder-transactions) or
-    answered falsely (false-reply). Left out: the first client that sends one, none, all."""
+    attacked by another behaviour. Left out: the first client that sends one, none, all."""
     transactions: tuple[str, ...] = ()
-    """Transaction types that are affected for every party, in addition to all of ``clients``."""
+    """Transaction types that are affected for every party, in addition to all of ``clients``. For
+    veto, spend-twice and fake-payment, a transaction must match both lists instead."""
     delay: Duration | None = None
     """The delay of proposals (delay-proposals; left out: three quarters of the request time-out),
     the offset of their timestamps (bad-block-time), or the time between repetitions (stall-view;
@@ -82,6 +83,10 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
     def traits(self) -> type[Behaviour]:
         """The class that declares what the behaviour does."""
         return traits_of(self.behaviour)
+
+    def selects(self, party: str, type_: str) -> bool:
+        """Whether ``clients`` and ``transactions`` aim at a party's transaction of this type."""
+        return self.traits.selects(self.clients, self.transactions, party, type_)
 
     def given_options(self) -> tuple[str, ...]:
         """The behaviour's options that differ from their defaults."""
@@ -122,7 +127,7 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
                 f"use one of {', '.join(others)}"
             )
         if not kind.fits(protocol):
-            missing = ", ".join(message.TYPE for message in kind.NEEDS)
+            missing = ", ".join(message.TYPE for message in kind.NEEDS) or "leaves_on_request"
             raise ValueError(f"{self.behaviour} needs {missing}, which this protocol lacks")
         protocol.check_types(self.types)
         if self.changes:

@@ -18,13 +18,21 @@ def behaviour_warnings(scenario: Scenario) -> Iterator[str]:
         ignored = [name for name in fault.given_options() if name not in fault.traits.OPTIONS]
         for name in ignored:
             yield f"{path}.{name}: {_ignored(fault, name, declared(scenario))}"
-        if fault.clients and fault.transactions and "clients" not in ignored:
+        if _has_alternatives(fault) and "clients" not in ignored:
             yield (
                 f"{path}: clients and transactions are alternatives, so {fault.behaviour} acts on "
                 f"every transaction of {', '.join(fault.clients)}, and on every party's "
                 f"{', '.join(fault.transactions)}. To hit only one party's step, leave out "
-                "transactions, and begin the fault at the time of that step with at"
+                "transactions, and begin the fault at the time of that step with at. For veto, "
+                "spend-twice and fake-payment, both lists must match"
             )
+
+
+def _has_alternatives(fault: ByzantineFault) -> bool:
+    """Whether both lists are given, and a transaction needs to match only one of them."""
+    if not (fault.clients and fault.transactions):
+        return False
+    return fault.selects(party="", type_=fault.transactions[0])
 
 
 def _ignored(fault: ByzantineFault, option: str, protocol: Declaration) -> str:

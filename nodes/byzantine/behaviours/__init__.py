@@ -17,6 +17,7 @@ from nodes.byzantine.behaviours.collude import Collude
 from nodes.byzantine.behaviours.conflicting_votes import ConflictingVotes
 from nodes.byzantine.behaviours.delay_proposals import DelayProposals
 from nodes.byzantine.behaviours.equivocate import Equivocate
+from nodes.byzantine.behaviours.fake_payment import FakePayment
 from nodes.byzantine.behaviours.false_proofs import FalseProofs
 from nodes.byzantine.behaviours.false_reply import FalseReply
 from nodes.byzantine.behaviours.future_flood import FutureFlood
@@ -25,10 +26,12 @@ from nodes.byzantine.behaviours.random_mutation import RandomMutation
 from nodes.byzantine.behaviours.reorder_transactions import ReorderTransactions
 from nodes.byzantine.behaviours.replay_proofs import ReplayProofs
 from nodes.byzantine.behaviours.silent import Silent
+from nodes.byzantine.behaviours.spend_twice import SpendTwice
 from nodes.byzantine.behaviours.stale_replay import StaleReplay
 from nodes.byzantine.behaviours.stall_view import StallView
 from nodes.byzantine.behaviours.twins import RunTwins
 from nodes.byzantine.behaviours.usurp_view import UsurpView
+from nodes.byzantine.behaviours.veto import Veto
 from nodes.byzantine.behaviours.withhold import Withhold
 from nodes.byzantine.behaviours.wrong_allotment import WrongAllotment
 from nodes.byzantine.behaviours.wrong_digest import WrongDigest
@@ -64,6 +67,9 @@ _CLASSES: Final[tuple[type[Behaviour], ...]] = (
     ReplayProofs,
     AlterMessages,
     StallView,
+    Veto,
+    SpendTwice,
+    FakePayment,
 )
 
 BEHAVIOURS: Final = {kind.NAME: kind for kind in _CLASSES}

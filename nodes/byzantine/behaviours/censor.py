@@ -36,6 +36,6 @@ class Censor(Behaviour):
             if not options.clients and not options.transactions:
                 chosen = msgspec.structs.replace(options, clients=(request.sender,))
                 self.attacker = msgspec.structs.replace(self.attacker, options=chosen)
-            if self.attacker.concerns(request):
+            if self.is_target(request):
                 return ()
         return (event,)

@@ -73,20 +73,8 @@ class Collude(Rewriter):
         slot = (honest.epoch, honest.view, honest.sequence)
         if slot not in self._variants:
             batches = (batch, another(batch) if batch.requests else batch)
-            variants = tuple(self._proposal_and_votes(honest, variant) for variant in batches)
+            variants = tuple(
+                self.attacker.proposal_and_votes(honest, variant) for variant in batches
+            )
             remember(self._variants, slot, variants, MAX_REMEMBERED)
         return self._variants[slot]
-
-    def _proposal_and_votes(self, honest: Proposal, batch: Batch) -> list[Message]:
-        me = self.attacker
-        proposal = me.sign(honest, digest=batch.digest, batch=batch)
-        messages: list[Message] = [proposal]
-        first = me.protocol.votes[0] if me.protocol.proposal_votes else None
-        for kind in me.protocol.votes:
-            for member in self._members():
-                if kind is first and member == me.id:
-                    continue  # its proposal stands for that vote (rule 4)
-                head = (me.chain, honest.epoch, member)
-                vote = kind(*head, honest.view, honest.sequence, batch.digest)
-                messages.append(me.sign_for(vote))
-        return messages

@@ -53,7 +53,7 @@ class FalseReply(Behaviour):
     def _answer(self, request: Request) -> None:
         me = self.attacker
         key = (request.sender, request.number)
-        if key in self._answered or not me.concerns(request):
+        if key in self._answered or not self.is_target(request):
             return
         remember(self._answered, key, None, MAX_REMEMBERED)
         result = encode(Result(OK, 1, 0, ""))

@@ -30,6 +30,6 @@ class ReorderTransactions(OwnProposals):
     def proposed(self, batch: Batch) -> Batch:
         options = self.attacker.options
         named = bool(options.clients or options.transactions)
-        first = [r for r in batch.requests if named and self.attacker.concerns(r)]
-        rest = [r for r in batch.requests if not (named and self.attacker.concerns(r))]
+        first = [r for r in batch.requests if named and self.is_target(r)]
+        rest = [r for r in batch.requests if not (named and self.is_target(r))]
         return msgspec.structs.replace(batch, requests=(*first, *reversed(rest)))

@@ -60,7 +60,7 @@ def test_a_behaviour_declares_exactly_the_options_that_its_code_reads(name):
     read = set(re.findall(r"(?<!`)options\.([a-z]+)", code)) - {"members"}
     if ".halves(" in code:
         read.add("groups")
-    if ".concerns(" in code:
+    if ".is_target" in code:
         read |= {"clients", "transactions"}
     assert set(kind.OPTIONS) == read
     assert set(kind.SAMPLING.varies) <= read

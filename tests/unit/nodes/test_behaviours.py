@@ -8,7 +8,7 @@ from consensus.effects import Broadcast, Effect, Send, SetTimer
 from consensus.events import Boot, Event, Receive, TimerFired
 from consensus.messages import Batch, Commit, Message, Prepare, PrePrepare, Reply, Request, signed
 from consensus.types import Committee, Member
-from nodes.byzantine import Attacker, Byzantine, Options
+from nodes.byzantine import BEHAVIOURS, Attacker, Byzantine, Options
 from nodes.byzantine.behaviours.bad_block_time import BadBlockTime
 from nodes.byzantine.behaviours.censor import Censor
 from nodes.byzantine.behaviours.delay_proposals import DelayProposals
@@ -112,8 +112,8 @@ def test_censor_drops_only_the_targeted_requests(
 def test_undecodable_request_is_targeted_by_client_but_not_by_type() -> None:
     key = KEYS.party("a")
     junk = signed(Request(CHAIN, 0, "a", 1, b"\xc1", key.public_key), key)
-    assert not attacker(transactions=("AUCTION_ALLOT",)).concerns(junk)
-    assert attacker(clients=("a",)).concerns(junk)
+    assert not BEHAVIOURS["censor"](attacker(transactions=("AUCTION_ALLOT",))).is_target(junk)
+    assert BEHAVIOURS["censor"](attacker(clients=("a",))).is_target(junk)
 
 
 # Proposals of one's own

@@ -1,7 +1,7 @@
 """Tells the author of a subclass of PBFT's replica which rules the checks no longer apply.
 
 A subclass may change PBFT's rules on purpose, so it doesn't inherit ``Declaration.specified``. The
-modules ``profiles`` in ``safety`` and ``liveness`` select the rules that depend on that field.
+modules ``profiles`` of the checks select the rules that depend on that field.
 """
 
 from __future__ import annotations

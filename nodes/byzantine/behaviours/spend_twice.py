@@ -1,0 +1,145 @@
+"""A coalition takes the lead, and forks the ledger between two payments of one payer."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Final
+
+from msgspec.structs import replace
+
+from consensus.effects import Effect
+from consensus.events import Event, Receive
+from consensus.messages import Batch, Message, Proposal, Request, Statement, Vote
+from consensus.types import NodeId, View
+from nodes.byzantine.attacker import Attacker
+from nodes.byzantine.base import Rewriter
+from nodes.byzantine.coalition import PAYMENTS, Coalition, requests_in
+from nodes.effects import BlockExecuted
+from nodes.entry import EntryRequest
+
+
+class SpendTwice(Coalition, Rewriter):
+    """Keeps a payer's first payment out until a second one arrives, and then splits one block.
+
+    The fewest honest validators that make a quorum with the members are the *victims*. Their block
+    has the second payment in place of the first. The leading member sends each side the votes of
+    all members for its block. With 2Q - n members both blocks are decided, and rule 34 convicts
+    the signers. Afterwards the members stay with the larger side, and let payments pass.
+    """
+
+    NAME = "spend-twice"
+    DEED = "signed two blocks with different payments of one payer"
+    DEFAULT_TYPES = PAYMENTS
+    STOPPED_BY = (1, 34)
+    ATTACKS_WITH = (Statement,)
+    CONFLICTS = True
+    NO_ATTACK = "no member proposed a block while two payments of one payer were waiting"
+
+    def __init__(self, attacker: Attacker) -> None:
+        super().__init__(attacker)
+        self._payments: Final[dict[str, dict[int, Request]]] = {}
+        """Up to two unexecuted payments of each payer, by request number."""
+        self._executed: Final[dict[str, int]] = {}
+        """Each party's highest executed request number."""
+        self._heard_us: Final[dict[NodeId, int]] = {}
+        """When each validator was last heard from."""
+        self._split: Proposal | None = None
+        """The members' own proposal at the fork, once one of them has made it."""
+        self._sides: dict[NodeId, list[Message]] = {}
+        """At the member that made it: the proposal and votes for each other validator."""
+
+    def opposes(self, request: Request) -> bool:
+        return self.removes_member(request)
+
+    def skips_honest_leaders(self, view: View) -> bool:
+        return self._split is None and super().skips_honest_leaders(view)
+
+    # -- waiting for two payments -----------------------------------------------------
+
+    def inbound(self, event: Event) -> Iterable[Event]:
+        if self._split is not None or not isinstance(event, Receive):
+            return super().inbound(event)
+        message = event.message
+        if message.sender in self.attacker.committee and not isinstance(message, Request):
+            self._heard_us[message.sender] = event.now_us
+        payments = self._open_payments(message)
+        if not payments:
+            return super().inbound(event)
+        if isinstance(message, Proposal) and message.sender in self.members:
+            self._split = message
+            return (event,)
+        ready = [request for payment in payments for request in self._hold(payment)]
+        return [Receive(event.now_us, request) for request in ready]
+
+    def _open_payments(self, message: Message) -> list[Request]:
+        targets = filter(self.is_target, requests_in(message))
+        return [each for each in targets if each.number > self._executed.get(each.sender, 0)]
+
+    def _hold(self, payment: Request) -> list[Request]:
+        """Note a payment; return its payer's two payments in their order, once there are two."""
+        held = self._payments.setdefault(payment.sender, {})
+        if len(held) < 2:
+            held.setdefault(payment.number, payment)
+        if len(held) < 2:
+            return []
+        return [held[number] for number in sorted(held)]
+
+    def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
+        for effect in effects:
+            if isinstance(effect, BlockExecuted):
+                self._forget(effect.block.batch)
+        return Rewriter.outbound(self, now_us, Coalition.outbound(self, now_us, effects))
+
+    def _forget(self, executed: Batch) -> None:
+        """Give up the payments that the honest validators have decided without the members."""
+        for request in executed.requests:
+            party = request.sender
+            self._executed[party] = max(request.number, self._executed.get(party, 0))
+            self._payments.get(party, {}).pop(request.number, None)
+
+    # -- splitting the block ----------------------------------------------------------
+
+    def rewrite(self, to: NodeId, message: Message) -> list[Message]:
+        if not isinstance(message, Proposal | Vote):
+            return [message]
+        is_own = message.sender == self.attacker.id
+        if is_own and self._split is None and isinstance(message, Proposal):
+            self._try_to_split(message)
+        split = self._split
+        if split is None or (message.epoch, message.slot()) != (split.epoch, split.slot()):
+            return [message]
+        if split.sender != self.attacker.id:
+            # A validator keeps only a member's first vote, so none may overtake the leader's.
+            return [message] if to in self.members else []
+        if not is_own:
+            return []  # relaying would show one side what the other has
+        side = self._sides.get(to, [message])
+        return [each for each in side if isinstance(message, Proposal | type(each))]
+
+    def _try_to_split(self, proposal: Proposal) -> None:
+        payments = self._open_payments(proposal)
+        if proposal.batch is None or not payments:
+            return
+        self._split = proposal
+        own = self.attacker.proposal_and_votes(proposal, proposal.batch)
+        rival = self.attacker.proposal_and_votes(proposal, self._rival(proposal.batch, payments[0]))
+        self._sides = dict.fromkeys(self.attacker.peers, own)
+        self._sides.update(dict.fromkeys(self._victims(), rival))
+
+    def _rival(self, batch: Batch, first: Request) -> Batch:
+        """The victims' block: ``batch`` with the payer's other payment in place of ``first``."""
+        requests = [request for request in batch.requests if request is not first]
+        for held in self._payments.get(first.sender, {}).values():
+            second = held.unwrapped() if isinstance(held, EntryRequest) else held
+            if second not in batch.requests:
+                requests.append(second)
+                break
+        return replace(batch, requests=tuple(requests))
+
+    def _victims(self) -> list[NodeId]:
+        """The honest validators that get the rival block. All of them must vote for it, so they are
+        those that were heard from last."""
+        committee, members = self.attacker.committee, self.members
+        honest = [id_ for id_ in committee.ids if id_ not in members]
+        honest.sort(key=lambda id_: self._heard_us.get(id_, -1))
+        return honest[-max(1, committee.quorum - len(members)) :]

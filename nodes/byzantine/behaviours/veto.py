@@ -1,0 +1,15 @@
+"""A coalition takes the lead and keeps certain requests out, while other business goes on."""
+
+from __future__ import annotations
+
+from nodes.byzantine.coalition import Coalition
+
+
+class Veto(Coalition):
+    """Neither proposes a targeted request nor votes for a block that has one. Without ``clients``
+    and ``transactions`` it targets all requests, which halts the ledger. It leaves no proof."""
+
+    NAME = "veto"
+    DEED = "vetoed requests"
+    STOPPED_BY = (18, 19, 21)
+    ATTACKS_WITH = ()  # taking the lead is only the means

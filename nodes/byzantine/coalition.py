@@ -1,0 +1,142 @@
+"""The moves that coalitions with a goal share: taking the lead, and keeping a request out.
+
+Honest validators join a view change as soon as f+1 validators call for it, because one of those
+should be honest (rule 19). So f+1 members can call for the next view that a member leads, and skip
+all honest leaders in between. They repeat that whenever an honest validator calls for a new leader.
+
+The members also ignore the requests that they oppose, and any proposal with such a request. If the
+honest validators are no quorum by themselves, that request is never decided. If they are one, each
+view change is a race between an honest leader's proposal and the members' next call.
+
+Up to f members can do neither. They delay a request until the member that leads is replaced.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable
+from typing import ClassVar, Final
+
+from consensus.effects import Effect
+from consensus.events import Event, Receive
+from consensus.messages import Message, Proposal, Request
+from consensus.types import NodeId, Sequence, View
+from nodes.byzantine.attacker import Attacker
+from nodes.byzantine.base import SENDING, Behaviour
+from nodes.byzantine.sampling import Drawn, Sampling
+from nodes.ledger.governance.validators import ValidatorUpdate
+from nodes.ledger.transactions import decode
+
+PAYMENTS: Final = ("TRANSFER", "PAYMENT_QUEUE")
+
+
+class Coalition(Behaviour):
+    """A member of a coalition that holds the lead and keeps the targeted requests out."""
+
+    OPTIONS: ClassVar[tuple[str, ...]] = ("clients", "transactions")
+    SAMPLING = Sampling(Drawn.SOMETIMES)
+    SHARES_KEYS = True
+    TAKES_LEAD = True
+    DEFENDS_MEMBERS = True
+    CENSORS = True
+    STEADY = True
+    IDLE = "it received no such transaction"
+    DEFAULT_TYPES: ClassVar[tuple[str, ...]] = ()
+    """The targeted transaction types if the scenario names none; empty means all."""
+
+    def __init__(self, attacker: Attacker) -> None:
+        super().__init__(attacker)
+        self._joins_early: Final = attacker.protocol.conduct(attacker.parameters).joins_early
+        self._call: Message | None = None
+        """The call for a new leader that the present event brought, if any."""
+
+    @property
+    def members(self) -> list[NodeId]:
+        """The members that are in the validator set."""
+        return [id_ for id_ in self.attacker.options.members if id_ in self.attacker.committee]
+
+    # -- keeping requests out ---------------------------------------------------------
+
+    @classmethod
+    def selects(
+        cls, clients: Collection[str], transactions: Collection[str], party: str, type_: str
+    ) -> bool:
+        """Both options must match, so that a coalition can aim at one party's bids, say."""
+        types = transactions or cls.DEFAULT_TYPES
+        return (not clients or party in clients) and (not types or type_ in types)
+
+    def opposes(self, request: Request) -> bool:
+        """Whether the members keep ``request`` out of all blocks."""
+        return self.is_target(request) or self.removes_member(request)
+
+    def removes_member(self, request: Request) -> bool:
+        """Whether ``request`` removes a member, and has enough signatures to succeed."""
+        if 1 + len(request.cosignatures) < self.attacker.committee.quorum:
+            return False
+        transaction = decode(request.operation)
+        if transaction is None or not isinstance(transaction.body, ValidatorUpdate):
+            return False
+        return transaction.body.change == "remove" and transaction.body.validator in self.members
+
+    def inbound(self, event: Event) -> Iterable[Event]:
+        if not isinstance(event, Receive):
+            return (event,)
+        message = event.message
+        self.hear(message)
+        if isinstance(message, self.attacker.protocol.changes[0]):
+            self._call = message
+        if any(map(self.opposes, requests_in(message))):
+            return ()
+        return (event,)
+
+    # -- holding the lead -------------------------------------------------------------
+
+    def wanted_view(self, height: Sequence, view: View) -> View:
+        wanted = max(view, self._called_view(height, view))
+        if not self.skips_honest_leaders(wanted):
+            return view
+        members = self.members
+        while self.attacker.leader(wanted) not in members:
+            wanted += 1
+        return wanted
+
+    def _called_view(self, height: Sequence, view: View) -> View:
+        """The view for which a peer has just called; ``view`` if none has. Members follow a single
+        call, because its sender no longer votes, and other business may need that vote."""
+        me, call = self.attacker, self._call
+        self._call = None
+        if call is None or call.epoch != me.committee.epoch:
+            return view
+        called, sequence = call.slot()
+        if me.protocol.rounds and sequence != height + 1:
+            return view
+        return min(called, view + me.committee.n)  # the call is unverified, and may be damaged
+
+    def skips_honest_leaders(self, view: View) -> bool:
+        """Whether the members can get the others past an honest leader of ``view``."""
+        committee, count = self.attacker.committee, len(self.members)
+        if count >= (committee.weak_quorum if self._joins_early else committee.quorum):
+            return True
+        # Here only their own time-outs move the others on. That is slow, so the members leave only
+        # after a failed round, and only if nothing can be decided without them.
+        return view > 0 and count > committee.n - committee.quorum
+
+    def outbound(self, now_us: int, effects: list[Effect]) -> list[Effect]:
+        return [effect for effect in effects if not self._elects_honest_leader(effect)]
+
+    def _elects_honest_leader(self, effect: Effect) -> bool:
+        """Whether ``effect`` sends the call that the node makes when its own timer expires, and
+        which would count towards an honest leader's quorum."""
+        me = self.attacker
+        if not (isinstance(effect, SENDING) and isinstance(effect.message, me.protocol.changes[0])):
+            return False
+        view = effect.message.slot()[0]
+        return self.skips_honest_leaders(view) and me.leader(view) not in self.members
+
+
+def requests_in(message: Message) -> tuple[Request, ...]:
+    """The requests that a message submits or proposes."""
+    if isinstance(message, Request):
+        return (message,)
+    if isinstance(message, Proposal) and message.batch is not None:
+        return message.batch.requests
+    return ()
