@@ -33,6 +33,7 @@ from chainsim.results.summary_parts.highlight_values import (
 )
 from chainsim.results.transactions.request_log import RequestRow
 from chainsim.results.transactions.requests import Requests
+from chainsim.results.validators.membership_votes import contested_votes
 from nodes.hostile_clients import ATTACKS
 from nodes.ledger import transactions as tx
 from nodes.ledger.codes import E_DEADLINE, E_DUP, E_NONCE, OK
@@ -77,6 +78,7 @@ def highlights_of(result: RunResult) -> Highlights:
         divergences=tuple(_divergences(history, requests)) or UNSET,
         attack_waits=_attack_waits(result) or UNSET,
         unserved=result.unserved or UNSET,
+        membership_votes=tuple(contested_votes(result)) or UNSET,
     )
 
 

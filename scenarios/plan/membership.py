@@ -11,19 +11,21 @@ from collections import Counter
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from consensus.types import Committee, NodeId
+from consensus.types import Committee, NodeId, quorum_size
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.transactions import Transaction, ValidatorUpdate
 from scenarios.faults.client import ClientFault
 from scenarios.faults.membership import MembershipFault, ProactiveRecovery
 from scenarios.keys import Keys
+from scenarios.plan.opposition import as_signed
 from scenarios.schema import Scenario, seats
 from scenarios.syntax.conversion import entries
 from scenarios.workload.base import Submission
 
 
 def membership_changes(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[Submission]:
-    """Yield the planned VALIDATOR_UPDATEs in time order, assuming that each succeeds."""
+    """Yield the planned VALIDATOR_UPDATEs in time order, assuming that each succeeds unless a
+    coalition leaves it too few signatures."""
     members = list(genesis.committee.ids)
     served = set(members)
     newest: dict[str, int] = {}
@@ -39,7 +41,11 @@ def membership_changes(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iter
         proposer = fault.proposer or next((m for m in members if m != about), about)
         body = ValidatorUpdate(change=fault.CHANGE, validator=about, public_key=public_key)
         cosigners = (m for m in members if m not in (proposer, about))
-        yield Submission.of(fault.at or 0, proposer, body, *cosigners).for_fault(index)
+        intended = Submission.of(fault.at or 0, proposer, body, *cosigners).for_fault(index)
+        signed = as_signed(scenario, intended, members)
+        yield signed
+        if signed.opposition and 1 + len(signed.cosigners) < quorum_size(len(members)):
+            continue  # the member stays, and is asked to sign later changes
         if fault.CHANGE == "add" and about not in members:
             members.append(about)
         elif fault.CHANGE == "remove" and about in members:

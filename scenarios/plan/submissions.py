@@ -21,12 +21,14 @@ from scenarios.market.genesis import make_genesis
 from scenarios.market.genesis_spec import plain_role
 from scenarios.plan.membership import membership_changes
 from scenarios.plan.openings import hours_of, real_weeks_of
+from scenarios.plan.opposition import as_signed
 from scenarios.plan.order import phase_of
 from scenarios.plan.unordered import earlier_ordering
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import entries, whole
 from scenarios.workload.auction import Auction
 from scenarios.workload.base import Context, Submission, Workload
+from scenarios.workload.script import Script
 
 _AT: Final = attrgetter("at_us")
 
@@ -35,6 +37,10 @@ def submissions(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[Su
     """Yield all planned submissions in time order. Those of one instant follow their phases, and
     then the order of the workloads."""
     plans = [of_workload(scenario, genesis, keys, n) for n in range(len(scenario.workload))]
+    validators = genesis.committee.ids
+    for index, workload in enumerate(scenario.workload):
+        if isinstance(workload, Script):
+            plans[index] = (as_signed(scenario, step, validators) for step in plans[index])
     plans += membership_changes(scenario, genesis, keys), revocations(scenario, genesis)
     for _, instant in groupby(heapq.merge(*plans, key=_AT), _AT):
         yield from sorted(instant, key=phase_of)

@@ -182,6 +182,13 @@ Ordering = Literal["usual", "round", "overlapping", "none", "day-terms", "day-st
 """
 
 
+class Opposition(msgspec.Struct, frozen=True):
+    """The parties that refuse to sign a submission, and its form in the run without faults."""
+
+    refusers: tuple[str, ...]
+    intended: Submission
+
+
 class Submission(msgspec.Struct, frozen=True):
     """A transaction scheduled for a client to send.
 
@@ -211,6 +218,8 @@ class Submission(msgspec.Struct, frozen=True):
     """The index of the log's row that the submission replays; None for other workloads."""
     cut_off_us: int = 0
     """Until this time, the step also waits for absent parties and for steps without an order."""
+    opposition: Opposition | None = None
+    """Set if members of a coalition were meant to sign the submission, and don't."""
 
     @classmethod
     def of(

@@ -69,7 +69,8 @@ def pairs(
     for index, (row, place) in enumerate(zip(other.requests.planned, places, strict=True)):
         if (step := row.plan) is None or step.fault is not None:
             continue
-        twins = unmatched[step.at_us, step.party, step.operation]
+        intended = step.opposition.intended if step.opposition else step
+        twins = unmatched[intended.at_us, intended.party, intended.operation]
         twin = twins.pop() if twins else None
         results = one.of_step(twin), other.of_step(row)
         found.append((index, Pair(step, place, row, *results, _is_late(*results, late_us))))

@@ -20,6 +20,7 @@ from chainsim.results.story.attacks import delay, missing_attacks
 from chainsim.results.story.business import extended_sales, reversals, rulings, settled
 from chainsim.results.story.divergences import disputed_checkpoints, divergence_clauses
 from chainsim.results.story.faults import fault_clauses, moment, unreliable_links
+from chainsim.results.story.membership_votes import vote_clauses
 from chainsim.results.story.names import Names, party_names, party_of
 from chainsim.results.story.network import aftermath, defences
 from chainsim.results.story.parties import PartyTable, party_tables
@@ -132,7 +133,11 @@ def story_of(
         reversals=tuple(reversals(summary)),
         faults=tuple(clause for _, clause in events),
         links=unreliable_links(scenario),
-        defences=(*missing_attacks(summary, names), *defences(summary, outcome, names)),
+        defences=(
+            *missing_attacks(summary, names),
+            *vote_clauses(summary, names),
+            *defences(summary, outcome, names),
+        ),
         aftermath=(
             *disputed_checkpoints(longest, names),
             delay(summary, outcome),

@@ -8,6 +8,7 @@ import msgspec
 
 from chainsim.results.money.summary.obligations import Kind
 from chainsim.results.summary_parts.work_values import Wait
+from nodes.ledger.codes import OK
 
 Completion = Literal["missed", "unknown", "apart", "complete"]
 """The settlement of the days on which service stopped, worst first. ``apart`` means complete,
@@ -47,6 +48,31 @@ class Reconfiguration(msgspec.Struct, frozen=True, kw_only=True):
     rekeyed: tuple[str, ...]
     size: int
     quorum: int
+
+
+class MembershipVote(msgspec.Struct, frozen=True, kw_only=True):
+    """The validators' signatures on a VALIDATOR_UPDATE that was sent at ``at_us``."""
+
+    at_us: int
+    change: Literal["add", "remove", "rotate"]
+    validator: str
+    signatures: int
+    needed: int
+    byzantine: tuple[str, ...]
+    """The signers that were Byzantine at that time."""
+    refusers: tuple[str, ...]
+    """The members of a coalition that were asked to sign, and didn't."""
+    code: str
+    """The code of the request's receipt; empty if no block has the request."""
+
+    @property
+    def honest_signatures(self) -> int:
+        return self.signatures - len(self.byzantine)
+
+    @property
+    def needed_byzantine(self) -> bool:
+        """Whether the ledger accepted the change only because Byzantine validators signed it."""
+        return self.code == OK and self.honest_signatures < self.needed
 
 
 class Move(msgspec.Struct, frozen=True):
@@ -126,3 +152,5 @@ class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     """Unset if no validator diverged."""
     unserved: tuple[Unserved, ...] | msgspec.UnsetType = msgspec.UNSET
     """The longest wait comes first. Unset if there is no such party, and up to release 0.10.0."""
+    membership_votes: tuple[MembershipVote, ...] | msgspec.UnsetType = msgspec.UNSET
+    """The changes that Byzantine validators opposed or had to sign; unset if there were none."""

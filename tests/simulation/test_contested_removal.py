@@ -1,0 +1,100 @@
+"""Changes of membership that Byzantine validators oppose, or have to sign."""
+
+import pytest
+
+import chainsim
+from chainsim.results.story.facts import story_of
+from scenarios.plan.submissions import plan_of
+
+REMOVAL = {"kind": "remove-validator", "node": "v0", "at": "2s"}
+
+
+def coalition(size, behaviour="veto", **timing):
+    nodes = [f"v{index}" for index in range(size)]
+    fault = {"kind": "byzantine", "behaviour": behaviour, "transactions": ["FREEZE"]}
+    return fault | {"nodes": nodes} | timing
+
+
+def network(*faults, n=7, protocol="pbft", steps=()):
+    return chainsim.load(
+        {
+            "schema": 4,
+            "name": "removal",
+            "duration": "10s",
+            "consensus": {"protocol": protocol, "signatures": "fast"},
+            "validators": [{"id": f"v{index}"} for index in range(n)],
+            "workload": [{"kind": "script", "steps": list(steps)}] if steps else [],
+            "faults": list(faults),
+            "expect": {"safety": "ignore", "liveness": "ignore"},
+        }
+    )
+
+
+def scripted_removal(**signers):
+    body = {"change": "remove", "validator": "v0"}
+    return {"at": "2s", "from": "v1", "tx": "VALIDATOR_UPDATE", "body": body} | signers
+
+
+def removed_and_story(scenario):
+    summary = chainsim.run(scenario).summary
+    removed = [node.id for node in summary.nodes if node.removed]
+    return removed, ". ".join(story_of(summary, scenario).defences)
+
+
+@pytest.mark.parametrize("protocol", ["pbft", "qbft"])
+def test_three_of_seven_survive_a_removal_by_not_signing(protocol):
+    removed, story = removed_and_story(network(coalition(3), REMOVAL, protocol=protocol))
+    assert not removed
+    assert "v1 and v2 refused to sign the removal of v0" in story
+    assert "only 4 of the 5 signatures required, so the ledger refused it" in story
+
+
+def test_two_of_seven_cannot_prevent_a_removal():
+    removed, story = removed_and_story(network(coalition(2), REMOVAL))
+    assert removed == ["v0"]
+    assert "enough signatures from the others, and the ledger accepted it" in story
+
+
+@pytest.mark.parametrize(
+    ("censors", "is_needed"),
+    [
+        (coalition(3, "censor"), True),
+        (coalition(2, "censor"), False),
+        (coalition(3, "censor", at="5s"), False),
+    ],
+)
+def test_the_story_says_if_a_removal_needed_byzantine_signatures(censors, is_needed):
+    removed, story = removed_and_story(network(censors, REMOVAL))
+    assert removed == ["v0"]
+    assert ("honest ones gave only 4 of the 5 required" in story) is is_needed
+    assert ("assumes that v1 and v2 agreed to sign" in story) is is_needed
+
+
+def test_members_neither_send_nor_sign_a_scripted_removal():
+    step = scripted_removal(cosigners=["v2", "v4", "v5", "v6"])
+    scenario = network(coalition(3), steps=[step])
+    (planned,) = plan_of(scenario)
+    assert (planned.party, planned.cosigners) == ("v4", ("v5", "v6"))
+    removed, story = removed_and_story(scenario)
+    assert not removed
+    assert "only 3 of the 5 signatures" in story
+
+
+@pytest.mark.parametrize(
+    ("timing", "about", "signatures"),
+    [
+        ({"at": "2s"}, "v0", 4),
+        ({"at": "3s"}, "v0", 6),
+        ({"at": "1s", "until": "2s"}, "v0", 6),
+        ({"at": "0s", "for": "1s", "every": "2s"}, "v0", 4),
+        ({}, "v6", 6),
+    ],
+)
+def test_members_refuse_only_a_members_removal_during_their_fault(timing, about, signatures):
+    (planned,) = plan_of(network(coalition(3, **timing), REMOVAL | {"node": about}))
+    assert 1 + len(planned.cosigners) == signatures
+
+
+def test_a_member_that_survived_signs_later_changes():
+    _, later = plan_of(network(coalition(3), REMOVAL, REMOVAL | {"node": "v6", "at": "3s"}))
+    assert "v0" in (later.party, *later.cosigners)
