@@ -171,7 +171,8 @@ def quorum(scene: Scene) -> str:
     if margin.more == 1 and margin.anyone:
         return f"{text}One more failure halts it."
     if margin.more == 1:
-        return f"{text}It halts if any of {_names(scene, margin.critical)} fails."
+        any_of = "any of " if len(margin.critical) > 1 else ""
+        return f"{text}It halts if {any_of}{_names(scene, margin.critical)} fails."
     present = {node.role for node in scene.info.nodes if node.id in margin.taking_part}
     # If any k validators suffice, k roles with one validator each add no information.
     informative = [c for c in margin.coalitions if not margin.anyone or len(c.groups) < c.members]

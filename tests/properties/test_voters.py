@@ -63,7 +63,10 @@ def test_outputs_count_the_same_voters_and_no_block_is_decided_without_a_quorum(
 
 @pytest.mark.parametrize(
     ("protocol", "words"),
-    [(GOSSIP, "4 of 4 validators take part; 3 needed. It halts if"), (QBFT, "too many links")],
+    [
+        (GOSSIP, "4 of 4 validators take part; 3 needed. It halts if v0 fails."),
+        (QBFT, "too many links"),
+    ],
 )
 def test_validators_behind_a_bridge_take_part_only_with_gossip(protocol, words):
     star = f'kind = "partition", groups = [["v1"], ["v2"], ["v3"]], bridge = ["v0"], {BRIEFLY}'
