@@ -229,7 +229,7 @@ class Collector:
     def margin(self, run: LiveRun, probe: Probe) -> Margin:
         """The number of further failures of honest validators that the quorum can survive."""
         voting = run.voting
-        committee, cut = voting.committee, voting.links.dead_at(run.now_us)
+        committee, cut = voting.committee, voting.lost_links(run.now_us)
         byzantine = {node.id for node in probe.nodes if node.byzantine}
         with_byzantine = [id_ for id_ in committee.ids if id_ not in voting.out]
         running = [id_ for id_ in with_byzantine if id_ not in byzantine]

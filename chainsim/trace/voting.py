@@ -12,7 +12,7 @@ from typing import Final
 
 from chainsim.trace.epochs import Epochs
 from chainsim.trace.inability import Inability
-from chainsim.trace.quorums import disconnected, outside, voters
+from chainsim.trace.quorums import Link, disconnected, outside, voters
 from chainsim.trace.records import (
     Disqualified,
     Executed,
@@ -128,11 +128,21 @@ class Voting:
         rule = self.committee.quorum, self.committee.fault_model
         dead = self.links.dead()
         excluded = {**self.out, **disconnected(alive, dead, *rule, gossip=self.gossip)}
-        if self.links.flapping:
+        if self._flapping_matters():
             at_worst = dead.union(*(fault.links for fault in self.links.flapping))
             for node in disconnected(alive, at_worst, *rule, gossip=self.gossip):
                 excluded.setdefault(node, Inability.FLAPPING)
         return excluded
+
+    def lost_links(self, at_us: int) -> frozenset[Link]:
+        """The dead links that decide who can vote at one instant of the present state."""
+        return self.links.dead_at(at_us) if self._flapping_matters() else self.links.dead()
+
+    def _flapping_matters(self) -> bool:
+        """Flapping links aren't to blame if there is no quorum even while they are up."""
+        if not self.links.flapping:
+            return False
+        return bool(voters(self.committee, self.out, self.links.dead(), gossip=self.gossip))
 
     def faults_of(self, node: NodeId) -> list[Fault]:
         return [self._fault(index) for index, nodes in self.hit.items() if node in nodes]
