@@ -41,7 +41,8 @@ class Byzantine:
         self.inner = inner
         self.behaviour = behaviour
         self.touched = Touched()
-        self._armed = False
+        # An idle node may see no event for many seconds, so its host wakes a coalition at once.
+        self._armed = behaviour.TAKES_LEAD
 
     @property
     def id(self) -> NodeId:
@@ -54,6 +55,8 @@ class Byzantine:
         if self._armed and isinstance(event, TimerFired) and event.key == behaviour.alarm_key:
             self._armed = False
             due = behaviour.woken(event.now_us)
+            if behaviour.TAKES_LEAD:
+                due += behaviour.outbound(event.now_us, self._steer(event.now_us))
             if not self.touched.counts:  # else they may be messages that were counted as withheld
                 self._count(True, [], due)
             self._record(event.now_us, [], due, is_ignored=False)

@@ -146,7 +146,7 @@ GIVEN = {
     "purse": "its party's genesis balances, and other accounts that hold those assets",
     "protocol": "the protocol's declaration: message types and leader order",
     "proposer": "the proposer of the last block, in protocols where the next leader depends on it",
-    "accessories": "the keys of the other members of its coalition (`collude`); else none",
+    "accessories": "the keys of the other members of its coalition, if it has one",
 }
 """Description of each attacker field. A new field fails the tests until it is documented here."""
 

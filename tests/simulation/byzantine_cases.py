@@ -215,6 +215,11 @@ DAMAGE = {
         byzantine("bad-block-time", more='chance = 0.0\ndelay = "2s"'),
         "chain-integrity",
     ),
+    "veto": Damage(patient_backups, byzantine("veto"), "liveness"),
+    "spend-twice": Damage(votes.quorum_2f, byzantine("spend-twice"), "agreement", besides=CROWD),
+    "fake-payment": Damage(
+        client_and_disk.one_reply, byzantine("fake-payment", "v2"), "client-history"
+    ),
     "collude": Damage(
         votes.quorum_2f,
         '\n[[faults]]\nkind = "byzantine"\nnodes = ["v0", "v2"]\nbehaviour = "collude"\n',

@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 
 import chainsim
 from chainsim.runs.build import build
-from chainsim.trace.records import Final
+from chainsim.trace.records import Executed, Final
 
 SIZES = (4, 5, 6, 7, 8, 9, 10, 11, 12, 13)
 BLOCKING = (2, 2, 3, 3, 3, 4, 4, 4, 5, 5)
@@ -132,33 +132,38 @@ def document_of(attempt: Attempt) -> dict[str, Any]:
     }
 
 
-def succeeds(attempt: Attempt, document: dict[str, Any] | None = None) -> bool:
-    """Whether the coalition reaches its goal, in the attempt's scenario or in a variant of it."""
-    simulation = build(chainsim.load(document or document_of(attempt)), memoise=True)
+def succeeds(attempt: Attempt, settings: dict[str, Any] | None = None) -> bool:
+    """Whether the coalition reaches its goal; ``settings`` change the attempt's scenario."""
+    simulation = build(chainsim.load(document_of(attempt), settings or {}), memoise=True)
     hosts = [host for host in simulation.world.validators if host.id not in attempt.members]
+    paid: set[str] = set()
     is_deceived = False
 
     def honest() -> list[Any]:
         return [host.node for host in hosts if host.node is not None]
 
-    def is_paid(bank: str) -> bool:
-        return any(node.ledger.balance(f"{bank}/cash", "PKR") > 1000_00 for node in honest())
+    def on_block(_: Executed) -> None:
+        # A payment that was final counts, even if its validator later adopts another branch.
+        for node, bank in product(honest(), BANKS):
+            if node.ledger.balance(f"{bank}/cash", "PKR") > 1000_00:
+                paid.add(bank)
 
     def on_result(record: Final) -> None:
         nonlocal is_deceived
-        if record.node == "payer" and record.code == "OK" and not is_paid("north"):
+        if record.node == "payer" and record.code == "OK" and "north" not in paid:
             is_deceived = True
 
     simulation.world.recorder.subscribe(Final, on_result)
+    simulation.world.recorder.subscribe(Executed, on_block)
     simulation.run_before(WATCH_US)
     if attempt.goal in ("silence", "veto-all"):
-        return not is_paid("north") and not is_paid("shop")
+        return "north" not in paid and "shop" not in paid
     if attempt.goal == "spend-twice":
-        return is_paid("north") and is_paid("south")
-    assert is_paid("shop"), "other business must go on"
+        return "north" in paid and "south" in paid
+    assert "shop" in paid, "other business must go on"
     if attempt.goal == "veto-one":
-        return not is_paid("north")
+        return "north" not in paid
     if attempt.goal == "stay":
         return all(attempt.members[0] in node.committee for node in honest())
     # Too few members must not even deceive the payer for a time.
-    return is_deceived and (attempt.expected == "impossible" or not is_paid("north"))
+    return is_deceived and (attempt.expected == "impossible" or "north" not in paid)

@@ -157,8 +157,10 @@ def thresholds(scenario: Scenario, n: int) -> dict[Goal, Threshold]:
     # Under every protocol, the ledger wants a Byzantine quorum to sign a change of membership.
     signatures = quorum_size(n)
     refusals = n - signatures + 1
-    # Members that can't take the lead must wait for their turn, which may come too late.
-    certain_fork = fork if conduct(scenario).joins_early else None
+    # Members that can't take the lead must wait for their turn, which may come too late. And
+    # validators that relay may show one side the other's block before its own arrives.
+    honest = conduct(scenario)
+    certain_fork = fork if honest.joins_early and not honest.relays else None
     needed = {
         Goal.HALT_BY_SILENCE: Threshold(silence, silence),
         Goal.HALT: Threshold(lead, silence),

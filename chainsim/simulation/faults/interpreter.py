@@ -27,7 +27,7 @@ from consensus.effects import Effect, TimerKey
 from consensus.events import Event
 from consensus.messages import Message
 from consensus.types import NodeId
-from nodes.byzantine import Options
+from nodes.byzantine import Options, traits_of
 from nodes.hostile_clients import Tactics
 from nodes.node import Node
 from nodes.touched import HELD, WITHHELD
@@ -318,7 +318,9 @@ class Interpreter:
                 forget = wrapper.timers()
         if host.up and not host.REMOTE:
             host.set_handler(self.handler(host), forget)
-            if any(window.of(HostileClient)) and host.instance in window.wrappers:
+            takes_lead = any(traits_of(each.behaviour).TAKES_LEAD for each in window.of(Hostile))
+            starts_at_once = takes_lead or any(window.of(HostileClient))
+            if starts_at_once and host.instance in window.wrappers:
                 for key in window.wrappers[host.instance][1].timers():
                     host.timers.set(now_us, key, 0)
 

@@ -10,12 +10,16 @@ from msgspec.structs import replace
 from consensus.effects import Effect
 from consensus.events import Event, Receive
 from consensus.messages import Batch, Message, Proposal, Request, Statement, Vote
-from consensus.types import NodeId, View
+from consensus.types import NodeId, Sequence, View
 from nodes.byzantine.attacker import Attacker
 from nodes.byzantine.base import Rewriter
 from nodes.byzantine.coalition import PAYMENTS, Coalition, requests_in
 from nodes.effects import BlockExecuted
 from nodes.entry import EntryRequest
+
+COPIES: Final = 3
+"""How often the conflicting messages are sent. A validator that misses one, or gets it late, learns
+the other side's block instead, and then there is no fork."""
 
 
 class SpendTwice(Coalition, Rewriter):
@@ -24,7 +28,8 @@ class SpendTwice(Coalition, Rewriter):
     The fewest honest validators that make a quorum with the members are the *victims*. Their block
     has the second payment in place of the first. The leading member sends each side the votes of
     all members for its block. With 2Q - n members both blocks are decided, and rule 34 convicts
-    the signers. Afterwards the members stay with the larger side, and let payments pass.
+    the signers. The members try again in each view until a payment is executed. Then they stay
+    with the larger side, and let payments pass.
     """
 
     NAME = "spend-twice"
@@ -44,7 +49,8 @@ class SpendTwice(Coalition, Rewriter):
         self._heard_us: Final[dict[NodeId, int]] = {}
         """When each validator was last heard from."""
         self._split: Proposal | None = None
-        """The members' own proposal at the fork, once one of them has made it."""
+        """The members' own proposal in their latest attempt at a fork."""
+        self._is_over = False
         self._sides: dict[NodeId, list[Message]] = {}
         """At the member that made it: the proposal and votes for each other validator."""
 
@@ -52,12 +58,12 @@ class SpendTwice(Coalition, Rewriter):
         return self.removes_member(request)
 
     def skips_honest_leaders(self, view: View) -> bool:
-        return self._split is None and super().skips_honest_leaders(view)
+        return not self._is_over and super().skips_honest_leaders(view)
 
     # -- waiting for two payments -----------------------------------------------------
 
     def inbound(self, event: Event) -> Iterable[Event]:
-        if self._split is not None or not isinstance(event, Receive):
+        if self._is_over or not isinstance(event, Receive):
             return super().inbound(event)
         message = event.message
         if message.sender in self.attacker.committee and not isinstance(message, Request):
@@ -66,7 +72,8 @@ class SpendTwice(Coalition, Rewriter):
         if not payments:
             return super().inbound(event)
         if isinstance(message, Proposal) and message.sender in self.members:
-            self._split = message
+            if self._is_new_attempt(message):
+                self._split = message
             return (event,)
         ready = [request for payment in payments for request in self._hold(payment)]
         return [Receive(event.now_us, request) for request in ready]
@@ -91,7 +98,9 @@ class SpendTwice(Coalition, Rewriter):
         return Rewriter.outbound(self, now_us, Coalition.outbound(self, now_us, effects))
 
     def _forget(self, executed: Batch) -> None:
-        """Give up the payments that the honest validators have decided without the members."""
+        """Stop holding the executed payments. After a split, the first of them ends the attack."""
+        if self._split is not None and any(map(self.is_target, executed.requests)):
+            self._is_over = True
         for request in executed.requests:
             party = request.sender
             self._executed[party] = max(request.number, self._executed.get(party, 0))
@@ -103,7 +112,7 @@ class SpendTwice(Coalition, Rewriter):
         if not isinstance(message, Proposal | Vote):
             return [message]
         is_own = message.sender == self.attacker.id
-        if is_own and self._split is None and isinstance(message, Proposal):
+        if is_own and isinstance(message, Proposal) and self._is_new_attempt(message):
             self._try_to_split(message)
         split = self._split
         if split is None or (message.epoch, message.slot()) != (split.epoch, split.slot()):
@@ -114,7 +123,19 @@ class SpendTwice(Coalition, Rewriter):
         if not is_own:
             return []  # relaying would show one side what the other has
         side = self._sides.get(to, [message])
-        return [each for each in side if isinstance(message, Proposal | type(each))]
+        if isinstance(message, Proposal):
+            return [each for each in side for _ in range(COPIES)]
+        return [vote for vote in side if vote.TYPE == message.TYPE]
+
+    def _is_new_attempt(self, proposal: Proposal) -> bool:
+        """Whether the attack goes on, and no block has been split since this leader took over."""
+        if self._split is None:
+            return True
+        return not self._is_over and self._turn_of(proposal) > self._turn_of(self._split)
+
+    def _turn_of(self, proposal: Proposal) -> tuple[int, Sequence, View]:
+        height = proposal.sequence if self.attacker.protocol.rounds else 0
+        return proposal.epoch, height, proposal.view
 
     def _try_to_split(self, proposal: Proposal) -> None:
         payments = self._open_payments(proposal)

@@ -26,6 +26,7 @@ from scenarios.loader import load_text
 from scenarios.rng import Stream
 from tests.simulation.runs import BASE
 
+COALITIONS = ("collude", "veto", "spend-twice", "fake-payment")
 CHAIN = b"c" * 32
 KEYS = Keys(1, "fast")
 IDS = ("v0", "v1", "v2", "v3")
@@ -146,7 +147,7 @@ def test_only_colluding_attackers_hold_other_members_keys(behaviour: str) -> Non
         assert public(given.keys()) == public((simulation.keys.validator(id_),))
         held = {accessory.id: public(accessory.keys()) for accessory in given.accessories}
         theirs = public((simulation.keys.validator(other),))
-        assert held == ({other: theirs} if behaviour == "collude" else {})
+        assert held == ({other: theirs} if behaviour in COALITIONS else {})
 
 
 def public(keys: tuple[Signer, ...]) -> list[bytes]:

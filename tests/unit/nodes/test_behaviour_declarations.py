@@ -10,11 +10,13 @@ from chainsim.dashboard.live_faults import LIVE_BEHAVIOURS
 from chainsim.explore.generate.model import hostile_in
 from chainsim.runs.build import build
 from nodes.byzantine import BEHAVIOURS, behaviours, twins
+from nodes.byzantine.coalition import Coalition
 from nodes.byzantine.forging import alteration_plan
 from scenarios.errors import ScenarioErrors
+from scenarios.faults.byzantine import ByzantineFault
 from scenarios.loader import load_text
 
-HELPERS = {"twins": [twins], "alter-messages": [alteration_plan]}
+HELPERS = {"veto": (Coalition,), "twins": [twins], "alter-messages": [alteration_plan]}
 """The modules that read options on a behaviour's behalf."""
 RELEASED_MENU = """
     accomplice bad-block-time bogus-checkpoint bogus-new-view bogus-state bogus-view-change censor
@@ -98,3 +100,10 @@ def test_a_coalition_that_is_selected_by_role_forks_the_ledger():
 def test_a_selector_of_one_validator_is_no_coalition(selector):
     with pytest.raises(ScenarioErrors, match="collude needs at least two validators"):
         load_text(scenario(f'behaviour = "collude", node = "{selector}"'))
+
+
+@pytest.mark.parametrize("name", ["censor", "veto", "spend-twice", "fake-payment"])
+def test_coalitions_need_both_lists_to_match_and_a_censor_only_one(name):
+    fault = ByzantineFault(node="v0", behaviour=name, clients=("a",), transactions=("BID",))
+    assert fault.selects("a", "BID")
+    assert fault.selects("a", "TRANSFER") == fault.selects("b", "BID") == (name == "censor")
