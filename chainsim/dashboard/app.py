@@ -349,6 +349,7 @@ class App:
             selected=-1 if self._shows_market else self._selected,
             chosen=self._chosen,
             fork=self._collector.fork(run, is_idle=is_idle),
+            kept_out=tuple(run.simulation.measurement.service.censors.kept_out()),
             filter=self._filter,
             log_back=self._log_back,
             footer=message if self._prompt is None else str(self._prompt),

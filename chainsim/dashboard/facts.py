@@ -73,6 +73,7 @@ class PlannedFault(msgspec.Struct, frozen=True, kw_only=True):
     until_us: int | None
     live: bool = False
     """Whether the fault was injected from the dashboard."""
+    behaviour: str = ""
 
 
 class BlockRow(msgspec.Struct, frozen=True):
@@ -130,6 +131,7 @@ def _planned(fault: Fault, live: bool) -> PlannedFault:
         from_us=start_us,
         until_us=until_us,
         live=live,
+        behaviour=fault.behaviour if isinstance(fault, ByzantineFault) else "",
     )
 
 

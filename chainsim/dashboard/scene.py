@@ -26,6 +26,7 @@ from chainsim.results.fork.wording import ForkAccount, Name, account_of
 from chainsim.results.measured import Measured
 from chainsim.results.outcome import Tone, outcome_of
 from chainsim.results.run_result import RunResult
+from chainsim.results.service.censors import KeptOut
 from chainsim.results.service.periods import Service
 from chainsim.trace.inability import Inability
 from consensus.lazy import lazy
@@ -89,6 +90,7 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     chosen: tuple[Sequence, View] | None = None
     """The block and view that the user has selected; None follows the run."""
     fork: Fork | None = None
+    kept_out: tuple[KeptOut, ...] = ()
     filter: str = ""
     log_back: int = 0
     """Number of lines by which the event log is scrolled back."""

@@ -19,10 +19,13 @@ from chainsim.text.prose import listed, spelled
 from chainsim.text.quantities import plural, seconds
 from chainsim.trace.inability import Inability
 from consensus.types import NodeId
+from nodes.byzantine import traits_of
 from nodes.touched import Act
 
 LIST_CELLS: Final = 30
 """The width to which a long list of validators is shortened."""
+CENSOR_CELLS: Final = 70
+"""The width up to which all censors of a request are named."""
 ACTS: Final[dict[Act, str]] = {
     "conflicting": "sent conflicting messages",
     "changed": "changed messages",
@@ -252,6 +255,31 @@ def outages(scene: Scene) -> str:
     )
 
 
+def censorship(scene: Scene) -> str:
+    """Says which open request has been kept out for longest, and by whom."""
+    if not scene.kept_out:
+        return ""
+    first, *others = sorted(scene.kept_out, key=lambda request: request.sent_us)
+    who = listed([scene.info.name(id_) for id_ in first.by])
+    if len(who) > CENSOR_CELLS:
+        who = _names(scene, first.by)
+    party = scene.info.party_names.get(first.party, first.party)
+    text = f"{who} {'keep' if first.by[1:] else 'keeps'} out the {first.type} of {party}"
+    text += f", sent {_waited(scene, first.sent_us)} ago"
+    return f"{text}, and {plural(len(others), 'more request')}." if others else f"{text}."
+
+
+def _goal_of(scene: Scene, id_: NodeId) -> str:
+    """What a validator has done for a coalition with a goal, of which its messages say little."""
+    for line in scene.model.history.faults:
+        deeds = scene.probe.deeds.get(line.index, ()) if line.until_us is None else ()
+        for own in (it for it in deeds if it.node == id_ and it.counts):
+            traits = traits_of(scene.info.faults[line.index].behaviour)
+            if traits.TAKES_LEAD and (own.attacked or "ignored" in own.counts):
+                return traits.DEED if own.attacked else ACTS["ignored"]
+    return ""
+
+
 def attacks(scene: Scene) -> str:
     """Says what the validators of the active Byzantine faults have done so far."""
     groups: dict[str, list[NodeId]] = {}
@@ -259,6 +287,7 @@ def attacks(scene: Scene) -> str:
         if node.byzantine:
             acts = {act for deeds in deeds_of(scene, node) for act in deeds.counts}
             done = listed([words for act, words in ACTS.items() if act in acts])
+            done = _goal_of(scene, node.id) or done
             groups.setdefault(done or "not attacked yet", []).append(node.id)
     return " ".join(
         f"{_names(scene, ids)} {'have' if ids[1:] else 'has'} {done}."

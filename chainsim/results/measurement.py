@@ -155,6 +155,7 @@ class Measurement:
         self._sealed = self._final_tables(ended, at_us)
         recorder = self._world.recorder
         recorder.seal()
+        self._suite.cluster.sealed_us = at_us
         self._suite.listen(recorder)
         self.log.listen(recorder)
         self.forks.listen(recorder)

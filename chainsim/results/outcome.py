@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final, get_args
 
 from chainsim.exit_codes import ExitCode
 from chainsim.results.service.periods import OUTAGE_STATES
+from chainsim.results.summary_parts.node_values import Censored
 from chainsim.results.summary_parts.outcome_values import Concern, Failure, Outcome, Tone
 
 if TYPE_CHECKING:
@@ -21,6 +22,7 @@ __all__ = [
     "Failure",
     "Outcome",
     "Tone",
+    "gravely_censored",
     "idle_faults",
     "is_undecided",
     "outcome_of",
@@ -58,6 +60,7 @@ def outcome_of(run: RunResult | RunSummary) -> Outcome:
         "short-outages": not is_long and run.service.time_us(*OUTAGE_STATES) >= LONG_OUTAGE_US,
         "unserved": bool(run.unserved),
         "doubt": any(check.doubt for check in checks) or any(it.doubt for it in run.expectations),
+        "censored": any(map(gravely_censored, run.faults)),
         "dropped": run.transactions.dropped > 0,
         "held": run.transactions.held > 0,
         "liveness-not-judged": _is_liveness_unjudged(run),
@@ -77,6 +80,12 @@ def outcome_of(run: RunResult | RunSummary) -> Outcome:
         judged=judged,
         undecided=is_undecided(run),
     )
+
+
+def gravely_censored(fault: FaultLine) -> list[Censored]:
+    """The requests that a fault faked, or kept out for as long as an outage of concern lasts."""
+    entries = fault.censored or ()
+    return [entry for entry in entries if entry.faked or (entry.longest_us or 0) >= LONG_OUTAGE_US]
 
 
 def is_undecided(run: RunResult | RunSummary) -> bool:

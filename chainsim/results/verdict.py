@@ -12,7 +12,7 @@ from chainsim.results.changes.wording import outage_of
 from chainsim.results.fork import wording as fork_wording
 from chainsim.results.money.summary import credit_wording, wording
 from chainsim.results.money.summary.row_wording import still_due
-from chainsim.results.outcome import LONG_OUTAGE_US, idle_faults, outcome_of
+from chainsim.results.outcome import LONG_OUTAGE_US, gravely_censored, idle_faults, outcome_of
 from chainsim.results.run_result import RunResult
 from chainsim.results.service.periods import OUTAGE_STATES, Outage, Service
 from chainsim.results.summary import IGNORED, CheckLine, FaultLine, NodeLine, RunSummary
@@ -241,6 +241,8 @@ def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:
                 is_noticed = any(line.noticed_us is not None for line in run.divergences)
                 ending = "" if is_noticed else ", and never noticed"
                 yield Phrase(concern, f"{who} miscalculated a balance", ending)
+        elif concern == "censored":
+            yield _censorship(run.faults)
         elif concern == "unserved":
             who = listed(first_few(line.party for line in run.unserved))
             yield Phrase(concern, f"{who} had no service", f", and {business_wait(run.unserved)}")
@@ -269,6 +271,22 @@ def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:
             yield from without_effect(idle_faults(run), MAX_REASONS)
         elif concern == "stuck":
             yield Phrase(concern, "not every honest validator decided a new index after the steps")
+
+
+def _censorship(faults: Sequence[FaultLine]) -> Phrase:
+    """Say whose requests were kept out. Faults may share a request, so the phrase counts none."""
+    entries = [entry for fault in faults for entry in gravely_censored(fault)]
+    faked = [entry for entry in entries if entry.faked]
+    types = listed(first_few(dict.fromkeys(entry.type for entry in faked or entries)))
+    parties = listed(first_few(dict.fromkeys(entry.party for entry in faked or entries)))
+    if faked:
+        return Phrase("censored", f"validators faked the success of {types} of {parties}")
+    length = long_duration(max(entry.longest_us or 0 for entry in entries))
+    if sum(entry.count for entry in entries) > 1:
+        length = f"up to {length}"
+    return Phrase(
+        "censored", f"validators censored {types} of {parties}", f", which waited {length}"
+    )
 
 
 def business_wait(parties: Sequence[Unserved]) -> str:

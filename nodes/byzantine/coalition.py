@@ -72,10 +72,7 @@ class Coalition(Behaviour):
         """Whether ``request`` removes a member, and has enough signatures to succeed."""
         if 1 + len(request.cosignatures) < self.attacker.committee.quorum:
             return False
-        transaction = decode(request.operation)
-        if transaction is None or not isinstance(transaction.body, ValidatorUpdate):
-            return False
-        return transaction.body.change == "remove" and transaction.body.validator in self.members
+        return removed_by(request.operation) in self.members
 
     def inbound(self, event: Event) -> Iterable[Event]:
         if not isinstance(event, Receive):
@@ -131,6 +128,14 @@ class Coalition(Behaviour):
             return False
         view = effect.message.slot()[0]
         return self.skips_honest_leaders(view) and me.leader(view) not in self.members
+
+
+def removed_by(operation: bytes) -> NodeId | None:
+    """The validator that an encoded transaction removes, if any."""
+    transaction = decode(operation)
+    if transaction is None or not isinstance(transaction.body, ValidatorUpdate):
+        return None
+    return transaction.body.validator if transaction.body.change == "remove" else None
 
 
 def requests_in(message: Message) -> tuple[Request, ...]:

@@ -43,7 +43,8 @@ def fault_line(targets, protocol):
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 def test_summary_counts_only_the_requests_that_waited_while_the_censor_led(protocol):
     line = fault_line('transactions=["TRANSFER"]', protocol)
-    assert line.censored == (
+    assert all(it.unexecuted == it.faked == 0 < it.longest_us for it in line.censored)
+    assert tuple(Censored(it.party, it.type, it.count, it.accepted) for it in line.censored) == (
         Censored("dealer-a", "TRANSFER", 1, accepted=1),
         Censored("dealer-b", "TRANSFER", 1, accepted=1),
     )

@@ -105,6 +105,8 @@ class Causes:
         self._timeout: Final = leader_timeout(self._context.protocol, self._context.parameters)
 
     def likely(self, wait: Wait) -> Cause:
+        if censorship := self._censorship(wait):
+            return censorship
         if wait.node in self._context.honest:
             rules = [self._restarts, self._overload, self._loss, self._fault, self._large_state]
         else:
@@ -158,6 +160,14 @@ class Causes:
             elif node not in self._context.honest:
                 absent[node] = "wrong-clock" if node in self._cluster.wrong_clocks else "byzantine"
         return absent
+
+    def _censorship(self, wait: Wait) -> Cause | None:
+        censors = self._cluster.censors_of(wait.node, wait.number)
+        is_tolerated = len(censors) <= self._connectivity.committee.f
+        if is_tolerated or not self._connectivity.may_have_quorum():
+            return None
+        clause = f"{names(censors)} kept the request out"
+        return Cause("byzantine", clause, "", tuple(dict.fromkeys(censors.values())))
 
     def _no_quorum(self, wait: Wait) -> Cause | None:
         committee, absent = self._connectivity.committee, self._absent()

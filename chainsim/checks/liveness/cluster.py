@@ -97,6 +97,11 @@ class ClusterState:
         self.outage_since_us: Callable[[int], int] = lambda _now_us: 0
         """Maps the present time to the start of the current outage of the service periods, or to
         itself without one. Only notes read it; no verdict does."""
+        self.sealed_us: int | None = None
+        """The end of the measured run, once the checks are given extra time after it."""
+        self.censors_of: Callable[[NodeId, int], dict[NodeId, int]] = lambda _client, _number: {}
+        """Maps an open request to the nodes that censor it, each with the index of its fault. Only
+        explanations read it."""
 
     def listen(self, recorder: Recorder) -> None:
         subscribe = recorder.subscribe
@@ -131,6 +136,12 @@ class ClusterState:
     def last_fault_us(self) -> int:
         """When a fault that had any effect last began or ended; 0 if none did."""
         return max((self.connectivity.changed_us, *self._fault_changes.values()))
+
+    @property
+    def is_beyond_f(self) -> bool:
+        """Whether more validators are Byzantine than the protocol tolerates."""
+        committee = self.connectivity.committee
+        return len(set(committee.ids) - self.context.honest) > committee.max_byzantine
 
     def is_growing(self, since_us: int, until_us: int) -> bool:
         """Whether the latest block was decided after the midpoint of the given period."""

@@ -201,7 +201,10 @@ class Diagnosis:
         )
         last_block = self._context.clock.at(cluster.block_us[cluster.top])
         no_block = f"no block had been decided since {last_block}"
-        if sum(id_ not in self._context.honest for id_ in committee.ids) > committee.max_byzantine:
+        if cluster.is_beyond_f:
+            is_censored = bool(cluster.censors_of(wait.node, wait.number))
+            if is_censored and cluster.requests.ordered_us > wait.since_us + bounds.timeout_us:
+                return Failure.STARVATION, self._other_requests(wait)
             return Failure.LOST_STATE, no_block
         group = self._connectivity.largest_group() & self._context.honest
         if len(group) < committee.quorum:

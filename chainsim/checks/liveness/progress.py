@@ -21,7 +21,7 @@ from chainsim.checks.liveness.diagnosis import Failure, Observation
 from chainsim.checks.liveness.observers import ObserverProgress
 from chainsim.checks.liveness.profiles import profile_of
 from chainsim.text.names import names, shown_node
-from chainsim.text.quantities import seconds
+from chainsim.text.quantities import long_duration, plural, seconds
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import (
     Executed,
@@ -72,6 +72,8 @@ class Liveness(ClusterCheck):
         self._likely = ""
         """The likely cause of the requests that are open at the end without a verdict."""
         self._timeout_us = self._flap_us = 0
+        self._end_us = 0
+        """The end of the run without its extra time, as in all figures; 0 until then."""
         self.cluster.before_change.append(self._check_deadlines)
         self.cluster.before_result.append(self._on_result)
 
@@ -131,8 +133,15 @@ class Liveness(ClusterCheck):
 
     def _report(self, wait: Wait, how_long: str, seen: Observation) -> None:
         """Report a wait as a violation at ``wait.now_us``."""
-        stall = self._diagnosis.stall(self._stuck(wait, how_long), wait.since_us, seen)
+        stuck = self._stuck(wait, how_long)
+        if self.cluster.is_beyond_f:
+            stuck += f"; {self._no_bound()}"
+        stall = self._diagnosis.stall(stuck, wait.since_us, seen)
         self.fail(wait.now_us, wait.node, seen.height, stall, seen.category)
+
+    def _no_bound(self) -> str:
+        tolerated = self.cluster.connectivity.committee.max_byzantine
+        return f"no bound holds with more than {plural(tolerated, 'Byzantine validator')}"
 
     def _stuck(self, wait: Wait, how_long: str) -> str:
         what = f"the result of request {wait.number}" if wait.number else "its turn to send"
@@ -167,6 +176,8 @@ class Liveness(ClusterCheck):
             if missed := self._deadline_before(now_us, node, number, since_us):
                 self._overdue[node, number] = len(self.findings), missed
                 how_long = f"longer than the bound of {seconds(missed.due_us - missed.since_us)}"
+                if self.cluster.is_beyond_f:
+                    how_long = f"longer than {seconds(missed.due_us - missed.since_us)}"
                 seen = self._observe(node, number, missed, now_us)
                 self._report(Wait(node, number, *missed), how_long, seen)
 
@@ -240,6 +251,7 @@ class Liveness(ClusterCheck):
 
     def at_end(self, end: RunEnd) -> None:
         cluster = self.cluster
+        self._end_us = cluster.sealed_us or end.at_us
         self._diagnosis.statuses = lambda: end.nodes
         self._check_deadlines(end.at_us)
         self._timeout_us = self._leader_change_us(end)
@@ -343,7 +355,10 @@ class Liveness(ClusterCheck):
             if seen.cause.name == Failure.CLIENT_CUT_OFF and seen.category is not Failure.LIVELOCK:
                 seen = seen._replace(category=Failure.CLIENT_CUT_OFF)
             others = f" (with {len(rest):,} requests open)" if rest[1:] else ""
-            self._report(wait, TO_THE_END + others, seen)
+            how_long = TO_THE_END + others
+            if self.cluster.is_beyond_f and wait.since_us < self._end_us:
+                how_long = f"{long_duration(self._end_us - wait.since_us)}, {how_long},"
+            self._report(wait, how_long, seen)
 
     def _open_wait(self, client: NodeId, number: int, end: RunEnd) -> Wait:
         since_us = next((at for it, _, at in self.cluster.requests.oldest() if it == client), 0)
@@ -374,10 +389,21 @@ class Liveness(ClusterCheck):
         count = len(self.cluster.servable())
         if count:
             requests = "1 request is" if count == 1 else f"{count:,} requests are"
+            if self.cluster.is_beyond_f:
+                return f"{requests} open{self._waited()}, and {self._no_bound()}"
             return f"{requests} open and not overdue yet"
         if self.cluster.requests.finals:
             return ""
         return self._diagnosis.lost_clients() or "no honest client submitted anything"
+
+    def _waited(self) -> str:
+        """Words on the longest wait of the open requests; empty until the run has ended."""
+        sent = self.cluster.requests.sent
+        times_us = [sent[client][number] for client, number in self.cluster.servable() if number]
+        if not times_us or self._end_us <= min(times_us):
+            return ""
+        length = long_duration(self._end_us - min(times_us))
+        return f" after up to {length}" if times_us[1:] else f" after {length}"
 
     def held(self) -> str:
         detail = f"{self.cluster.requests.finals:,} requests final"

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from typing import Final
 
 from chainsim.trace.records import Final as Finality
@@ -82,9 +82,13 @@ class OpenRequests:
     def waiting_clients(self) -> set[NodeId]:
         return {*self.sent, *+self._unsent}
 
-    def unordered_since(self) -> int | None:
-        """The submission time of the oldest request that no block contains."""
-        return next(iter(self._unordered.values())).at_us if self._unordered else None
+    def unordered_since(self, skip: Callable[[NodeId, int], bool] | None = None) -> int | None:
+        """The submission time of the oldest request that no block contains. ``skip`` leaves
+        requests out by client and number."""
+        for request in self._unordered.values():
+            if skip is None or not skip(request.node, request.number):
+                return request.at_us
+        return None
 
     def is_ordered(self, client: NodeId, number: int) -> bool:
         return (self._parties[client], number) not in self._unordered

@@ -5,6 +5,9 @@ after another one was confirmed comes after it in the chain. A client refuses a 
 its queue is full. The client never reuses a sent request's number, and abandons a sent request only
 after losing its disk. A false result from a client's own Byzantine entry node is only a warning,
 because the client has chosen to trust that node. So is one that the fault ``diverge`` explains.
+
+More than f Byzantine validators can confirm a true result before any honest one has its block. Such
+a result is judged when that block arrives.
 """
 
 from __future__ import annotations
@@ -46,7 +49,9 @@ class ClientHistory(BlockProperty):
     name = "client-history"
     phrase = "users were told results that the ledger does not hold"
     doubts_ownership = True
-    subscribes = (Offered, Submitted, Final, Signed, Refused, VotesLost, FaultChanged, Diverged)
+    subscribes = (
+        Offered, Submitted, Final, Signed, Refused, VotesLost, FaultChanged, Diverged, Executed
+    )  # fmt: skip
     names = (Request.TYPE,)
 
     def __init__(self, context: CheckContext) -> None:
@@ -69,8 +74,19 @@ class ClientHistory(BlockProperty):
         self._miscalculated: set[Outcome] = set()
         self._misled: list[str] = []
         """The party of each confirmed result that only a diverged ledger holds."""
+        self._top: Sequence = 0
+        """The highest block that an honest validator has executed."""
+        self._ahead: dict[Sequence, Block] = {}
+        """The blocks above ``_top``, which only Byzantine validators have executed."""
+        self._early: defaultdict[Sequence, list[Final]] = defaultdict(list)
+        """The confirmations of results in those blocks."""
 
     def on_record(self, record: Record) -> None:
+        if type(record) is Executed:
+            is_ahead = record.sequence > self._top and record.node not in self.context.honest
+            if is_ahead and record.block is not None:
+                self._ahead[record.sequence] = record.block
+            return
         if type(record) is Diverged:
             self._miscalculated.update(miscalculated(record))
         if type(record) is FaultChanged and record.kind == "lost-fsync":
@@ -124,6 +140,19 @@ class ClientHistory(BlockProperty):
             if receipt.client in self._parties:
                 place = record.sequence, index
                 self._receipts.setdefault(place, {})[record.header_hash] = receipt
+        self._top = max(self._top, record.sequence)
+        self._ahead.pop(record.sequence, None)
+        for final in self._early.pop(record.sequence, ()):
+            self._on_final(final)
+
+    def _is_early(self, record: Final, outcome: Outcome) -> bool:
+        """Whether a result is true of a block that no honest validator has executed yet."""
+        block = self._ahead.get(outcome.height)
+        if block is None or not 0 <= outcome.index < len(block.receipts):
+            return False
+        party = self.context.clients[record.node]
+        confirmed = party, record.number, outcome.code, outcome.detail
+        return _result(block.receipts[outcome.index]) == confirmed
 
     def _in_chain(self, place: _Place) -> Receipt | None:
         """The unconfirmed receipt at a place of the run's chain."""
@@ -157,6 +186,8 @@ class ClientHistory(BlockProperty):
         elif outcome in self._miscalculated:
             self._confirmed[record.node].add(record.number)
             self._misled.append(self.context.clients[record.node])
+        elif outcome and self._is_early(record, outcome):
+            self._early[height].append(record)
         elif problem := self._problem(record, outcome):
             self.fail(
                 record.at_us, record.node, height, Text("request {}: ", record.number) + problem
@@ -187,6 +218,9 @@ class ClientHistory(BlockProperty):
 
     def result(self) -> CheckResult:
         result, deceptions = super().result(), list(self._deceptions())
+        if early := sum(map(len, self._early.values())):
+            results = plural(early, "confirmed result")
+            result = replace(result, doubt=f"only Byzantine validators have executed {results}")
         if self._misled:
             count, misled = plural(len(self._misled), "false result"), sorted(set(self._misled))
             result = replace(result, doubt=f"a diverged validator gave {names(misled)} {count}")

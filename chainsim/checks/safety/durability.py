@@ -4,19 +4,26 @@ Honest validators sync a block before they reply (rule 23). Every later executio
 must give the same receipt. At the end, f+1 validators must still have the block, less one for each
 validator that is Byzantine or has a damaged disk. An honest entry node confirms on its own, so it
 must keep the block itself.
+
+More than f Byzantine validators can confirm a request by themselves. It is durable if they have
+executed it, and they or an honest validator have its block at the end.
 """
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Collection
 
 from chainsim.checks.base import Check, Text
 from chainsim.checks.context import CheckContext, RunEnd
-from chainsim.checks.results import Outcome, miscalculated, outcome_of
+from chainsim.checks.results import Numbers, Outcome, miscalculated, outcome_of
 from chainsim.trace.epochs import Epochs
 from chainsim.trace.records import Diverged, Executed, FaultChanged, Final, Installed, Record
 from consensus.types import NodeId, Sequence
 from scenarios.faults import traits_of
+
+NEVER_EXECUTED = "never-executed"
+"""The category of a finding on a confirmed request that was in no block."""
 
 _Acknowledged = tuple[str, int, str]
 """A confirmed request: (party, request number, receipt code)."""
@@ -40,18 +47,25 @@ class Durability(Check):
         self._weak = context.committee.weak_quorum
         """The replies needed for finality: f+1 of the smallest committee so far."""
         self._heights: dict[NodeId, Sequence] = {}
-        """The height that each honest validator executed or installed last."""
+        """The height that each validator executed or installed last."""
         self._holders: dict[Sequence, frozenset[NodeId]] = {}
         """Height -> the validators that had executed it at its first acknowledgement."""
         self._entry_nodes: dict[Sequence, set[NodeId]] = {}
         """Height -> the honest entry nodes that have acknowledged a request on their own."""
         self._rotted: set[NodeId] = set()
         """Honest validators whose blocks were damaged at rest."""
+        self._executed: defaultdict[str, Numbers] = defaultdict(Numbers)
+        """With Byzantine validators: each party's requests that any validator has executed."""
+        self._unvouched = 0
+        """The number of results for which a client has only a Byzantine entry node's word."""
 
     def on_record(self, record: Record) -> None:
         if type(record) is Executed:
+            self._heights[record.node] = record.sequence
+            if self._byzantine and record.block is not None:
+                for receipt in record.block.receipts:
+                    self._executed[receipt.client].add(receipt.number)
             if record.node in self.context.honest:
-                self._heights[record.node] = record.sequence
                 if record.block is not None and record.block.system_receipts:
                     self._epochs.learn(record.block)
                     weak = self._epochs.at(record.sequence + 1).weak_quorum
@@ -60,28 +74,35 @@ class Durability(Check):
                     self._compare(record)
         elif type(record) is Installed:
             # The agreement check compares the header, which covers the installed state.
-            if record.node in self.context.honest:
-                self._heights[record.node] = record.sequence
+            self._heights[record.node] = record.sequence
         elif type(record) is Diverged:
             self._miscalculated.update(miscalculated(record))
         elif type(record) is FaultChanged:
             if traits_of(record.kind).DAMAGES_DATA:
                 self._rotted.update(self.context.honest.intersection(record.nodes))
         elif type(record) is Final and record.node in self.context.clients:
-            outcome = outcome_of(record.result)
-            if outcome is None or outcome in self._miscalculated:
-                return  # client history reports it
-            if isinstance(record.via, str) and record.via not in self.context.honest:
-                return  # the protocol can't vouch for the word of a Byzantine entry node
-            self._count += 1
-            answer = (self.context.clients[record.node], record.number, outcome.code)
-            self._acknowledged.setdefault(outcome.height, {})[outcome.index] = answer
-            if isinstance(record.via, str):
-                self._entry_nodes.setdefault(outcome.height, set()).add(record.via)
-            elif outcome.height not in self._holders:
-                self._holders[outcome.height] = frozenset(
-                    node for node, height in self._heights.items() if height >= outcome.height
-                )
+            self._on_final(record)
+
+    def _on_final(self, record: Final) -> None:
+        outcome, party = outcome_of(record.result), self.context.clients[record.node]
+        if outcome is None or outcome in self._miscalculated:
+            return  # client history reports it
+        if isinstance(record.via, str) and record.via not in self.context.honest:
+            self._unvouched += 1
+            return  # the protocol can't vouch for the word of a Byzantine entry node
+        if self._byzantine >= self._weak and record.number not in self._executed[party]:
+            what = "request {} of {} was acknowledged, but no validator had executed it"
+            self.fail(record.at_us, "", 0, Text(what, record.number, party), NEVER_EXECUTED)
+            return
+        self._count += 1
+        answer = (party, record.number, outcome.code)
+        self._acknowledged.setdefault(outcome.height, {})[outcome.index] = answer
+        if isinstance(record.via, str):
+            self._entry_nodes.setdefault(outcome.height, set()).add(record.via)
+        elif outcome.height not in self._holders:
+            self._holders[outcome.height] = frozenset(
+                node for node, height in self._heights.items() if height >= outcome.height
+            )
 
     def _compare(self, record: Executed) -> None:
         receipts = record.block.receipts if record.block is not None else ()
@@ -107,7 +128,12 @@ class Durability(Check):
                     text = Text("as an entry node, acknowledged a block; {}", _lost([node], ()))
                     self.fail(end.at_us, node, height, text, "lost")
         for height in sorted(self._holders):
-            holders = self._holders[height]
+            holders = self._holders[height] & self.context.honest
+            if not holders and len(self._holders[height]) >= self._weak:
+                # Byzantine validators alone have answered, and the others may have caught up since.
+                if any(self._reaches(node, height, end) for node in self.context.honest):
+                    continue
+                holders = self._holders[height]
             keeping = [node for node in sorted(holders) if self._reaches(node, height, end)]
             # A holder that has fallen behind may still fetch the block again.
             if len(holders if end.interrupted else keeping) < enough:
@@ -128,7 +154,10 @@ class Durability(Check):
         return "" if self._count else "no request of an honest client became final"
 
     def held(self) -> str:
-        return f"{self._count:,} acknowledged requests are in every later chain"
+        detail = f"{self._count:,} acknowledged requests are in every later chain"
+        if self._unvouched:
+            detail += f"; not judged: {self._unvouched:,} that a Byzantine entry node acknowledged"
+        return detail
 
 
 _TOO_FEW = Text(

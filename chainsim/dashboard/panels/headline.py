@@ -23,8 +23,8 @@ from chainsim.text.quantities import plural, seconds
 LABEL: Final = 8
 """Width of the label of a status line."""
 ORDER: Final = (
-    "fork", "guilt", "leader", "progress", "quorum", "attacks", "outages", "money", "figures",
-    "verdict", "remarks",
+    "fork", "guilt", "leader", "progress", "censorship", "quorum", "attacks", "outages", "money",
+    "figures", "verdict", "remarks",
 )  # fmt: skip
 """The statements of the top lines, from top to bottom."""
 MIN_ROWS: Final = 8
@@ -98,6 +98,7 @@ def status(scene: Scene, width: int, height: int) -> list[Row]:
         "progress": _paragraph("", "", situation.progress(scene), width),
         "verdict": _verdict(scene.verdict[:1], width),
         "guilt": _paragraph("", "", culprits, width, "bad"),
+        "censorship": _paragraph("CENSORED", "alarm", situation.censorship(scene), width),
         "remarks": _verdict(scene.verdict[1:], width),
         "money": _money(scene, width),
         "quorum": _paragraph("QUORUM", margin_style, situation.quorum(scene), width),

@@ -203,7 +203,9 @@ class Delays:
         censors = self._censorship.of(row, from_us, until_us)
         if row.plan is None or 2 * censors.total() < until_us - from_us:
             return None
-        return Cause("absent", row.plan.party, row.plan.type, censor=censors.most_common(1)[0][0])
+        censor = censors.most_common(1)[0][0]
+        cause = Cause("absent", row.plan.party, row.plan.type, censor=censor)
+        return replace(cause, by_coalition=True) if censor in self._censorship.allied else cause
 
     def _origin(self, row: RequestRow) -> RequestRow:
         """Follows the steps that each waited for most of its time, to one that was slow itself."""

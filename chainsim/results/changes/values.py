@@ -58,6 +58,8 @@ class Cause(msgspec.Struct, frozen=True):
     """The further absent parties whose steps were needed."""
     entry_nodes: Troubles | msgspec.UnsetType = msgspec.UNSET
     """The entry nodes whose failure made all these parties absent."""
+    by_coalition: bool | msgspec.UnsetType = msgspec.UNSET
+    """True if ``censor`` stands for a coalition of more than f validators."""
 
     @property
     def parties(self) -> tuple[str, ...]:
@@ -87,6 +89,8 @@ def joint(causes: Iterable[Cause | None]) -> Cause | None:
     first, *_ = absences
     others = sorted({party for it in absences for party in it.parties} - {first.party})
     censor = first.censor if all(it.censor == first.censor for it in absences) else msgspec.UNSET
+    if not censor:
+        first = replace(first, by_coalition=msgspec.UNSET)
     entry_nodes = first.entry_nodes
     if any(it.entry_nodes != entry_nodes for it in absences):
         entry_nodes = msgspec.UNSET

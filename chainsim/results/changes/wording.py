@@ -69,7 +69,7 @@ def brief_cause(found: Cause) -> str:
         type=found.type,
         party=names(found.parties) if first[NODES_NAMED - 1 :] else parties,
         was="were" if first else "was",
-        censor=found.censor,
+        censor=f"the coalition of {found.censor}" if found.by_coalition else found.censor,
         entry=entry_failure(dict(found.entry_nodes or ())),
     )
 

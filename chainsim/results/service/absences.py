@@ -1,7 +1,7 @@
 """Records each party's periods without service, as ``Availability.obstacles`` judges them.
 
 It also knows whose wait says something of the service as a whole. Such a *witness* is running and
-has no obstacle of its own.
+has no obstacle of its own, and waits for a request that no censors single out.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.checks.liveness.cluster import ClusterState
+from chainsim.results.service.censors import Censors
 from chainsim.results.service.periods import (
     OUTAGE_STATES,
     Absence,
@@ -41,10 +42,12 @@ class Absences:
         cluster: ClusterState,
         users: Collection[NodeId],
         late_us: int,
+        censors: Censors,
     ) -> None:
         """``users`` have business in the plan. With fewer than two, all clients stand in."""
         self._availability: Final = availability
         self._requests: Final = cluster.requests
+        self.censors: Final = censors
         self._late_us: Final = late_us
         self._users: Final = frozenset(users if len(users) > 1 else availability.clients)
         self._back_off_us: Final = (
@@ -95,6 +98,8 @@ class Absences:
         own fault, a client is a witness once it has had a result, or the time to send again."""
         first_us = NEVER_US
         for node in (node for node in self._requests.sent if node not in self._availability.down):
+            if self.censors.explain_wait(node):
+                continue
             left_us = self._apart.left_us(node)
             if left_us < max(at_us - self._back_off_us, self._answered_us.get(node, 0)):
                 return at_us

@@ -85,7 +85,8 @@ class Gaps:
 
     def update(self, at_us: int) -> None:
         """Begin or end the gap, according to the work that waits now."""
-        since_us = at_us if self._voting.is_changing else self._absences.witnessed_us(at_us)
+        is_changing = self._voting.is_changing and not self._absences.censors.explain_view_change()
+        since_us = at_us if is_changing else self._absences.witnessed_us(at_us)
         if since_us == NEVER_US:
             self._end(at_us)
         self._begin(since_us)
@@ -133,7 +134,8 @@ class Gaps:
     def on_view_left(self, record: Reached) -> None:
         """Validators give up on a leader after a request has waited for a time-out, which is longer
         if they were stalled before. That request's client may have left since."""
-        at_us, asked_us = record.at_us, self._cluster.requests.unordered_since()
+        at_us = record.at_us
+        asked_us = self._cluster.requests.unordered_since(self._absences.censors.singles_out)
         if self._voting.is_changing and asked_us is not None:
             timeouts, served_us = self._cluster.validators[record.node].timeouts, self.served_us[-1]
             was_stalled = self._ended and self._ended[-1].until_us > served_us
@@ -207,6 +209,9 @@ class Gaps:
         return True
 
     def _note_blocked(self, at_us: int) -> None:
+        is_abandoned = self._replaced is not None and self._replaced.kind == "leader-abandoned"
+        if is_abandoned and self._absences.censors.explain_view_change():
+            return  # the next leader may be ready, so only a long wait shows an outage
         if self._absences.witnessed_us(at_us) == at_us:
             self._blocked_us = at_us
 

@@ -18,6 +18,7 @@ from msgspec.structs import replace
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.results.service.absences import Absences
 from chainsim.results.service.blockages import Blockages
+from chainsim.results.service.censors import Censors
 from chainsim.results.service.gaps import Gaps
 from chainsim.results.service.periods import (
     Absence,
@@ -80,7 +81,8 @@ class ServiceTracker:
         """The waiting time after which a request counts as late."""
         self._blockages: Final = Blockages(self._context)
         self._saturation: Final = Saturation(late_us, parameters.block_interval_us)
-        self.absences: Final = Absences(self._availability, cluster, users, late_us)
+        self.censors: Final = Censors(cluster, log, self.voting, fault)
+        self.absences: Final = Absences(self._availability, cluster, users, late_us, self.censors)
         self._trigger: Trigger | None = None
         self._barriers: tuple[object, ...] = ()
         """The state of all that can rule out service."""
@@ -99,12 +101,15 @@ class ServiceTracker:
     def listen(self, recorder: Recorder) -> None:
         subscribe, gaps = recorder.subscribe, self._gaps
         self._cluster.outage_since_us = self._outage_since_us
+        self._cluster.censors_of = self.censors.of
+        subscribe(records.Submitted, lambda record: self.censors.on_request(record.node))
         for kind in (records.Submitted, records.Refused):
             subscribe(kind, lambda record: gaps.update(record.at_us))
         subscribe(records.Final, self._on_final)
         subscribe(records.Delayed, self._on_delay)
         subscribe(Reached, gaps.on_view_entered, ("new-view-entered", "epoch-entered"))
         self._availability.subscribe(recorder, self._follow)  # the view that ends is judged first
+        subscribe(records.FaultChanged, lambda _: self.censors.on_fault())
         subscribe(Executed, self._on_block)
         subscribe(Reached, gaps.on_view_left, ("view-change-started",))
         subscribe(Reached, gaps.on_election, (LEADER_ELECTED,))
@@ -228,6 +233,8 @@ class ServiceTracker:
         block = record.block
         limit = self._context.block_limit(block.batch) if block else ""
         self._saturation.block(record.at_us, record.sequence, limit)
+        if block:
+            self.censors.on_block(block)
         self._gaps.on_block(record.at_us, block, self._log.batches[record.batch_digest])
         if block and self._days:
             for request, receipt in zip(block.batch.requests, block.receipts, strict=False):

@@ -9,6 +9,7 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 
 from chainsim.checks import RANKS
+from chainsim.checks.safety.durability import NEVER_EXECUTED
 from chainsim.results.money.summary.wording import SOURCES, queue_overflow
 from chainsim.results.outcome import Outcome, idle_faults
 from chainsim.results.summary import CheckLine, RunSummary, Subject
@@ -124,7 +125,8 @@ def _broken(summary: RunSummary) -> list[str]:
     if _has_forked(summary):
         told = ("money", "safety") if summary.fork else ("money",)  # by the account of the fork
         failed = {name: check for name, check in failed.items() if check.kind not in told}
-    if has_only_false_receipts(summary):  # the ledger can't lose what it never held
+    never_ran = "durability" in failed and failed["durability"].categories == (NEVER_EXECUTED,)
+    if never_ran or has_only_false_receipts(summary):  # the ledger can't lose what it never held
         failed.pop("durability", None)
     found: dict[str, str] = {}
     if summary.fork is None and "agreement" in failed and _has_forked(summary):
@@ -190,6 +192,10 @@ def _stall(summary: RunSummary, failed: Iterable[CheckLine]) -> str:
     if "livelock" in categories and not (summary.view_changes or summary.view_changes_attempted):
         # Rounds have passed, but nothing shows that the protocol has leaders.
         categories = categories - {"livelock"} | {"deadlock"}
+    is_kept_out = any(it.unexecuted for fault in summary.faults for it in fault.censored or ())
+    is_serving = all(outage.is_over for outage in summary.service.of_network.outages())
+    if is_kept_out and is_serving and categories & {"lost-state", "starvation"}:
+        return "dishonest validators kept some business out of the ledger"
     grave = [words for category, words in STALLS.items() if category in categories]
     return grave[0] if grave else "the network did not serve all users in time"
 

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from chainsim.results.outcome import Outcome
+from chainsim.results.outcome import Outcome, gravely_censored
 from chainsim.results.story.names import Names
 from chainsim.results.story.network import NOTABLE_PPM
 from chainsim.results.summary import RunSummary
 from chainsim.text.prose import listed
 from chainsim.text.quantities import plural, seconds
+from nodes.byzantine import traits_of
 from scenarios.units import PPM
 
 
@@ -17,6 +18,14 @@ def missing_attacks(summary: RunSummary, names: Names) -> Iterator[str]:
     """Yield clauses on the Byzantine validators that did nothing in any of their faults."""
     every = [deeds for fault in summary.faults for deeds in fault.deeds or ()]
     acted = {deeds.node for deeds in every if deeds.counts}
+    # A member of a coalition is guilty of what the others have signed with its key.
+    acted.update(summary.culprits)
+    for fault in filter(gravely_censored, summary.faults):
+        # Censors that never lead still shield the one that does, since they wait for nothing.
+        backers = [it.node for it in fault.deeds or () if it.node not in acted and not it.has_led]
+        if backers and traits_of(fault.behaviour).AS_PRIMARY:
+            yield f"{names.of(backers)} never led, but would have censored the same requests"
+            acted.update(backers)
     reasons = {deeds.node: deeds.no_attack for deeds in every if deeds.node not in acted}
     for reason in dict.fromkeys(reasons.values()):
         first, *others = (node for node in reasons if reasons[node] == reason)

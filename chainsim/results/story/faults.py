@@ -16,6 +16,7 @@ from chainsim.text.prose import MAX_NAMED, listed
 from chainsim.text.quantities import percent, plural, seconds
 from consensus.messages import Vote
 from nodes.byzantine import is_users, traits_of
+from nodes.byzantine.behaviours.veto import Veto
 from nodes.byzantine.behaviours.withhold import Withhold
 from nodes.touched import Deeds
 from scenarios.faults.base import several
@@ -115,6 +116,8 @@ def _as_done(line: FaultLine) -> Iterator[FaultLine]:
 
 def _fitting(behaviour: str, deeds: Deeds) -> str:
     """The behaviour whose phrase says what a validator did; usually its own."""
+    if not deeds.attacked and "ignored" in deeds.counts:
+        return Veto.NAME
     if not deeds.attacked or traits_of(behaviour).ALTERS_OR_DROPS:
         return Withhold.NAME if _only_withheld(deeds) else ALTER
     return behaviour
@@ -172,7 +175,8 @@ def _deed(line: FaultLine, names: Names, scenario: Scenario | None) -> str:
     if not line.deeds and (is_group or only_votes):
         template = f"{{who}} {{was}} set to cheat ({line.behaviour}); who did what was not recorded"
         return names.fault(line, template, with_leader=True)
-    if line.censored:
+    # For a fork or a false result, keeping a request out is only the means.
+    if line.censored and traits.CENSORS and not (traits.CONFLICTS or traits.ONLY_DECEIVES_CLIENTS):
         noun = noun_of(entry.type for entry in line.censored)
         count = plural(sum(entry.count for entry in line.censored), noun)
         victims = names.of(entry.party for entry in line.censored)

@@ -5,15 +5,15 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from chainsim.results.outcome import Outcome
-from chainsim.results.story.business import noun_of
+from chainsim.results.outcome import Outcome, gravely_censored
+from chainsim.results.story.business import counted, noun_of
 from chainsim.results.story.faults import moment
 from chainsim.results.story.names import Names
 from chainsim.results.summary import RunSummary
 from chainsim.results.summary_parts.highlight_values import Highlights, Reconfiguration
 from chainsim.results.validators.tolerance import voters_of, worst_coalition
 from chainsim.text.prose import MAX_NAMED, listed
-from chainsim.text.quantities import plural
+from chainsim.text.quantities import long_duration, plural
 from scenarios.units import PPM
 
 MAX_ATTACKS: Final = 4
@@ -72,10 +72,11 @@ def aftermath(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[s
     """Yield clauses on repairs, on changes of the validator set, and on the state at the end."""
     highlights = summary.highlights or Highlights()
     yield from _membership(summary, highlights.reconfigurations, names)
+    if not summary.fork:  # or else each branch has its own answer
+        yield from _fate_of_censored(summary, names)
     if "safety" in outcome.violated:  # little else of the record could be relied on
         yield _agreement(summary, names)
         return
-    yield _fate_of_censored(summary)
     yield from _waiting_alone(summary, names)
     for event, template in _REPAIRS.items():
         if nodes := highlights.repairs.get(event):
@@ -103,17 +104,28 @@ def _waiting_alone(summary: RunSummary, names: Names) -> Iterator[str]:
         yield "they wait alone for a new leader, and have not voted since"
 
 
-def _fate_of_censored(summary: RunSummary) -> str:
+def _fate_of_censored(summary: RunSummary, names: Names) -> Iterator[str]:
     """Say whether the censored requests got in. Several leaders may have censored the same
-    request, so the clause has no numbers."""
+    request, so the clauses count none."""
     entries = [entry for fault in summary.effective_faults for entry in fault.censored or ()]
     if not entries or any(entry.accepted is None for entry in entries):
-        return ""
+        return
     noun = noun_of(entry.type for entry in entries)
-    if all(entry.accepted == entry.count for entry in entries):
-        return f"the ledger accepted every censored {noun} in the end"
-    share = "only some" if any(entry.accepted for entry in entries) else "none"
-    return f"by the end of the run, the ledger had accepted {share} of the censored {noun}s"
+    is_one = sum(entry.count for entry in entries) == 1
+    length = long_duration(max(entry.longest_us or 0 for entry in entries))
+    if faked := [entry for entry in entries if entry.faked]:
+        what = counted(1, noun) if is_one else f"{noun}s"
+        who = names.of(entry.party for entry in faked)
+        yield f"{who} accepted a false confirmation of {what} that no block contains"
+    elif is_one and entries[0].unexecuted:
+        yield f"the {noun} was still not in the ledger when the run ended, after {length}"
+    elif all(entry.accepted == entry.count for entry in entries):
+        yield f"the ledger accepted every censored {noun} in the end"
+        if any(map(gravely_censored, summary.faults)):
+            yield f"that took {length}" if is_one else f"that took up to {length}"
+    else:
+        share = "only some" if any(entry.accepted for entry in entries) else "none"
+        yield f"by the end of the run, the ledger had accepted {share} of the censored {noun}s"
 
 
 def _membership(

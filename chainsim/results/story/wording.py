@@ -31,6 +31,7 @@ AMBER: Final[dict[Concern, str]] = {
     "open": "open settlements",
     "missed-bids": "missed bids",
     "extended": "the extended day",
+    "censored": "censored requests",
     "dropped": "transactions without a result",
     "outage": "the length of the outage",
     "short-outages": "the total length of the outages",

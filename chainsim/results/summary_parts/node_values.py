@@ -70,13 +70,19 @@ class WatcherLine(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Censored(msgspec.Struct, frozen=True):
-    """The number of a party's requests of one transaction type that a leader left out."""
+    """The number of a party's requests of one transaction type that censors left out."""
 
     party: str
     type: str
     count: int
     accepted: int | None = None
     """The number of these requests that the ledger accepted later; None up to release 0.7.0."""
+    unexecuted: int | msgspec.UnsetType = msgspec.UNSET
+    """The number that no block has. This and the next fields are unset up to release 0.10.0."""
+    faked: int | msgspec.UnsetType = msgspec.UNSET
+    """The number of the unexecuted requests whose client was told that they had succeeded."""
+    longest_us: int | msgspec.UnsetType = msgspec.UNSET
+    """The longest time from the sending of one until its proposal, or else the end of the run."""
 
 
 def shown_deeds(deeds: Deeds, clock: Clock) -> str:
@@ -116,7 +122,7 @@ class FaultLine(msgspec.Struct, frozen=True, kw_only=True):
     note: str = ""
     """Why the fault lasts longer than the scenario says."""
     censored: tuple[Censored, ...] | msgspec.UnsetType = msgspec.UNSET
-    """What the behaviour ``censor`` left out; unset for other faults."""
+    """What a censoring behaviour left out; unset for other faults."""
     leader: str | msgspec.UnsetType = msgspec.UNSET
     """The one of ``nodes`` that was the leader when the fault began, if any."""
     deeds: tuple[Deeds, ...] | msgspec.UnsetType = msgspec.UNSET

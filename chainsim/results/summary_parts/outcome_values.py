@@ -16,6 +16,7 @@ Concern = Literal[
     "open",
     "missed-bids",
     "extended",
+    "censored",
     "dropped",
     "outage",
     "short-outages",
@@ -32,7 +33,8 @@ and ``late`` are outcomes of settlements; ``changed`` means that the faults chan
 operator kept a day open after its close, and ``overnight`` that credit outlasted its day. ``stuck``
 means that some honest validator decided nothing new after the steps of a schedule.
 ``diverged`` means that a validator's ledger was wrong at some time, and ``unserved`` that a party's
-business waited for over a minute because the party had no service."""
+business waited for over a minute because the party had no service. ``censored`` means that
+Byzantine validators kept a request out for ten seconds or more, or faked its result."""
 Failure = Literal["safety", "liveness"]
 
 

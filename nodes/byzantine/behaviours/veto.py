@@ -10,6 +10,6 @@ class Veto(Coalition):
     and ``transactions`` it targets all requests, which halts the ledger. It leaves no proof."""
 
     NAME = "veto"
-    DEED = "vetoed requests"
+    DEED = "tried to keep requests out"
     STOPPED_BY = (18, 19, 21)
     ATTACKS_WITH = ()  # taking the lead is only the means
