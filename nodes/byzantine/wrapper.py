@@ -108,7 +108,8 @@ class Byzantine:
         at_us = self.touched.virtual_us(self.id, local_us)
         own.has_led = own.has_led or leads
         if is_ignored:
-            own.add("ignored", at_us, is_attack=not behaviour.CONFLICTS, leads=leads)
+            is_means = behaviour.CONFLICTS or behaviour.ONLY_DECEIVES_CLIENTS
+            own.add("ignored", at_us, is_attack=not is_means, leads=leads)
         for _, message in sendings(done):
             if behaviour.conflicts(message):  # in a coalition, the key may be another member's
                 signer = deeds.setdefault(message.sender, Deeds(message.sender))
@@ -120,6 +121,10 @@ class Byzantine:
             is_attack = behaviour.is_attack(act, message)
             if is_attack or act == "changed" or (act == "withheld" and message in lacked):
                 own.add(act, at_us, is_attack=is_attack, leads=leads)
+            if is_attack and any(it.id == message.sender for it in behaviour.attacker.accessories):
+                # A member that lends its key takes part, even if it never sees the request.
+                signer = deeds.setdefault(message.sender, Deeds(message.sender))
+                signer.add(act, at_us, is_attack=True, leads=False)
 
     def _count(self, heard: bool, honest: list[Effect], done: list[Effect]) -> None:
         """Add the events ignored and messages altered by the behaviour to the fault's counters."""

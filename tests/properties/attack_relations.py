@@ -25,7 +25,12 @@ from tests.properties.chain_relations import judge_chain
 from tests.properties.fork_relations import Ledgers, judge_fork
 
 SECOND = 1_000_000
-CONFLICTING = {"accomplice": Vote, "collude": Statement, "equivocate": Proposal | NewView}
+CONFLICTING = {
+    "accomplice": Vote,
+    "collude": Statement,
+    "equivocate": Proposal | NewView,
+    "spend-twice": Statement,
+}
 """The messages of which a behaviour's validator must have signed two for one step."""
 WITHHOLDING = ("silent", "withhold")
 FORGED = {
@@ -73,11 +78,13 @@ class Messages:
         self.left: dict[str, Counter[Sending]] = defaultdict(Counter)
         self.of_twin: dict[str, set[Sending]] = defaultdict(set)
         self.unheard: dict[str, Counter[bytes]] = defaultdict(Counter)
-        """How often each request arrived at a validator without reaching its honest node."""
+        """How often each request or proposal arrived without reaching its honest node."""
         self.waited_us: dict[str, int] = defaultdict(int)
         """The longest time from the making of a proposal until it left."""
         self.conflicts: dict[str, list[tuple[int, Message]]] = defaultdict(list)
         """By signer, the messages that contradict its first for a step, with their times."""
+        self.unasked_replies: set[str] = set()
+        """The signers of the replies that no honest node wanted to send."""
         self._asked_us: dict[tuple[str, Sending], int] = {}
         self._first: dict[object, bytes] = {}
 
@@ -87,13 +94,13 @@ class Messages:
         recorder.subscribe(records.Sent, self._on_sent, sorted(set(_types(Message))))
 
     def _on_arrived(self, record: records.Arrived) -> None:
-        if record.node in self._nodes and isinstance(record.message, Request):
+        if record.node in self._nodes and isinstance(record.message, Request | Proposal):
             self.unheard[record.node][record.message.digest_bytes] += 1
 
     def _on_handled(self, record: records.Handled) -> None:
         if record.node not in self._nodes:
             return
-        if isinstance(heard := getattr(record.event, "message", None), Request):
+        if isinstance(heard := getattr(record.event, "message", None), Request | Proposal):
             self.unheard[record.node][heard.digest_bytes] -= 1
         for effect in record.effects:
             if not isinstance(effect, Send | Broadcast):
@@ -112,6 +119,8 @@ class Messages:
             return
         for sending in _sendings(record.to, message):
             self.left[node][sending] += 1
+            if sending.type == "reply" and sending not in self.asked[node]:
+                self.unasked_replies.add(message.sender)
             if isinstance(message, Proposal | NewView) and self.left[node][sending] == 1:
                 waited_us = record.at_us - self._asked_us.get((node, sending), record.at_us)
                 self.waited_us[node] = max(self.waited_us[node], waited_us)
@@ -135,7 +144,9 @@ class Messages:
             return has_withheld
         if behaviour in FORGED:
             return not forged.isdisjoint(FORGED[behaviour])
-        if behaviour == "censor":
+        if behaviour == "fake-payment":
+            return node in self.unasked_replies
+        if behaviour in ("censor", "veto"):
             return bool(+self.unheard[node])
         if behaviour == "delay-proposals":  # one that is still held back at the end never leaves
             return self.waited_us[node] > SECOND or has_withheld
@@ -171,7 +182,7 @@ def record_has_only_actors(trial: Trial, messages: Messages) -> Iterator[str]:
 def record_misses_no_forgery(trial: Trial, messages: Messages) -> Iterator[str]:
     """A validator that is told as not attacking sent nothing that shows an attack. Messages that
     never left prove nothing here, because a crash loses some too."""
-    silent = (*WITHHOLDING, "censor", "delay-proposals", "stall-view", "mutate-round")
+    silent = (*WITHHOLDING, "censor", "veto", "delay-proposals", "stall-view", "mutate-round")
     for fault in trial.summary.faults:
         for deeds in fault.deeds or ():
             if not deeds.attacked and fault.behaviour not in silent:
@@ -189,7 +200,37 @@ def conflict_begins_when_told(trial: Trial, messages: Messages) -> Iterator[str]
                 yield "" if is_then else f"the first conflict left at {left_us}: {deeds}"
 
 
+def culprits_have_attacked(trial: Trial, _: Messages) -> Iterator[str]:
+    """No validator is both proven guilty and recorded as having done nothing."""
+    every = [deeds for fault in trial.summary.faults for deeds in fault.deeds or ()]
+    for node in trial.summary.culprits:
+        has_acted = any(deeds.counts for deeds in every if deeds.node == node)
+        yield "" if has_acted else f"{node} is proven guilty, but has no deeds"
+
+
+def faked_payments_are_told(trial: Trial, _: Messages) -> Iterator[str]:
+    """The faked payments are those that a client takes for done, and that the chain lacks."""
+    lines = [fault for fault in trial.summary.faults if fault.behaviour == "fake-payment"]
+    if lines:
+        executed = {it.digest for block in trial.result.chain for it in block.batch.requests}
+        rows = trial.result.measures.tables.requests.rows
+        faked = sum(row.code == "OK" and row.digest not in executed for row in rows)
+        told = sum(entry.faked for line in lines for entry in line.censored)
+        yield "" if told == faked else f"{faked} payments were faked, and {told} are told"
+
+
+def keeping_out_breaks_no_safety(trial: Trial, _: Messages) -> Iterator[str]:
+    """Validators that only keep requests out lose nothing, however many they are."""
+    behaviours = {fault.behaviour for fault in trial.summary.faults if fault.hostile}
+    if behaviours and behaviours <= {"censor", "veto"}:
+        checks = trial.summary.checks
+        yield "; ".join(it.detail for it in checks if it.kind == "safety" and not it.ok)
+
+
 RELATIONS = (
+    culprits_have_attacked,
+    faked_payments_are_told,
+    keeping_out_breaks_no_safety,
     story_names_only_actors,
     record_has_only_actors,
     record_misses_no_forgery,
@@ -207,9 +248,9 @@ class Findings(NamedTuple):
     """The behaviours with which some validator attacked."""
 
 
-def examine(seed: int) -> Findings:
+def examine(seed: int, behaviour: str = "") -> Findings:
     """Run the scenario of a seed, and judge it by every relation."""
-    market = attack_market(seed)
+    market = attack_market(seed, behaviour)
     attacks = [fault for fault in market["faults"] if fault["kind"] == "byzantine"]
     messages = Messages({node for fault in attacks for node in fault["nodes"]})
     ledgers = Ledgers()

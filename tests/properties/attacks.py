@@ -26,8 +26,8 @@ TIMEOUT_S = 20
 """Many behaviours keep idle time from being skipped, so they are cheap only with slow timers."""
 
 
-def attack_market(seed: int) -> Table:
-    """The scenario file of a seed, as tables."""
+def attack_market(seed: int, behaviour: str = "") -> Table:
+    """The scenario file of a seed, as tables. ``behaviour`` replaces the one whose turn it is."""
     draw = Stream(seed, "attacks")
     turn, protocol = divmod(seed, 2)
     market = site_market(turn * len(PROTOCOLS) + protocol) | {"name": "generated-attacks"}
@@ -43,7 +43,9 @@ def attack_market(seed: int) -> Table:
         for number in range(len(market["validators"]), 7):
             market["validators"].append({"id": f"v{number}", "city": draw.pick(CITIES)})
     ids = [validator["id"] for validator in market["validators"]]
-    if turn % 3 == 0:
+    if behaviour:
+        attacks = [_attack(draw, market, ids, behaviour)]
+    elif turn % 3 == 0:
         attacks = _forking(draw, ids)
     else:
         attacks = [_attack(draw, market, ids, _behaviour(market, turn - turn // 3 - 1))]
@@ -51,7 +53,7 @@ def attack_market(seed: int) -> Table:
     period = {"at": f"{start}m", "for": f"{draw.pick((2, 10, 30))}m"}
     market["faults"] += [{"kind": "byzantine"} | attack | period for attack in attacks]
     _add_opportunities(draw, market, attacks, start)
-    if turn % 3 == 0:
+    if turn % 3 == 0 or attacks[0]["behaviour"] == "spend-twice":
         add_conflicts(Stream(seed, "attacks/conflicts"), market, start)
     return market
 
@@ -82,6 +84,11 @@ def _attack(draw: Stream, market: Table, ids: list[str], behaviour: str) -> Tabl
             attack["changes"] = draw.pick(([], ["order"], ["request"], ["certificate"]))
         case "censor":
             attack["clients"] = [draw.pick(BANKS)]
+        case "veto" | "spend-twice" | "fake-payment":
+            # Within f they achieve little, so most are large enough to win.
+            attack["nodes"] = _members(draw, ids, tolerated + draw.pick((0, 1, 1, 2)))
+            attack["clients"] = list(draw.sample(BANKS, draw.pick((0, 1, 1))))
+            attack["transactions"] = draw.pick(([], ["TRANSFER"]))
         case "mutate-round":
             attack["field"] = draw.pick(("digest", "view", "batch", "prepared", "all"))
         case "silent" | "withhold" if draw.below(2):

@@ -11,7 +11,7 @@ from tests.properties.attacks import attack_market
 
 def test_generated_attacks_have_every_behaviour_under_both_protocols():
     drawn = {"pbft": set(), "qbft": set()}
-    for market in map(attack_market, range(90)):
+    for market in map(attack_market, range(100)):
         drawn[market["consensus"]["protocol"]] |= {it.get("behaviour") for it in market["faults"]}
     # The missing one is only for external protocols.
     assert {*BEHAVIOURS, SECOND_VOTE} - drawn["pbft"] == {"alter-messages"}
@@ -20,8 +20,9 @@ def test_generated_attacks_have_every_behaviour_under_both_protocols():
 
 def test_every_relation_applies_and_holds_in_generated_attacks():
     applied = Counter()
-    for seed in sized((0, 1, 6, 20, 24, 51), range(90)):
-        findings = examine(seed)
+    cases = [(seed, "") for seed in sized((0, 1, 6, 20, 24, 51), range(100))]
+    for seed, behaviour in (*cases, (2, "veto"), (3, "fake-payment")):
+        findings = examine(seed, behaviour)
         assert (seed, findings.broken) == (seed, [])
         applied.update(findings.applied)
     assert [name for name, count in applied.items() if not count] == []
