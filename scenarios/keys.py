@@ -25,6 +25,10 @@ class Keys:
         """The key with which a party co-signs its own KEY_ROTATE."""
         return self._signer("party", f"{party}/successor")
 
+    def recovered(self, party: str, at_us: int) -> Signer:
+        """The new key that a KEY_RECOVER planned for this time gives to a party."""
+        return self._signer("party", f"{party}/recovered/{at_us}")
+
     def _validator(self, id_: str, generation: int = 0) -> Signer:
         """The key that a validator gets with its ``generation``-th rotation (0: its first)."""
         return self._signer("validator", f"{id_}/{generation}" if generation else id_)

@@ -73,6 +73,7 @@ from scenarios.validation.issue_rates import rate_warnings
 from scenarios.validation.old_rules import upgrade_warnings
 from scenarios.validation.permissions import permission_warnings
 from scenarios.validation.placement import city_warnings
+from scenarios.validation.replaced_keys import replaced_key_warnings
 from scenarios.validation.rules import problems
 from scenarios.validation.scripted_rates import scripted_rate_warnings
 from scenarios.workload import WORKLOADS, Workload
@@ -206,6 +207,7 @@ def load_text(
         read += (*city_warnings(scenario), *backlog_warnings(scenario))
         read += (*collateral_warnings(scenario), *permission_warnings(scenario))
         read += scripted_rate_warnings(scenario)
+        read += replaced_key_warnings(scenario)
         read += rollover_warnings(scenario, programmes.auctions)
         read += first_week_warnings(scenario, programmes.auctions)
         read += behaviour_warnings(scenario)

@@ -401,6 +401,16 @@ METRICS: Final[dict[str, Metric]] = {
         per_asset=True,
         needs_baseline=True,
     ),
+    "value_escaped": Metric(
+        "money",
+        "with `expect.beside`: the value that settled, although an authority's order stops it in "
+        "the run without faults",
+        label="escaped value",
+        heading="escaped",
+        shows_zero=False,
+        per_asset=True,
+        needs_baseline=True,
+    ),
     "extra_liquidity": Metric(
         "money",
         "with `expect.beside`: how much more cash the parties needed than without the faults. Each "
@@ -515,6 +525,7 @@ METRICS: Final[dict[str, Metric]] = {
 """All figures by name, in the order in which outputs show them."""
 MONEY_FIGURES: Final = tuple(name for name, metric in METRICS.items() if metric.per_asset)
 OVERNIGHT: Final = "overnight_credit"
+ESCAPED: Final = "value_escaped"
 URGENT_FIGURES: Final = ("urgent_unsettled", "urgent_delay")
 """The figures that tables show only if a run has urgent payments."""
 

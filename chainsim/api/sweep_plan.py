@@ -15,6 +15,7 @@ from chainsim.explore.generate.faults.drawing import drawn_kinds
 from chainsim.explore.generate.faults.rare_faults import RARE
 from chainsim.explore.generate.model import FaultModel, behaviours_of, model_of
 from chainsim.explore.generate.strategies.attacks import NO_ATTACKS, Attacks
+from chainsim.explore.generate.strategies.censorship import plans_authority_orders
 from chainsim.explore.sweep.effect import Goal
 from chainsim.explore.sweep.executors import LOCAL
 from chainsim.explore.sweep.job import Job
@@ -132,7 +133,7 @@ def _with_goal(job: Job, goal: Goal, plan: Plan) -> Job:
     require_figure("--worst", name if goal.is_money else goal.metric, job.base)
     if colon:
         _require_unit(asset, job.base)
-    if is_comparison(name):
+    if is_comparison(name) or plans_authority_orders(job.base):
         expect = msgspec.structs.replace(job.base.expect, beside="undisturbed")
         job = msgspec.structs.replace(job, base=msgspec.structs.replace(job.base, expect=expect))
     if plan.sizes or plan.strategy != DEFAULT:

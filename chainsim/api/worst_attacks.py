@@ -54,6 +54,9 @@ def worst_of(
                 found.interrupted = True
             chosen.append(small)
     chosen.sort(key=lambda it: -it[0].harm)
+    escape = search.escape
+    if escape and any(trial.effect.escaped == escape.effect.escaped for trial, _ in chosen):
+        escape = None
     return Worst(
         metric=search.goal.metric,
         lowest=search.goal.lowest,
@@ -64,6 +67,7 @@ def worst_of(
         attacks=tuple(_saved(search, trial, folder, shrunk=done) for trial, done in chosen),
         unknown=search.unknown,
         named=search.attacks.named,
+        escape=_saved(search, escape, folder, shrunk=False) if escape else None,
     )
 
 

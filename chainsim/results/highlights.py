@@ -10,6 +10,7 @@ from typing import get_args
 from msgspec import UNSET
 from msgspec.structs import replace
 
+from chainsim.results.changes.held_back import held_back
 from chainsim.results.history import History
 from chainsim.results.measures import wait_of
 from chainsim.results.money.clock import BusinessClock
@@ -74,6 +75,7 @@ def highlights_of(result: RunResult) -> Highlights:
         repairs={event: tuple(nodes) for event, nodes in history.repairs.items()},
         tolerated=history.committee.max_byzantine,
         completion=_completion(result),
+        held_back=held_back(result.scenario, requests) or UNSET,
         moves=tuple(moves) or UNSET,
         divergences=tuple(_divergences(history, requests)) or UNSET,
         attack_waits=_attack_waits(result) or UNSET,

@@ -218,6 +218,7 @@ def _harms(run: RunResult | RunSummary) -> Iterator[Phrase]:
         balances = run.changes.balances if run.changes else ()
         causes = tuple(balance.causes[0] for balance in balances if balance.causes)
         before, after = [changed], [*harms, waiting, *others]
+    before.insert(0, wording.escaped(totals))
     yield from (Phrase("money", words) for words in before if words)
     if causes:
         yield Phrase("money", wording.main_cause(causes), outage_of(causes[0]))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import datetime
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Annotated, Any, Final
 
 import msgspec
@@ -84,7 +84,7 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
             raise AssertionError(f"{path}: {message}")
 
         for step in self.steps:
-            body = _body_of(step, context.keys, never)
+            body = _body_of(_with_recovered_key(step, context), context.keys, never)
             assert body is not None
             yield step, body
 
@@ -131,6 +131,17 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
         for step in self._accepted("COUPON_DECLARE", "COUPON_PAY", "REDEEM"):
             yield step.body.get("series")
 
+    def replaces_key(self, party: str, until_us: int) -> bool:
+        """Whether a step up to this time rotates a party's key, or states a key for it."""
+        for step in self._accepted("KEY_ROTATE", "KEY_RECOVER", "PARTY_REGISTER"):
+            if step.tx == "KEY_ROTATE":
+                replaces = step.from_ == party
+            else:
+                replaces = "public_key" in step.body and step.body.get(KEY_OWNERS[step.tx]) == party
+            if replaces and step.at <= until_us:
+                return True
+        return False
+
     def _accepted(self, *types: str) -> Iterator[Step]:
         """The well-formed steps of some transaction types, except those that expect a refusal."""
         for _, step in entries("steps", self.steps, Step):
@@ -164,6 +175,22 @@ def _body_problems(step: Step, base: str, context: Context) -> list[ScenarioErro
     if (body := _body_of(step, context.keys, report)) is not None and not found:
         found += size_problems(f"{base}.body", body, "split it into several steps")
     return found
+
+
+def derives_key(step: Step, workloads: Iterable[Workload]) -> bool:
+    """Whether a step is a KEY_RECOVER whose default is a new key. If an earlier step has rotated
+    the party's key or stated another, the default is the original key, which the step restores."""
+    if step.tx != "KEY_RECOVER" or "public_key" in step.body or step.expect_code not in (None, OK):
+        return False
+    scripts = (workload for workload in workloads if isinstance(workload, Script))
+    return not any(script.replaces_key(step.body["party"], step.at) for script in scripts)
+
+
+def _with_recovered_key(step: Step, context: Context) -> Step:
+    if not derives_key(step, context.workloads):
+        return step
+    key = context.keys.recovered(step.body["party"], step.at).public_key
+    return msgspec.structs.replace(step, body={**step.body, "public_key": key.hex()})
 
 
 def _body_of(step: Step, keys: Keys, report: Report) -> Body | None:

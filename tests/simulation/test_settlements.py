@@ -219,8 +219,8 @@ def test_money_that_moves_only_because_of_a_fault_leads_an_amber_closing_line():
     freeze = step(10, "cb", "FREEZE", 'account = "alder/a", order = "o"')
     summary = run(freeze + pay(11, 1500), down("cb", 9, 12), BESIDE)
     assert (summary.outcome.tone, summary.outcome.concerns) == ("warning", ("changed", "unserved"))
-    assert verdict(summary).startswith("alder ends with 1,500.00 EUR less")
-    assert "1,500.00 EUR settled only because of the faults" in verdict(summary)
+    assert verdict(summary).startswith("1,500.00 EUR escaped an authority's order")
+    assert "alder ends with 1,500.00 EUR less" in verdict(summary)
     assert [(it.used, it.baseline_used) for it in summary.money.liquidity] == [(150_000, 0)]
 
 

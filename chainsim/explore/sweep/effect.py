@@ -5,6 +5,7 @@ from __future__ import annotations
 import msgspec
 
 from chainsim.results.money.figures import money_figure
+from chainsim.results.money.summary import wording
 from chainsim.results.run_result import RunResult
 from scenarios.metrics import METRICS, MONEY_FIGURES
 
@@ -24,6 +25,9 @@ class Effect(msgspec.Struct, frozen=True, kw_only=True):
     """The validators against which the run has evidence."""
     leader: str = ""
     """The leader halfway through the run."""
+    escaped: dict[str, int] = {}
+    """``value_escaped`` by asset, the home currency first; empty if nothing is known to escape."""
+    escaped_text: str = ""
 
 
 class Goal(msgspec.Struct, frozen=True):
@@ -61,6 +65,10 @@ def effect_of(result: RunResult, metric: str) -> Effect:
         culprits=tuple(sorted({culprit for culprit, _ in measures.evidence})),
         leader=measures.history.leader_before(result.virtual_time_us // 2),
     )
+    if any(impact.value_escaped for impact in measures.tables.settlements.impacts):
+        money = result.money
+        escaped = {impact.asset: impact.value_escaped or 0 for impact in money.impacts}
+        signs = msgspec.structs.replace(signs, escaped=escaped, escaped_text=wording.escaped(money))
     name, _, asset = metric.partition(":")
     figure = money_figure(name, result.money, asset) if asset else measures.figures.get(name)
     if figure is None:

@@ -21,7 +21,7 @@ from chainsim.external import ChildFailure
 from chainsim.protocol_run.run import Finished, run_steps
 from chainsim.results.expectations import tolerated
 from chainsim.results.outcome import is_undecided
-from chainsim.runs.baseline import BaselineUse, is_comparison
+from chainsim.runs.baseline import BaselineUse
 from chainsim.runs.build import Simulation, build
 from chainsim.runs.digest_guard import ForeignDigest
 from chainsim.runs.patience import NoProgress, impatient
@@ -198,7 +198,8 @@ def run_scenario(
     if listen is not None:
         listen(recorder)
     simulation: Simulation | None = None
-    baseline: BaselineUse = "shared" if is_comparison(metric.partition(":")[0]) else "unread"
+    # A search by any figure reports the value that escapes, which needs the comparison.
+    baseline: BaselineUse = "shared" if metric else "unread"
     try:
         with watchdog(lambda: simulation and simulation.world.now_us):
             simulation = build(

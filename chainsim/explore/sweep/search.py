@@ -47,6 +47,14 @@ class Trial(NamedTuple):
         return 100 * self.harm >= KEPT_PERCENT * other.harm
 
 
+def _escapes_more(effect: Effect, other: Effect) -> bool:
+    """Assets without a rate can't be added, so the first one that differs decides."""
+    for asset in other.escaped | effect.escaped:
+        if difference := effect.escaped.get(asset, 0) - other.escaped.get(asset, 0):
+            return difference > 0
+    return False
+
+
 class Search:
     """Searches for the worst attack, with one attack per seed.
 
@@ -79,6 +87,11 @@ class Search:
             self._censorship.openings(self._leaders[0]) if self._censorship else []
         )
         """The aimed censors that are still to be tried; they come before all other attacks."""
+        if CENSOR in self.attacks.methods:
+            first = (self._censorship or Censorship(job.base)).of_authorities(self._leaders[0])
+            self._openings[:] = dict.fromkeys((*first, *self._openings))
+        self.escape: Trial | None = None
+        """The attack that lets the most value escape, whatever it does to the metric."""
         self._proposed: Final[dict[int, Attack]] = {}
         self._known: Final[set[Attack]] = set()
         self._next = job.origin
@@ -139,12 +152,20 @@ class Search:
         self.unknown += effect is not None and self.goal.badness(effect) is None
         if trial := self.trial(attack, effect):
             self._recent.append((seed, trial))
+        if effect and not self._is_exposed(attack, effect):
+            known = self.escape.effect if self.escape else self.baseline
+            if _escapes_more(effect, known):
+                self.escape = Trial(attack, effect, harm=0)
+
+    def _is_exposed(self, attack: Attack, effect: Effect) -> bool:
+        """Whether an attack left evidence that the goal forbids."""
+        return self.goal.no_evidence and not set(effect.culprits).isdisjoint(attack.attackers)
 
     def trial(self, attack: Attack, effect: Effect | None) -> Trial | None:
         """Compute an attack's harm; None if it did none, or left evidence that the goal forbids."""
         if effect is None or (badness := self.goal.badness(effect)) is None:
             return None
-        if self.goal.no_evidence and set(effect.culprits) & set(attack.attackers):
+        if self._is_exposed(attack, effect):
             return None
         harm = badness - (self.goal.badness(self.baseline) or 0)
         return Trial(attack, effect, harm) if harm > 0 and attack.faults else None

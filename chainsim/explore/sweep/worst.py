@@ -54,6 +54,8 @@ class Worst(msgspec.Struct, frozen=True, kw_only=True):
     """The number of runs that aren't ranked, because their figure is unknown."""
     named: tuple[str, ...] = ()
     """The ids of the attackers, if the user chose them."""
+    escape: WorstAttack | None = None
+    """The attack that lets the most value escape an order, unless one of ``attacks`` does."""
 
 
 def worst_lines(worst: Worst, program: str, flag: str) -> Iterator[RenderableType]:
@@ -65,22 +67,33 @@ def worst_lines(worst: Worst, program: str, flag: str) -> Iterator[RenderableTyp
     yield Text(f"\n{title}{', leaving no evidence' * worst.no_evidence}", "bold")
     without = "with only the scenario's own faults" if worst.own_faults else "without faults"
     yield Text(f"  {usual.text} {without}; {_view_changes(usual)}")
+    if usual.escaped:
+        yield Text(f"  Even then, {usual.escaped_text}.")
     for place, attack in enumerate(worst.attacks, 1):
         guilty = ", ".join(id_ for id_ in attack.attackers if id_ in attack.effect.culprits)
         signs = f"evidence against {guilty}" if guilty else "no evidence"
         signs += f", {_view_changes(attack.effect)}{'' if attack.shrunk else '; not fully shrunk'}"
         yield Text.assemble(f"\n  {place}. ", (attack.effect.text, "bold"), f": {signs}")
-        for sentence, fault in zip(attack.description, attack.faults, strict=True):
-            yield Padding(Text(sentence), (0, 0, 0, 5), expand=False)
-            yield Padding(Text(fault, "dim"), (0, 0, 0, 7), expand=False)
-        command = f"     {program} run {shlex.quote(attack.file)}{flag}"
-        yield Text(command, no_wrap=True, overflow="ignore")
+        yield from _attack_lines(attack, program, flag)
     if not worst.attacks:
         known = usual.value is not None
         yield Text("  No ranked attack made it worse." if known else "  No attack could be ranked.")
     elif any(it.effect.view_changes > usual.view_changes for it in worst.attacks):
         yield Text(f"\n{SHORT_LOAD}", "yellow")
+    if worst.escape:
+        yield Text("\nHighest value_escaped found", "bold")
+        yield from _attack_lines(worst.escape, program, flag)
     yield Text()
+
+
+def _attack_lines(attack: WorstAttack, program: str, flag: str) -> Iterator[RenderableType]:
+    if attack.effect.escaped:
+        yield Padding(Text(f"{attack.effect.escaped_text}.", "yellow"), (0, 0, 0, 5), expand=False)
+    for sentence, fault in zip(attack.description, attack.faults, strict=True):
+        yield Padding(Text(sentence), (0, 0, 0, 5), expand=False)
+        yield Padding(Text(fault, "dim"), (0, 0, 0, 7), expand=False)
+    command = f"     {program} run {shlex.quote(attack.file)}{flag}"
+    yield Text(command, no_wrap=True, overflow="ignore")
 
 
 def _view_changes(effect: Effect) -> str:

@@ -69,6 +69,8 @@ class Join:
         if twin:
             value = twin.value(account)
             other = replace(other, outcome=twin.outcome, value=value, settled_us=twin.settled_us)
+            if effect == "extra" and account in twin.blocked_by:
+                other = replace(other, escaped=twin.blocked_by[account])
         if share:
             value = row.value(account) or other.value
             other = replace(other, harm=value and round(value * share))

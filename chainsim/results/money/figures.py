@@ -80,6 +80,7 @@ MONEY_FORMULAS: Final[dict[str, Callable[[Settlements, str], _Value]]] = {
     "value_failed": partial(_of_impact, "value_failed"),
     "value_late": partial(_of_impact, "value_late"),
     "value_on_others": partial(_of_impact, "value_on_others"),
+    "value_escaped": partial(_of_impact, "value_escaped"),
     "extra_liquidity": partial(_of_impact, "extra_liquidity"),
     "urgent_unsettled": partial(_unsettled, only_urgent=True),
     "urgent_delay": partial(_mean_delay, only_urgent=True),

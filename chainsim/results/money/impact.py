@@ -13,7 +13,7 @@ from fractions import Fraction
 from typing import Final
 
 from chainsim.results.money.movement import Movement
-from chainsim.results.money.summary.totals import usage
+from chainsim.results.money.summary.totals import escaped_rows, usage
 from chainsim.results.money.summary.values import Impact
 from chainsim.results.money.table import SettlementTable
 from chainsim.results.money.valuation import Valuation
@@ -36,6 +36,7 @@ class _Tally:
         self.value = Fraction()
         self.late = Fraction()
         self.on_others = Fraction()
+        self.escaped = Fraction()
         self.still_open = Fraction()
         self.liquidity: Final = defaultdict[date | None, Fraction](Fraction)
         self.assets: Final = set[str]()
@@ -70,6 +71,7 @@ class _Tally:
             per_usd_e4={code: valuation.per_usd_e4[code] for code in sorted(converted - {USD})},
             value_failed=round(self.value) - round(self.late),
             value_late=round(self.late),
+            value_escaped=round(self.escaped),
         )
 
 
@@ -94,6 +96,12 @@ def impacts(
                 if minor is None:
                     # Neither run fixed the amount, as with a coupon whose rate is missing.
                     tally.has_unknown = True
+
+    for row, account, _ in escaped_rows(table):
+        for asset, minor in valuation.amounts(row, account, row.value(account)):
+            tally = tallies[valuation.unit_of(asset)]
+            tally.assets.add(asset)
+            tally.escaped += valuation.worth(minor or 0, asset)
 
     # Liquidity is summed by day, because the same cash can serve again on the next one.
     for need in usage(table):

@@ -12,6 +12,7 @@ from msgspec.structs import replace
 
 from chainsim.results.money.ending import Ending
 from chainsim.results.money.summary.obligations import BREACHES, Comparison, Kind, Outcome
+from chainsim.results.money.summary.orders import AuthorityOrder
 from chainsim.results.transactions.request_log import RequestRow
 from consensus.types import Digest
 from nodes.ledger.codes import E_CAP
@@ -134,6 +135,8 @@ class Movement(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     lateness: Lateness = Lateness()
     is_delayed: bool = False
     """Whether the rows settled by their deadline, but noticeably later than planned."""
+    blocked_by: Mapping[str, AuthorityOrder] = _EMPTY
+    """For each row that an authority kept from settling: its order."""
     comparisons: Mapping[str, Comparison] = _EMPTY
     """With ``expect.beside``: the rows that differ without faults, or that are late or failed."""
 

@@ -207,9 +207,10 @@ class SettlementLog:
             if digest not in known and (origin.plan is None if origin else not clock.timed):
                 rows.append(linked(row, origin))
         trades, attempts = Trades(rows, steps, intentions), Attempts(steps, requests.rows)
+        blocking = self.register.blocking
         return SettlementTable(
             rows=[
-                deadlines.judge(attempts.planned(trades.followed(row)))
+                deadlines.judge(blocking.refused(attempts.planned(trades.followed(row))))
                 for row in filter(wanted, rows)
             ],
             clock=clock,

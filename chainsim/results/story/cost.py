@@ -17,7 +17,7 @@ from chainsim.results.money.summary.row_wording import FULL_DAY_US, LIMITS, hour
 from chainsim.results.money.summary.setback_values import Ground, Origin, Parties, Setback
 from chainsim.results.money.summary.subjects import in_turns
 from chainsim.results.money.summary.values import Breach, Settlements, Sum
-from chainsim.results.story.business import NOUNS, counted
+from chainsim.results.story.business import NOUNS, counted, noun_of
 from chainsim.results.story.facts import Story
 from chainsim.text.prose import MAX_NAMED, first_few, listed
 from chainsim.text.quantities import long_duration, percent, plural
@@ -81,7 +81,10 @@ def added_by_faults(story: Story) -> Iterator[str]:
     money = story.money
     if not money.is_compared:
         yield from _balances(story)
+        yield from _held_back(story)
         return
+    for escape in (money.escapes or ())[:MAX_SETBACKS]:
+        yield f"{wording.rounded(money, escape.value, escape.asset)} escaped {escape.order}"
     held = list(_held_up(story))
     yield from held
     breaches = _of_origin(money, "faults")
@@ -90,6 +93,8 @@ def added_by_faults(story: Story) -> Iterator[str]:
     groups = _grouped(breaches)
     for group in groups[:MAX_SETBACKS]:
         yield f"{_because(story, group)}, {_what(story, group)}"
+        if group[0].order:
+            yield ledger_reason(money, group[0])
         if group[0].result == "later":
             baseline = _lateness(money, max(setback.baseline_us for setback in group), group)
             yield f"without the faults, it settles {baseline}"
@@ -103,10 +108,25 @@ def added_by_faults(story: Story) -> Iterator[str]:
             yield "all final balances are the same as without them"
     if not money.details.count("unsold"):
         yield wording.missed_bids(money)
-    if extra := wording.extra(money):
+    if money.count("extra"):
         yield from story.reversals  # first, or else what settled would read as a benefit
-        yield extra
+        yield wording.extra(money)
     yield from _bearers(story)
+    yield from _held_back(story)
+
+
+def _held_back(story: Story) -> Iterator[str]:
+    """State the cooperation on which the result rests, and how to run without it."""
+    if not (step := story.held_back):
+        return
+    length = "until the end" if step.still_waits else f"for {long_duration(step.wait_us)}"
+    yield (
+        f"the run assumes that {step.party} cooperates: its {noun_of([step.type])} was held back "
+        f"{length}, behind the censored {noun_of([step.censored_type])} of {step.censored_party}"
+    )
+    if step.count > 1:
+        yield f"{plural(step.count - 1, 'more step')} waited likewise"
+    yield f"to run without that wait, set wait = false in {step.source}"
 
 
 def _of_origin(money: Settlements, *origins: Origin) -> list[Setback]:
@@ -133,8 +153,9 @@ def _grouped(setbacks: Iterable[Setback]) -> list[list[Setback]]:
             why = setback.cause and setback.cause.family
         elif setback.ground in ("queued", "not-received") or setback.code in _OF_PAYERS:
             why = why, setback.asset  # the reason names the payers, who differ by asset
-        groups.setdefault((setback.result, why), []).append(setback)
-    return list(groups.values())
+        groups.setdefault((setback.result, setback.order, why), []).append(setback)
+    # An authority meant to block its rows, so they must not crowd out what went wrong.
+    return sorted(groups.values(), key=lambda group: bool(group[0].order))
 
 
 def _rest(groups: Sequence[Sequence[Setback]]) -> str:
@@ -161,6 +182,8 @@ def _what(story: Story, group: Sequence[Setback]) -> str:
 def _result(story: Story, group: Sequence[Setback]) -> str:
     first = group[0]
     longest_us = max(setback.longest_us for setback in group)
+    if first.order:
+        return "was blocked"
     match first.result:
         case "failed":
             return "failed to settle"
@@ -227,6 +250,8 @@ def _share(money: Settlements, value: int, day_value: int, asset: str) -> str:
 
 def ledger_reason(money: Settlements, setback: Setback) -> str:
     """A clause with the reason that the run's own record gives; empty if it gives none."""
+    if setback.order:
+        return f"the ledger enforced {setback.order}"
     payers = _parties(setback.payers)
     if setback.ground == "queued":
         end = ", until it expired" if setback.result == "failed" else ""

@@ -34,6 +34,7 @@ from chainsim.results.story.sites import (
     unserved,
 )
 from chainsim.results.summary import RunSummary
+from chainsim.results.summary_parts.highlight_values import HeldBack
 from chainsim.results.verdict import coming_stop
 from chainsim.text.prose import first_few
 from scenarios.schema import Scenario
@@ -78,6 +79,7 @@ class Story(msgspec.Struct, frozen=True, kw_only=True):
     """The cause of the changed balances, if they share one."""
     recovery: Recovery
     caveats: tuple[str, ...]
+    held_back: HeldBack | None = None
     credit: tuple[str, ...] = ()
     moves: tuple[str, ...] = ()
     """The moves to standby sites."""
@@ -124,6 +126,7 @@ def story_of(
     stopped_at = ""
     if longest and any(longest.until_us < at_us < NEVER_US for at_us, _ in events):
         stopped_at = moment(summary, longest.from_us)
+    escapes = (replace(each, order=names.in_order(each.order)) for each in money.escapes or ())
     return Story(
         outcome=outcome,
         alarms=tuple(alarms(summary, outcome)),
@@ -153,6 +156,7 @@ def story_of(
             liquidity=(),
             details=details,
             setbacks=setbacks,
+            escapes=tuple(escapes) or msgspec.UNSET,
             credit=msgspec.UNSET,
         ),
         delayed=wording.delayed(money),
@@ -164,6 +168,7 @@ def story_of(
         need=next(needs, None) if summary.clock.is_real or summary.service.hours else None,
         changed=_changed(summary, names),
         cause_of_change=_cause_of_change(summary, names),
+        held_back=_held_back(summary, names),
         recovery=recovery_of(summary, outcome),
         credit=tuple(credit_wording.story(money, names.party)),
         moves=tuple(moves(summary, names)),
@@ -195,6 +200,13 @@ def _cause_of_change(summary: RunSummary, names: Names) -> Cause | None:
     if len({cause and cause.kind for cause in causes}) != 1 or not (cause := joint(causes)):
         return None
     return names.in_cause(cause)
+
+
+def _held_back(summary: RunSummary, names: Names) -> HeldBack | None:
+    if not summary.highlights or not (step := summary.highlights.held_back):
+        return None
+    censored_party = names.party(step.censored_party)
+    return replace(step, party=names.party(step.party), censored_party=censored_party)
 
 
 def _held_up(summary: RunSummary) -> list[str]:

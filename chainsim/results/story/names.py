@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from chainsim.results.changes import wording
 from chainsim.results.changes.values import Cause
 from chainsim.results.money.summary.market_values import Auction
+from chainsim.results.money.summary.orders import AuthorityOrder
 from chainsim.results.summary import FaultLine, RunSummary
 from chainsim.text.parties import labelled
 from chainsim.text.prose import first_few, listed
@@ -88,6 +89,10 @@ class Names:
         party, *others = map(self.party, cause.parties)
         nodes = cause.entry_nodes and tuple((self.party(it), how) for it, how in cause.entry_nodes)
         return replace(cause, party=party, others=tuple(others), censor=censor, entry_nodes=nodes)
+
+    def in_order(self, order: AuthorityOrder) -> AuthorityOrder:
+        """An order with the name of its authority in place of the id."""
+        return replace(order, authority=self.party(order.authority))
 
     def entry_failure(self, states: Iterable[tuple[str, str]]) -> str:
         """Describe entry nodes, given as (id, state): ``entry node (Bank A) was down``."""

@@ -27,6 +27,7 @@ def named_setbacks(summary: RunSummary, names: Names) -> Iterator[Setback]:
     for setback in _recorded(summary) if stored is UNSET else stored:
         yield replace(
             setback,
+            order=setback.order and names.in_order(setback.order),
             payers=named(setback.payers),
             payees=named(setback.payees),
             cause=setback.cause and names.in_cause(setback.cause),

@@ -121,6 +121,20 @@ class Unserved(msgspec.Struct, frozen=True, kw_only=True):
     """Whether some of that business had no result at the end."""
 
 
+class HeldBack(msgspec.Struct, frozen=True, kw_only=True):
+    """The first of ``count`` steps that the plan held back for another party's censored step."""
+
+    party: str
+    type: str
+    censored_party: str
+    censored_type: str
+    wait_us: int
+    still_waits: bool
+    source: str
+    """The script's step on which ``wait = false`` ends the wait."""
+    count: int = 1
+
+
 class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     """Events on the ledger and among the validators, apart from settlements and outages."""
 
@@ -148,6 +162,8 @@ class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     """The switches between sites; unset if there were none."""
     attack_waits: AttackWaits | msgspec.UnsetType = msgspec.UNSET
     """Unset if no request waited while a Byzantine validator acted, and up to release 0.9.0."""
+    held_back: HeldBack | msgspec.UnsetType = msgspec.UNSET
+    """Unset if no step waited for a censored one, and up to release 0.10.0."""
     divergences: tuple[Divergence, ...] | msgspec.UnsetType = msgspec.UNSET
     """Unset if no validator diverged."""
     unserved: tuple[Unserved, ...] | msgspec.UnsetType = msgspec.UNSET

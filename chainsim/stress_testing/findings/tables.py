@@ -16,7 +16,7 @@ from chainsim.stress_testing.ranking import BY_MONEY, DELAY, HELD_UP, Ranking
 from chainsim.stress_testing.selection import by_sample
 from chainsim.text.names import fit_names
 from chainsim.text.quantities import plural
-from scenarios.metrics import METRICS, OVERNIGHT, URGENT_FIGURES
+from scenarios.metrics import ESCAPED, METRICS, OVERNIGHT, URGENT_FIGURES
 
 SHOWN: Final = 10
 """The number of runs, and of targets, that are shown for each asset."""
@@ -81,8 +81,9 @@ class StressTables:
             names.append("value_unsettled")
         if ranking.figure == HELD_UP or any(row.money.has_queue for row in self._rows):
             names.append(DELAY)
-        if any(row.money.amount(self._asset, OVERNIGHT) for row in self._rows):
-            names.append(OVERNIGHT)
+        for name in (ESCAPED, OVERNIGHT):
+            if any(row.money.amount(self._asset, name) for row in self._rows):
+                names.append(name)
         for name in URGENT_FIGURES:
             if any(row.figure(name, self._asset) for row in self._rows):
                 names.append(name)

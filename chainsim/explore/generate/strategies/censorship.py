@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from chainsim.results.money.summary.orders import ORDER_NOUNS
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.plan.submissions import plan_of
 from scenarios.rng import Stream
@@ -21,6 +22,13 @@ MAX_BIDDERS: Final = 4
 """The number of a sale's last senders that are also censored alone."""
 MAX_OPENINGS: Final = 24
 """The number of aims that a search tries before it draws any."""
+MAX_AUTHORITY_ORDERS: Final = 4
+"""The number of authorities' orders that a search censors first, whatever its figure."""
+
+
+def plans_authority_orders(base: Scenario) -> bool:
+    """Whether a scenario has a step that money could escape, such as a freeze."""
+    return any(step.type in ORDER_NOUNS for step in plan_of(base))
 
 
 class Censorship:
@@ -43,6 +51,12 @@ class Censorship:
             faults += (_censor(leader, it, whole_type=True) for it in (steps[0], steps[-1]))
             faults += (_censor(leader, it, whole_type=False) for it in last_few)
         return list(dict.fromkeys(faults))[:MAX_OPENINGS]
+
+    def of_authorities(self, leader: str) -> list[ByzantineFault]:
+        """Censorship of the first orders of authorities, which may let money escape."""
+        orders = (step for step in self._steps if step.type in ORDER_NOUNS)
+        faults = (_censor(leader, step, whole_type=True) for step in orders)
+        return list(dict.fromkeys(faults))[:MAX_AUTHORITY_ORDERS]
 
     def drawn(self, node: str, stream: Stream) -> ByzantineFault:
         """Censorship from a random step. Each type is equally likely, however rare it is."""

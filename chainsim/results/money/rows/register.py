@@ -21,6 +21,7 @@ from chainsim.checks.results import body_in
 from chainsim.results.money.ending import Ending
 from chainsim.results.money.movement import Movement
 from chainsim.results.money.rows import deals, issuer, offers
+from chainsim.results.money.rows.blocking import Blocking
 from chainsim.trace.records import Executed
 from consensus.messages import Request
 from consensus.types import Digest
@@ -46,6 +47,7 @@ class Register:
         self._books: Final[Books] = books
         self._checks: Final = [c for c in suite.checks if isinstance(c, SettledObligations)]
         self._planned_us: Final = planned_us
+        self.blocking: Final = Blocking(books)
         self.opened: Final[dict[date, int]] = {}
         """When the ledger opened each business day."""
         self._today: date | None = None
@@ -81,6 +83,8 @@ class Register:
                 self._allotments[id_] = dict(deals.allotments(books, id_))
 
     def _on_receipt(self, record: Executed, receipt: Receipt, request: Request | None) -> None:
+        if request:
+            self.blocking.on_receipt(receipt, request)
         handler = self._HANDLERS.get(receipt.type) if receipt.code == "OK" else None
         moves = receipt.postings or receipt.type == NETTING  # whose net postings may be none
         if not handler and (receipt.type in WITHOUT_OBLIGATION or not moves):
@@ -109,14 +113,18 @@ class Register:
                 offers.outstanding(self._books, offer, today)
                 for offer in self._books.offers.values()
             ),
-            (self._with_deadline(row) for _, row in self._trades.values()),
-            map(self._with_deadline, self._payments.values()),
+            (self._waiting(row) for _, row in self._trades.values()),
+            map(self._waiting, self._payments.values()),
         ]
         return [row for group in groups for row in group if row.amounts]
 
+    def _waiting(self, row: Movement) -> Movement:
+        return self.blocking.on_ledger(self._with_deadline(row))
+
     def _end(self, row: Movement, ending: Ending = _SETTLED) -> None:
         ending = replace(ending, at_us=self._now_us, day=self._today)
-        self.ended.append(replace(row, ending=ending, paid_by=self._request or row.paid_by))
+        row = self.blocking.on_ledger(replace(row, ending=ending))
+        self.ended.append(replace(row, paid_by=self._request or row.paid_by))
         if row.is_owed and ending.kind == "settled":
             self._count_cash(row)
 

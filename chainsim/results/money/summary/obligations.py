@@ -9,6 +9,7 @@ import msgspec
 
 from chainsim.results.changes.values import Cause
 from chainsim.results.money.ending import Ending, stored_failure
+from chainsim.results.money.summary.orders import AuthorityOrder
 
 Kind: TypeAlias = Literal[
     "coupon",
@@ -81,6 +82,8 @@ class Comparison(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     prolonged_by: Cause | msgspec.UnsetType = msgspec.UNSET
     """For a late row: the absence that explains its whole delay, if ``cause``, which explains why
     it missed its deadline, is something else."""
+    escaped: AuthorityOrder | msgspec.UnsetType = msgspec.UNSET
+    """For a row that settled: the order that stops it without the faults."""
 
     def shares(self, outcome: Outcome) -> bool:
         """Whether a row with this outcome is also late, or also fails, without faults."""

@@ -9,6 +9,7 @@ import msgspec
 from chainsim.results.changes.values import Cause
 from chainsim.results.money.ending import Failure
 from chainsim.results.money.summary.obligations import Kind, Limit
+from chainsim.results.money.summary.orders import AuthorityOrder
 
 Result = Literal["failed", "unsold", "unpaid", "late", "later", "delayed"]
 """The outcome of the rows, worst first. ``unpaid`` rows are overdue, but can still settle.
@@ -52,6 +53,8 @@ class Setback(msgspec.Struct, frozen=True, kw_only=True):
     code: str = ""
     """The code of the ledger's refusal, as in ``Ending``."""
     limit: Limit | None = None
+    order: AuthorityOrder | msgspec.UnsetType = msgspec.UNSET
+    """The order of an authority that blocked the rows, if any."""
     cause: Cause | None = None
     """The root cause of a setback due to the faults; None for other origins, or if unknown."""
     asset: str

@@ -11,11 +11,13 @@ from collections.abc import Iterator, Sequence
 from datetime import date
 from typing import Final, NamedTuple, cast, get_args
 
+from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.results.changes.values import Cause, joint
 from chainsim.results.money.movement import Movement
 from chainsim.results.money.summary.obligations import BREACHES, Kind
+from chainsim.results.money.summary.orders import joint_order
 from chainsim.results.money.summary.setback_values import (
     Business,
     Ground,
@@ -55,7 +57,8 @@ def setbacks_of(table: SettlementTable) -> tuple[Setback, ...]:
             continue
         for account in row.amounts:
             for part in portions(row, account, table):
-                reason = _ground_of_portion(part, table), limit_of(row)
+                order = row.blocked_by.get(account)
+                reason = _ground_of_portion(part, table), limit_of(row), order and order.family
                 cause = part.cause and part.cause.family
                 groups[part.result, part.origin, reason, cause, row.asset].append(part)
     if not groups:
@@ -199,12 +202,14 @@ def _setback(
         payees[table.owner(payee)] += part.value or 0
     days = {_day(part.row, table) for part in group}
     ground, code = _ground_of_portion(first, table)
+    orders = list(filter(None, (part.row.blocked_by.get(part.account) for part in group)))
     return Setback(
         result=first.result,
         origin=first.origin,
         ground=ground,
         code=code,
         limit=limit_of(first.row),
+        order=joint_order(orders) if orders else UNSET,
         cause=joint(part.cause for part in group),
         asset=first.row.asset,
         count=len(group),

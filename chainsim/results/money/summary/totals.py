@@ -19,6 +19,7 @@ from chainsim.results.money.movement import Movement
 from chainsim.results.money.overtime import extension_of
 from chainsim.results.money.summary.credit import credit_totals
 from chainsim.results.money.summary.obligations import BREACHES
+from chainsim.results.money.summary.orders import AuthorityOrder, Escape, joint_order
 from chainsim.results.money.summary.setbacks import setbacks_of, short_borrowers
 from chainsim.results.money.summary.subjects import in_turns, limit_of, summarise
 from chainsim.results.money.summary.values import COLUMN_OF, Line, Part, Settlements, Sum, Usage
@@ -86,9 +87,29 @@ def condense(table: SettlementTable, *, with_parties: bool = True) -> Settlement
         unconverted=table.unconverted or msgspec.UNSET,
         curves=table.curves or msgspec.UNSET,
         extension=extension_of(table) or msgspec.UNSET,
+        escapes=tuple(_escapes(table)) or msgspec.UNSET,
         queue_overflow=overflow or msgspec.UNSET,
         setbacks=setbacks_of(table) if with_parties else msgspec.UNSET,
     )
+
+
+def escaped_rows(table: SettlementTable) -> Iterator[tuple[Movement, str, AuthorityOrder]]:
+    """Yield each settled row that an order stops in the run without faults, with that order."""
+    for row in table.rows:
+        for account, comparison in row.comparisons.items():
+            if comparison.escaped:
+                yield row, account, comparison.escaped
+
+
+def _escapes(table: SettlementTable) -> Iterator[Escape]:
+    orders = defaultdict[tuple[str, AuthorityOrder], list[AuthorityOrder]](list)
+    values = Counter[tuple[str, AuthorityOrder]]()
+    for row, account, order in escaped_rows(table):
+        orders[row.asset, order.family].append(order)
+        values[row.asset, order.family] += row.value(account) or 0
+    for (asset, family), value in values.most_common():
+        group = orders[asset, family]
+        yield Escape(joint_order(group), asset, len(group), value)
 
 
 def _line(asset: str, party: str, entries: Sequence[_Entry]) -> Line:

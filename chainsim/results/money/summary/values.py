@@ -12,6 +12,7 @@ from chainsim.results.changes.values import Cause
 from chainsim.results.money.extension import Extension
 from chainsim.results.money.summary.credit import Credit
 from chainsim.results.money.summary.obligations import BREACHES, FAILURES, Obligations, Outcome
+from chainsim.results.money.summary.orders import Escape
 from chainsim.results.money.summary.setback_values import Setback
 
 Column = Literal["due", "on_time", "late", "failed", "open"]
@@ -126,6 +127,8 @@ class Impact(msgspec.Struct, frozen=True, kw_only=True):
     value_failed: int | msgspec.UnsetType = msgspec.UNSET
     value_late: int | msgspec.UnsetType = msgspec.UNSET
     """The two parts of ``value_failed_or_late``; release 0.6.0 did not record them."""
+    value_escaped: int | msgspec.UnsetType = msgspec.UNSET
+    """The settled value that an order stops without the faults; unset up to release 0.10.0."""
 
     def figure(self, name: str) -> int:
         """The amount in the field with this name."""
@@ -133,6 +136,8 @@ class Impact(msgspec.Struct, frozen=True, kw_only=True):
 
     def is_lower_bound(self, name: str) -> bool:
         """Whether the amount with this name may be higher than its value."""
+        if name == "value_escaped":  # it counts only what has settled
+            return False
         return self.is_unsettled if name == "extra_liquidity" else self.at_least
 
 
@@ -263,6 +268,8 @@ class Settlements(msgspec.Struct, frozen=True, kw_only=True):
     """The intraday credit in each currency; set if a bank had any."""
     short_borrowers: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
     """The banks whose payments lacked cash on a day when they had credit; set if there are any."""
+    escapes: tuple[Escape, ...] | msgspec.UnsetType = msgspec.UNSET
+    """The rows of ``value_escaped`` by order and asset, the largest first; set if there are any."""
     unconverted: Valued | msgspec.UnsetType = msgspec.UNSET
     """Set if all business is in one currency other than the home currency: the figures in that."""
 

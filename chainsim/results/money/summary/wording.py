@@ -11,7 +11,7 @@ from msgspec import UNSET
 from chainsim.results.changes import wording as changes_wording
 from chainsim.results.changes.values import Cause, Changes
 from chainsim.results.money.extension import describe
-from chainsim.results.money.summary.obligations import Total
+from chainsim.results.money.summary.obligations import FAILURES, Total
 from chainsim.results.money.summary.row_wording import subject
 from chainsim.results.money.summary.values import (
     COLUMN_OF,
@@ -114,6 +114,9 @@ def failed(summary: Settlements, *, is_cut_short: bool = False) -> str:
         words = f"{values(summary, 'failed', MAX_ASSETS)} of {listed(series)}"
         return _attributed(summary, f"{words} (face value) stayed unsold", "failed")
     verb = "failed to settle" + " or stayed unsold" * bool(unsold)
+    failures = [setback for setback in summary.setbacks or () if setback.result in FAILURES]
+    if failures and all(setback.order for setback in failures):
+        verb = "was blocked by an order"
     return _harm(summary, "failed", verb)
 
 
@@ -217,10 +220,23 @@ def _delayed_by_faults(summary: Settlements) -> str:
     return worth and f"{worth} settled on time, but {delay}later than without the faults"
 
 
+def escaped(summary: Settlements) -> str:
+    """A phrase on the value that escaped orders of authorities; empty if there is none."""
+    sums: dict[str, Sum] = {}
+    for escape in summary.escapes or ():
+        sums[escape.asset] = sums.get(escape.asset, Sum()) + Sum(escape.count, escape.value)
+    return f"{in_assets(summary, sums)} escaped an authority's order" if sums else ""
+
+
 def extra(summary: Settlements) -> str:
-    """A phrase on all that would not have settled without the faults; empty if there is none."""
+    """A phrase on all that would not have settled without the faults; empty if ``escaped`` tells
+    all of it."""
+    if summary.count("extra") == sum(escape.count for escape in summary.escapes or ()):
+        return ""
     sums = values(summary, "extra", MAX_ASSETS)
-    return sums and f"{sums} settled only because of the faults"
+    if summary.escapes:
+        sums = f"in all, {sums}"
+    return f"{sums} settled only because of the faults"
 
 
 def missed_bids(summary: Settlements) -> str:
@@ -260,7 +276,10 @@ def impact_figure(summary: Settlements, it: Impact, name: str) -> str:
 
 
 def impact(summary: Settlements) -> Iterator[str]:
-    """A phrase for each asset in which the faults made settlements fail, be late or stay open."""
+    """A phrase for each asset in which the faults made settlements fail, be late or stay open,
+    after one on any value that escaped."""
+    if summary.escapes:
+        yield escaped(summary)
     for it in (it for it in summary.shown.impacts if it.count or it.at_least):
         value = impact_figure(summary, it, "value_failed_or_late")
         liquidity = impact_figure(summary, it, "extra_liquidity")

@@ -1,0 +1,162 @@
+"""Finds the order of an authority that keeps a row from settling.
+
+A receipt's code doesn't suffice: a barred party is refused like an unknown one, seized cash is
+simply missing, and a queued payment waits without any refusal. So the audit's books are consulted
+at the moment when a row is refused or ends, and at the end for a row that still waits.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.checks.money.books import Books
+from chainsim.checks.results import body_in
+from chainsim.results.money.movement import Leg, Movement
+from chainsim.results.money.rows.deals import leg_of
+from chainsim.results.money.rows.requested import row_of
+from chainsim.results.money.summary.orders import ORDER_NOUNS, AuthorityOrder
+from consensus.messages import Request
+from consensus.types import Digest
+from nodes.ledger import codes
+from nodes.ledger import transactions as tx
+from nodes.ledger.receipts import Receipt
+
+_REFUSALS: Final = {
+    "FREEZE": (codes.E_FROZEN,),
+    "FORCED_TRANSFER": (codes.E_FUNDS, codes.E_FREE_BAL),
+    "PARTY_BAR": (codes.E_UNVERIFIED,),
+    "LICENCE_SET": (codes.E_LICENCE,),
+    "PAUSE": (codes.E_PAUSED,),
+}
+"""The codes with which each type of order makes the ledger refuse a movement."""
+
+
+class Blocking:
+    """Follows the orders on a chain, and sets ``Movement.blocked_by``."""
+
+    def __init__(self, books: Books) -> None:
+        self._books: Final = books
+        self._latest: Final[dict[tuple[str, str], AuthorityOrder]] = {}
+        """The latest order by type and party or account; an empty name stands for any."""
+        self._seized: Final = Counter[tuple[str, str]]()
+        """The amounts taken from each (account, asset)."""
+        self._refused: Final[dict[Digest | str, AuthorityOrder]] = {}
+        """The order behind the refusal of a request, or of a step of the trade with this id."""
+        self._lockouts: Final[dict[str, AuthorityOrder]] = {}
+        """The parties of genesis whose original key, which their client has, is replaced."""
+        self._matches: Final = set[Digest]()
+        """The requests that put a trade into the queue."""
+
+    @property
+    def _has_orders(self) -> bool:
+        return bool(self._latest or self._books.orders or self._books.full_freezes)
+
+    def on_receipt(self, receipt: Receipt, request: Request) -> None:
+        """Note an order, or a refusal that an order explains."""
+        if receipt.code == codes.OK:
+            if receipt.type in ORDER_NOUNS:
+                self._note_order(receipt, body_in(request))
+            elif receipt.type == "DVP_MATCH":
+                self._matches.add(request.digest)
+        elif self._has_orders:
+            self._note_refusal(receipt, request)
+
+    def _note_order(self, receipt: Receipt, body: tx.Body | None) -> None:
+        order = AuthorityOrder(receipt.type, receipt.client, getattr(body, "order", ""))
+        target = getattr(body, "party", "")
+        if isinstance(body, tx.ForcedTransfer):
+            target = body.source
+            self._seized[target, body.amount.asset] += body.amount.amount
+        elif isinstance(body, tx.KeyRecover):
+            self._lockouts.pop(target, None)
+            parties = self._books.genesis.parties
+            if any(party.id == target and party.public_key != body.public_key for party in parties):
+                self._lockouts[target] = order
+        self._latest[receipt.type, target] = self._latest[receipt.type, ""] = order
+
+    def _note_refusal(self, receipt: Receipt, request: Request) -> None:
+        body = body_in(request)
+        key: Digest | str = request.digest
+        legs: list[Leg] = []
+        if isinstance(body, tx.DvpAccept | tx.DvpMatch | tx.DvpSettle):
+            if trade := self._books.trades.get(body.id):
+                key = trade.id
+                legs = [leg_of(trade.payment), leg_of(trade.delivery)]
+        elif isinstance(body, tx.Bid | tx.BidReveal | tx.Subscribe):
+            legs = [Leg(body.cash_account, body.securities_account, "", 0)]
+        elif row := row_of(self._books, body, 0):
+            legs = [leg for account in row.amounts for leg in row.legs(account)]
+        if order := self._order_against(legs, receipt.code):
+            self._refused[key] = order
+
+    def on_ledger(self, row: Movement) -> Movement:
+        """Mark an obligation that ends now, or that still waits."""
+        if not self._has_orders or row.settled_us is not None or row.is_void:
+            return row
+        code = row.ending.code if row.ending else ""
+        # The ledger settles these by itself, so no refusal shows their obstacle.
+        is_queued = row.kind == "payment" or row.paid_by in self._matches
+        orders = {}
+        for account in row.amounts:
+            order = None
+            if row.ending and row.ending.kind == "overruled":
+                order = self._latest.get((code, ""))
+            elif code or is_queued:
+                order = self._order_against(row.legs(account), code)
+            if order:
+                orders[account] = order
+        return replace(row, blocked_by=orders) if orders else row
+
+    def refused(self, row: Movement) -> Movement:
+        """Mark a row whose own request, or a later step of whose trade, an order has stopped."""
+        if row.settled_us is not None or row.blocked_by:
+            return row
+        origin = row.plan.origin
+        order = self._refused.get(origin.digest if origin else row.opened_by)
+        if row.kind == "trade":
+            order = order or self._refused.get(row.reference)
+        # Validators drop a request under a replaced key, unless they have already ordered it.
+        if origin and origin.plan and origin.digest and origin.code in ("", codes.E_SIG):
+            order = order or self._lockouts.get(origin.plan.party)
+        return replace(row, blocked_by=dict.fromkeys(row.amounts, order)) if order else row
+
+    def _order_against(self, legs: Iterable[Leg], code: str) -> AuthorityOrder | None:
+        """The first order that forbids one of the legs now, and explains any refusal ``code``."""
+        for leg in legs:
+            for order in (*self._on_funds(leg), *self._on_parties(leg)):
+                if order and (not code or code in _REFUSALS[order.type]):
+                    return order
+        return None
+
+    def _on_funds(self, leg: Leg) -> Iterator[AuthorityOrder]:
+        books = self._books
+        if not (account := books.accounts.get(leg.source)):
+            return
+        for target in ((account.id, ""), ("", account.owner)):
+            for freeze in sorted(books.full_freezes.get(target, ())):
+                yield AuthorityOrder("FREEZE", *freeze)
+        # An order on an amount is the obstacle only if that amount would have covered the leg.
+        holding = account.id, leg.asset
+        lacking = leg.amount - books.balances.get((*holding, "free"), 0)
+        freezes = books.orders.get(holding, {})
+        frozen = sum(freezes.values())
+        if 0 < lacking <= frozen:
+            yield AuthorityOrder("FREEZE", *next(iter(freezes)))
+        elif 0 < lacking <= frozen + self._seized[holding]:
+            yield self._latest["FORCED_TRANSFER", account.id]
+
+    def _on_parties(self, leg: Leg) -> Iterator[AuthorityOrder | None]:
+        """Yields None for a state that no order of this chain has brought about."""
+        books = self._books
+        for account in filter(None, map(books.accounts.get, (leg.source, leg.target))):
+            if account.owner in books.barred:
+                yield self._latest.get(("PARTY_BAR", account.owner))
+            firm = books.keeper_of(account)
+            if firm and firm.licence in ("SUSPENDED", "REVOKED", "LAPSED"):
+                yield self._latest.get(("LICENCE_SET", firm.id))
+        if books.paused_since_us is not None:
+            yield self._latest.get(("PAUSE", ""))

@@ -1,0 +1,53 @@
+"""The orders of authorities that stop settlements, and the value that escaped them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Final
+
+import msgspec
+from msgspec.structs import replace
+
+ORDER_NOUNS: Final = {
+    "FREEZE": "freeze",
+    "FORCED_TRANSFER": "seizure",
+    "PARTY_BAR": "market ban",
+    "LICENCE_SET": "licence decision",
+    "KEY_RECOVER": "key replacement",
+    "PAUSE": "pause",
+}
+"""The types of transaction that can stop another party's settlement."""
+
+
+class AuthorityOrder(msgspec.Struct, frozen=True):
+    """An order that the ledger has executed."""
+
+    type: str
+    """A key of ``ORDER_NOUNS``."""
+    authority: str
+    reference: str = ""
+    """Empty if the order has none, or if this value stands for several orders."""
+
+    @property
+    def family(self) -> AuthorityOrder:
+        """The value that stands for all orders of this type and authority."""
+        return replace(self, reference="")
+
+    def __str__(self) -> str:
+        words = f"a {ORDER_NOUNS[self.type]} that {self.authority} ordered"
+        return f"{words} ({self.reference})" if self.reference else words
+
+
+class Escape(msgspec.Struct, frozen=True):
+    """The rows in one asset that settled, although an order stops them without the faults."""
+
+    order: AuthorityOrder
+    asset: str
+    count: int
+    value: int
+
+
+def joint_order(orders: Iterable[AuthorityOrder]) -> AuthorityOrder:
+    """One value for orders of the same family, so that a summary doesn't grow with their number."""
+    first, *others = set(orders)
+    return first.family if others else first

@@ -1,0 +1,198 @@
+"""Orders of authorities: what they block, what escapes them, and who waits for a censored one."""
+
+import pytest
+from rich.console import Console
+
+import chainsim as api
+from chainsim.explore.sweep.worst import worst_lines
+from chainsim.results.story.facts import story_of
+from chainsim.results.story.wording import sentences_of
+from chainsim.results.verdict import verdict
+
+MARKET = """
+schema = 4
+name = "escape"
+duration = "60s"
+network.latency = { kind = "constant", value = "20ms" }
+consensus.signatures = "fast"
+validators = [{ id = "v0" }, { id = "v1" }, { id = "v2" }, { id = "v3" }]
+expect.beside = "undisturbed"
+expect.safety = "ignore"
+expect.liveness = "ignore"
+
+[genesis]
+include = "none"
+currencies = ["USD", "EUR"]
+parties = [
+  { id = "cb", role = "central-bank" }, { id = "court", role = "licensor" },
+  { id = "alder", role = "bank" }, { id = "birch", role = "bank" },
+  { id = "cedar", role = "exchange", licence = "LICENSED" },
+]
+accounts = [
+  { id = "alder/a", owner = "alder", balance = ["100.00 EUR"] },
+  { id = "birch/a", owner = "birch", balance = ["100.00 USD"] },
+  { id = "cedar/a", owner = "cedar" },
+]
+
+[[workload]]
+kind = "script"
+"""
+
+
+def step(at, sender, tx, body, more=""):
+    return f'{{at="{at}", from="{sender}", tx="{tx}", body={{{body}}}{more}}}'
+
+
+def leg(amount, source="birch", target="cedar"):
+    return f'source="{source}/a", target="{target}/a", amount="{amount}"'
+
+
+def order(tx, body, more=""):
+    return step("5s", "court", tx, body, more)
+
+
+def censor(tx, behaviour="censor", nodes='"v0"'):
+    return (
+        f'faults=[{{kind="byzantine", nodes=[{nodes}], behaviour="{behaviour}", at="1s", '
+        f'transactions=["{tx}"]}}]'
+    )
+
+
+RACING = ", wait=false"
+COSIGNED = ', cosigners=["cb"]'
+FREEZE = order("FREEZE", 'party="birch", order="o1"')
+FREEZE_PART = order("FREEZE", 'account="birch/a", amount="70.00 USD", order="o1"')
+SEIZE = order("FORCED_TRANSFER", leg("70.00 USD", target="alder") + ', order="o1"', COSIGNED)
+RECOVER = order("KEY_RECOVER", 'party="birch"', COSIGNED + ', expect_code="OK"')
+PAY = step("6s", "birch", "TRANSFER", leg("40.00 USD"), RACING)
+QUEUE = PAY.replace("TRANSFER", "PAYMENT_QUEUE")
+PROPOSE = step(
+    "2s",
+    "alder",
+    "DVP_PROPOSE",
+    f'id="t", counterparty="birch", deadline="20s", '
+    f"delivery={{{leg('30.00 EUR', 'alder', 'birch')}}}"
+    f", payment={{{leg('40.00 USD', target='alder')}}}",
+)
+ACCEPT = step("3s", "birch", "DVP_ACCEPT", 'id="t"')
+SETTLE = step("6s", "birch", "DVP_SETTLE", 'id="t"', RACING)
+MATCH = SETTLE.replace("DVP_SETTLE", "DVP_MATCH")
+VETO = censor("FREEZE", "veto", '"v0", "v1"')
+
+RACES = {
+    "freeze": ("FREEZE", [FREEZE, PAY]),
+    "expected refusal": (
+        "FREEZE",
+        [FREEZE, PAY.replace(RACING, f'{RACING}, expect_code="E_FROZEN"')],
+    ),
+    "frozen amount": ("FREEZE", [FREEZE_PART, PAY]),
+    "queued payment": ("FREEZE", [FREEZE_PART, QUEUE]),
+    "refused trade": ("FREEZE", [PROPOSE, ACCEPT, FREEZE, SETTLE]),
+    "cancelled trade": ("FREEZE", [PROPOSE, ACCEPT, FREEZE_PART, SETTLE]),
+    "matched trade": ("FREEZE", [PROPOSE, FREEZE_PART, MATCH]),
+    "seizure": ("FORCED_TRANSFER", [SEIZE, PAY]),
+    "bar": ("PARTY_BAR", [order("PARTY_BAR", 'party="birch", order="o1"'), PAY]),
+    "licence": ("LICENCE_SET", [order("LICENCE_SET", 'party="cedar", state="SUSPENDED"'), PAY]),
+    "pause": ("PAUSE", [order("PAUSE", "", COSIGNED), PAY]),
+    "stolen key": ("KEY_RECOVER", [RECOVER, PAY]),
+}
+
+
+@pytest.fixture
+def market(tmp_path):
+    def write(*steps):
+        path = tmp_path / "escape.toml"
+        path.write_text(f"{MARKET}steps = [{', '.join(steps)}]\n")
+        return path
+
+    return write
+
+
+def story(summary):
+    return " ".join(sentences_of(story_of(summary)))
+
+
+@pytest.mark.parametrize("race", RACES)
+def test_what_overtakes_a_censored_order_has_escaped_it(market, race):
+    tx, steps = RACES[race]
+    summary = api.run(market(*steps), [censor(tx)]).summary
+    assert summary.figures["value_escaped"] == 40_00
+    assert [escape.order.type for escape in summary.money.escapes] == [tx]
+    assert not summary.highlights.held_back
+
+
+@pytest.mark.parametrize("protocol", ["pbft", "qbft"])
+@pytest.mark.parametrize(
+    "fault", [VETO, 'faults=[{kind="crash", node="court", at="4s", for="5s"}]']
+)
+def test_an_escape_is_told_and_breaks_a_bound(market, fault, protocol):
+    bound = 'expect.metric=[{name="value_escaped", op="==", value="0.00 USD"}]'
+    summary = api.run(market(FREEZE, PAY), [fault, bound, f"consensus.protocol={protocol}"]).summary
+    assert "40.00 USD escaped a freeze that court ordered (o1)." in story(summary)
+    assert "40.00 USD escaped an authority's order" in verdict(summary)
+    assert "metric value_escaped" in [line.name for line in summary.expectations if not line.ok]
+
+
+def test_a_payment_that_only_wins_a_race_for_cash_has_not_escaped(market):
+    small_freeze = FREEZE_PART.replace("70.00", "1.00").replace("5s", "2s")
+    rival = step("5s", "birch", "PAYMENT_QUEUE", leg("90.00 USD"))
+    summary = api.run(market(small_freeze, rival, PAY), [censor("PAYMENT_QUEUE")]).summary
+    assert (summary.money.count("extra"), summary.figures["value_escaped"]) == (1, 0)
+
+
+def test_a_blocked_payment_names_its_order_and_still_counts_as_unsettled(market):
+    summary = api.run(market(FREEZE, PAY)).summary
+    told = "was blocked (a transfer). The ledger enforced a freeze that court ordered (o1)."
+    assert told in story(summary)
+    assert verdict(summary).startswith("40.00 USD was blocked by an order")
+    assert summary.figures["value_unsettled"] == 40_00
+
+
+def test_a_seizure_is_not_blamed_for_a_payment_that_was_never_covered(market):
+    summary = api.run(market(SEIZE, PAY.replace("40.00", "101.00"))).summary
+    assert verdict(summary).startswith("101.00 USD failed to settle")
+
+
+@pytest.mark.parametrize("fault", [censor("FREEZE"), VETO])
+def test_a_step_that_waits_for_a_censored_one_is_told_with_a_remedy_that_works(market, fault):
+    path = market(FREEZE, PAY.replace(RACING, ""))
+    told = story(api.run(path, [fault]).summary)
+    assert "assumes that birch cooperates: its transfer was held back" in told
+    assert "set wait = false in workload[0].steps[0]." in told
+    summary = api.run(path, [fault, "workload[0].steps[0].wait=false"]).summary
+    assert summary.figures["value_escaped"] == 40_00
+    assert "cooperates" not in story(summary)
+
+
+def test_a_wait_in_an_outage_is_not_put_down_to_censorship(market):
+    crash = 'faults=[{kind="crash", node="v0", at="4s"}]'
+    summary = api.run(market(FREEZE, PAY.replace(RACING, "")), [crash]).summary
+    assert not summary.highlights.held_back
+
+
+@pytest.mark.parametrize("figure", ["value_failed_or_late", "finality_max", "value_escaped"])
+def test_a_search_by_any_figure_mentions_an_escape_once(market, tmp_path, figure):
+    path = market(FREEZE, PAY)
+    path.write_text(path.read_text().replace('expect.beside = "undisturbed"', ""))
+    worst = api.sweep(path, worst=figure, seeds=1, jobs=1, shrink=False, out=tmp_path).report.worst
+    console = Console(width=100, record=True)
+    console.print(*worst_lines(worst, "chainsim", ""))
+    assert console.export_text().count("40.00 USD escaped an authority's order") == 1
+
+
+def test_each_key_recovery_without_a_key_derives_a_new_one(market):
+    summary = api.run(market(RECOVER, RECOVER.replace("5s", "7s"))).summary
+    assert (summary.exit_code, summary.transactions.failed) == (0, 0)
+
+
+def test_a_party_that_sends_under_its_replaced_key_gets_a_warning(market):
+    path = market(RECOVER, PAY)
+    path.write_text(path.read_text().replace('expect.liveness = "ignore"', ""))
+    with pytest.warns(UserWarning, match="birch sends TRANSFER after KEY_RECOVER"):
+        api.run(path)
+
+
+def test_a_key_recovery_without_a_key_undoes_a_rotation(market):
+    theft = step("2s", "birch", "KEY_ROTATE", "", ', cosigners=["birch"], expect_code="OK"')
+    summary = api.run(market(theft, RECOVER, PAY)).summary
+    assert (summary.exit_code, summary.money.count("on_time")) == (0, 1)
