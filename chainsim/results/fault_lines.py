@@ -34,6 +34,8 @@ def fault_lines(scenario: Scenario, requests: Requests) -> tuple[FaultLine, ...]
         if isinstance(fault, Partition):
             return replace(line, groups=_sides(fault, validators))
         if isinstance(fault, ByzantineFault):
+            if fault.traits.DEFENDS_MEMBERS and (refusers := _refusers(line, requests)):
+                line = replace(line, refusers=refusers, nothing="")
             if fault.traits.CENSORS:
                 line = replace(line, censored=censored_in(line, fault, requests, censorship))
             return replace(line, behaviour=fault.behaviour)
@@ -58,6 +60,16 @@ def fault_periods(requests: Requests) -> tuple[FaultLine, ...]:
 
     lines = requests.history.fault_periods()
     return tuple(replace(it, nothing="") if it.nothing and is_reason(it) else it for it in lines)
+
+
+def _refusers(line: FaultLine, requests: Requests) -> tuple[str, ...]:
+    """The nodes of a fault that refused to sign a request that was planned for its period."""
+    refusers: set[str] = set()
+    for row in requests.planned:
+        is_during = line.from_us <= row.due_us < (line.until_us or NEVER_US)
+        if is_during and row.sent_us is not None and row.plan and row.plan.opposition:
+            refusers.update(row.plan.opposition.refusers)
+    return tuple(node for node in line.nodes if node in refusers)
 
 
 def _until_return(line: FaultLine, crash: Crash, history: History) -> FaultLine:

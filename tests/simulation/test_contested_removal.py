@@ -38,7 +38,8 @@ def scripted_removal(**signers):
 def removed_and_story(scenario):
     summary = chainsim.run(scenario).summary
     removed = [node.id for node in summary.nodes if node.removed]
-    return removed, ". ".join(story_of(summary, scenario).defences)
+    story = story_of(summary, scenario)
+    return removed, ". ".join((*story.faults, *story.defences))
 
 
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])
@@ -47,6 +48,13 @@ def test_three_of_seven_survive_a_removal_by_not_signing(protocol):
     assert not removed
     assert "v1 and v2 refused to sign the removal of v0" in story
     assert "only 4 of the 5 signatures required, so the ledger refused it" in story
+    assert "no attack" not in story
+
+
+def test_a_refusal_to_sign_is_an_effect_of_the_fault():
+    summary = chainsim.run(network(coalition(3), REMOVAL)).summary
+    (fault,) = summary.effective_faults
+    assert "v2: refused to sign a removal" in fault.what_each_did(summary.clock)
 
 
 def test_two_of_seven_cannot_prevent_a_removal():

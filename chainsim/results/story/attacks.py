@@ -26,6 +26,8 @@ def missing_attacks(summary: RunSummary, names: Names) -> Iterator[str]:
         if backers and traits_of(fault.behaviour).AS_PRIMARY:
             yield f"{names.of(backers)} never led, but would have censored the same requests"
             acted.update(backers)
+    # A refusal to sign is an act of the whole coalition, although one member is not asked.
+    acted.update(node for fault in summary.faults if fault.refusers for node in fault.nodes)
     reasons = {deeds.node: deeds.no_attack for deeds in every if deeds.node not in acted}
     for reason in dict.fromkeys(reasons.values()):
         first, *others = (node for node in reasons if reasons[node] == reason)

@@ -121,6 +121,7 @@ def story_of(
     is_split = summary.fork and summary.fork.ledgers > 1
     doubts_holdings = summary.has_assets and "safety" in outcome.violated and not is_split
     events = [*fault_clauses(summary, names, scenario), *divergence_clauses(summary, names)]
+    events += vote_clauses(summary, names)
     events.sort(key=lambda event: event[0])
     # Without its time, an outage seems to follow from the fault that is told just before it.
     stopped_at = ""
@@ -138,7 +139,6 @@ def story_of(
         links=unreliable_links(scenario),
         defences=(
             *missing_attacks(summary, names),
-            *vote_clauses(summary, names),
             *defences(summary, outcome, names),
         ),
         aftermath=(

@@ -16,23 +16,29 @@ from nodes.ledger.codes import E_QUORUM, OK
 _CHANGES: Final = {"add": "the admission of", "remove": "the removal of", "rotate": "a new key for"}
 
 
-def vote_clauses(summary: RunSummary, names: Names) -> Iterator[str]:
-    """Yield clauses on the first few contested changes of membership."""
+def vote_clauses(summary: RunSummary, names: Names) -> Iterator[tuple[int, str]]:
+    """Yield clauses on the first few contested changes of membership, each with its time."""
     votes = (summary.highlights or Highlights()).membership_votes or ()
     for vote in votes[:MAX_NAMED]:
-        change = f"{_CHANGES[vote.change]} {names.of([vote.validator])}"
-        if vote.refusers:
-            when = moment(summary, vote.at_us)
-            yield f"at {when}, {names.of(vote.refusers)} refused to sign {change}"
-            yield _result(vote)
-        if vote.needed_byzantine:
-            yield (
-                f"{change} needed the signatures of Byzantine validators: honest ones gave only "
-                f"{vote.honest_signatures} of the {vote.needed} required"
-            )
-            yield f"the run assumes that {names.of(vote.byzantine)} agreed to sign"
+        for clause in _clauses(vote, summary, names):
+            yield vote.at_us, clause
     if rest := len(votes[MAX_NAMED:]):
-        yield f"Byzantine validators opposed, or had to sign, {plural(rest, 'further change')}"
+        further = plural(rest, "further change")
+        yield votes[-1].at_us, f"Byzantine validators opposed, or had to sign, {further}"
+
+
+def _clauses(vote: MembershipVote, summary: RunSummary, names: Names) -> Iterator[str]:
+    change = f"{_CHANGES[vote.change]} {names.of([vote.validator])}"
+    if vote.refusers:
+        when = moment(summary, vote.at_us)
+        yield f"at {when}, {names.of(vote.refusers)} refused to sign {change}"
+        yield _result(vote)
+    if vote.needed_byzantine:
+        yield (
+            f"{change} needed the signatures of Byzantine validators: honest ones gave only "
+            f"{vote.honest_signatures} of the {vote.needed} required"
+        )
+        yield f"the run assumes that {names.of(vote.byzantine)} agreed to sign"
 
 
 def _result(vote: MembershipVote) -> str:

@@ -130,10 +130,14 @@ class FaultLine(msgspec.Struct, frozen=True, kw_only=True):
     other kinds of fault, and in runs stored by releases up to 0.9.0."""
     standbys: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
     """The ``nodes`` whose standby site the fault hit too, because it has ``sites = "both"``."""
+    refusers: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
+    """The members of a coalition that refused to sign a member's removal in this period."""
 
     @property
     def no_effect(self) -> str:
         """Like ``nothing``, but also if no validator did anything that matters to its behaviour."""
+        if self.refusers:
+            return ""
         if self.nothing or not self.deeds or any(deeds.counts for deeds in self.deeds):
             return self.nothing
         return "; ".join(dict.fromkeys(deeds.no_attack for deeds in self.deeds))
@@ -155,7 +159,12 @@ class FaultLine(msgspec.Struct, frozen=True, kw_only=True):
 
     def what_each_did(self, clock: Clock) -> list[str]:
         """A line for each Byzantine validator; none if ``no_effect`` says it all."""
-        return [] if self.no_effect else [shown_deeds(it, clock) for it in self.deeds or ()]
+        if self.no_effect:
+            return []
+        refusers = self.refusers or ()
+        told = (deeds for deeds in self.deeds or () if deeds.counts or deeds.node not in refusers)
+        lines = [shown_deeds(deeds, clock) for deeds in told]
+        return lines + [f"{node}: refused to sign a removal" for node in refusers]
 
     @property
     def places(self) -> tuple[str, ...]:
