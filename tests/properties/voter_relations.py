@@ -14,9 +14,12 @@ from tempfile import TemporaryDirectory
 from chainsim.dashboard.app import App
 from chainsim.dashboard.situation import quorum
 from chainsim.report.cause import Causes
-from chainsim.report.observed import observe
+from chainsim.report.observed import Observed, observe
+from chainsim.results import run_folder
 from chainsim.text.prose import spelled
 from chainsim.trace.inability import Inability
+from chainsim.trace.recorder import read_trace
+from chainsim.trace.records import Executed
 from scenarios.loader import load_text
 from scenarios.rng import Stream
 from tests.unit.dashboard.support import live, until
@@ -137,15 +140,24 @@ def contradictions(text: str, folder: Path, seen: Counter[str]) -> Iterator[str]
             yield f"at {at_us} us: {quorum(scene)!r}, but {report!r}"
     seen["halts"] += bool(halts)
     seen["blocks"] += summary.height
-    decisions = [(block.proposed_us, block.executed_us) for block in observed.log.batches.values()]
-    # The trace doesn't show Raft's proposals, but a request's block lies within its wait.
-    decisions += [(row.sent_us, row.final_us) for row in observed.log.rows.values()]
-    for proposed_us, decided_us in decisions:
+    for proposed_us, decided_us in _decisions(observed):
         if proposed_us and decided_us and any(a < proposed_us and decided_us < b for a, b in halts):
             yield f"a block was decided without a quorum, from {proposed_us} to {decided_us} us"
     for node in summary.nodes:
         if node.id in voters.alone and node.active:
             yield f"{node.id} is said to wait alone, but is in a view"
+
+
+def _decisions(observed: Observed) -> Iterator[tuple[int | None, int | None]]:
+    """Yield periods within which a block was both proposed and decided."""
+    # A silent validator counts its own unsent vote, and so can execute what no other one can.
+    cheats = {node for fault in observed.summary.faults if fault.behaviour for node in fault.nodes}
+    for record in read_trace(observed.folder / run_folder.TRACE):
+        if isinstance(record, Executed) and record.node not in cheats:
+            yield observed.log.batches[record.batch_digest].proposed_us, record.at_us
+    # The trace doesn't show Raft's proposals, but a request's block lies within its wait.
+    for row in observed.log.rows.values():
+        yield row.sent_us, row.final_us
 
 
 def _agree(dashboard: str, report: str) -> bool:
