@@ -7,6 +7,7 @@ from chainsim.results.outcome import outcome_of
 from chainsim.results.story.facts import story_of
 from chainsim.results.story.wording import sentences_of
 from chainsim.results.verdict import full_verdict
+from chainsim.runs.build import build
 from tests.simulation.two_sites import SECOND, run, scenario
 from tests.unit.dashboard.support import label, live, screen, until
 
@@ -82,6 +83,17 @@ def test_a_payment_that_one_entry_node_fakes_is_told_and_is_no_violation(protoco
     assert not outcome_of(summary).violated
     assert "validators faked the success of TRANSFER of a" in full_verdict(summary)
     assert "not judged: 1 that a Byzantine entry node" in check(summary, "durability").detail
+
+
+def test_a_faked_order_for_the_queue_is_owed_like_a_vetoed_one():
+    queued = [setting.replace("TRANSFER", "PAYMENT_QUEUE") for setting in settings("pbft")]
+    results = [
+        build(scenario(*queued, faults=attack(behaviour, 2))).run()
+        for behaviour in ("fake-payment", "veto")
+    ]
+    for result in results:
+        rows = result.measures.tables.settlements.rows
+        assert [row.is_owed for row in rows if row.plan.origin.client == "a"] == [True]
 
 
 @PROTOCOLS

@@ -17,6 +17,7 @@ from chainsim.text.quantities import long_duration, plural
 from chainsim.text.refusals import REFUSALS
 from chainsim.text.scales import spoken
 from nodes.ledger import transactions as tx
+from nodes.ledger.codes import OK
 from scenarios.plan.order import body_of
 
 LABELS: Final[dict[State, str]] = {
@@ -93,6 +94,8 @@ def result(market: Market, item: Item) -> tuple[str, str]:
     """The (text, style) that tells how an item ended."""
     if not item.rows:
         assert item.step is not None
+        if item.step.code == OK and not item.step.succeeded:
+            return "not in the chain", "warn"
         refusal = f"refused ({item.step.code or item.step.reason})"
         return ("accepted", "ok") if item.step.succeeded else (refusal, "bad")
     row = item.rows[0]
@@ -123,6 +126,10 @@ def obstacle(market: Market, item: Item) -> str:
         return f"queued until {_owners(market, item, 0)} can pay"
     if step.succeeded:
         return "accepted, not yet settled"
+    if step.is_faked:
+        return "falsely confirmed"
+    if step.code == OK:
+        return "not in the chain"
     if step.code or step.reason:
         return f"refused ({step.code or step.reason})"
     for earlier in _awaited(market, step):

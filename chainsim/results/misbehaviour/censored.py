@@ -10,7 +10,6 @@ from chainsim.results.spans import NEVER_US
 from chainsim.results.summary_parts.node_values import Censored, FaultLine
 from chainsim.results.transactions.request_log import RequestRow
 from chainsim.results.transactions.requests import Requests
-from nodes.ledger.codes import OK
 from scenarios.faults.byzantine import ByzantineFault
 
 MOMENT_US: Final = 1_000_000
@@ -44,7 +43,7 @@ def _totals(party: str, type_: str, rows: list[RequestRow], end_us: int) -> Cens
         count=len(rows),
         accepted=sum(row.succeeded for row in rows),
         unexecuted=len(unexecuted),
-        faked=sum(row.code == OK for row in unexecuted),
+        faked=sum(row.is_faked for row in rows),
         longest_us=max(min(_proposed_us(row), end_us) - (row.sent_us or 0) for row in rows),
     )
 

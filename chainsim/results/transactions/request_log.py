@@ -91,6 +91,11 @@ class RequestRow(msgspec.Struct, gc=False):
         return self.final_us is None and self.refused_us is None
 
     @property
+    def is_faked(self) -> bool:
+        """Whether the client was told of a success, although no validator executed the request."""
+        return self.code == OK and self.batch is None
+
+    @property
     def is_credit(self) -> bool:
         """Whether the request draws or repays credit, which funds business but is none itself."""
         return self.type in ("CREDIT_DRAW", "CREDIT_REPAY")

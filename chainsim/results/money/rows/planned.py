@@ -43,7 +43,8 @@ def missing_rows(
             if excuse := intentions.excuse(step):
                 row = row.excused(excuse)
             elif row.kind == "payment":  # with timely service it would have entered the queue
-                row = replace(row, is_owed=not step.code or came_too_late(row), is_binding=False)
+                is_owed = not step.code or step.is_faked or came_too_late(row)
+                row = replace(row, is_owed=is_owed, is_binding=False)
             yield row
 
 
