@@ -62,6 +62,7 @@ def highlights_of(result: RunResult) -> Highlights:
     moves = (
         Move(it.at_us, it.node, it.city, it.node not in result.end.nodes) for it in history.moves
     )
+    held = held_back(result.scenario, requests) if result.scenario else None
     return Highlights(
         receipts=tuple(Tally(*key, count) for key, count in results.items()),
         licences=_licences(steps),
@@ -75,7 +76,7 @@ def highlights_of(result: RunResult) -> Highlights:
         repairs={event: tuple(nodes) for event, nodes in history.repairs.items()},
         tolerated=history.committee.max_byzantine,
         completion=_completion(result),
-        held_back=held_back(result.scenario, requests) or UNSET,
+        held_back=held or UNSET,
         moves=tuple(moves) or UNSET,
         divergences=tuple(_divergences(history, requests)) or UNSET,
         attack_waits=_attack_waits(result) or UNSET,
