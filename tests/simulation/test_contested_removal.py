@@ -74,6 +74,7 @@ def test_two_of_seven_cannot_prevent_a_removal():
 def test_the_story_says_if_a_removal_needed_byzantine_signatures(censors, is_needed):
     removed, story = removed_and_story(network(censors, REMOVAL))
     assert removed == ["v0"]
+    assert ("needed the signatures of Byzantine validators" in story) is is_needed
     assert ("honest ones gave only 4 of the 5 required" in story) is is_needed
     assert ("assumes that v1 and v2 agreed to sign" in story) is is_needed
 
