@@ -124,6 +124,7 @@ class CheckContext(msgspec.Struct, frozen=True, kw_only=True, dict=True):
             fault,
             gossip=self.conduct.relays,
             rounds=self.protocol.rounds,
+            writes_votes=self.conduct.remembers_votes,
             via_leader=self.protocol.forwards_to_leader,
             entry_nodes=self.entry_nodes,
         )

@@ -57,17 +57,20 @@ class Availability:
         *,
         gossip: bool,
         rounds: bool,
+        writes_votes: bool = True,
         via_leader: bool = False,
         entry_nodes: Mapping[NodeId, tuple[NodeId, ...]] = {},
     ) -> None:
         """``via_leader`` says that validators forward a request only to a leader that stays until
-        it fails, as in PBFT and Raft. ``Voting`` explains ``fault``, ``gossip`` and ``rounds``.
+        it fails, as in PBFT and Raft. ``Voting`` explains the arguments that it is given.
         ``entry_nodes`` has the nodes of each client that sends through any."""
         self._entry_nodes: Final = entry_nodes
         self._used: Final = sorted({node for nodes in entry_nodes.values() for node in nodes})
         self._access = Access()
         """The access through entry nodes while a quorum works."""
-        self.voting: Final = Voting(committee, honest, fault, gossip=gossip, rounds=rounds)
+        self.voting: Final = Voting(
+            committee, honest, fault, gossip=gossip, rounds=rounds, writes_votes=writes_votes
+        )
         self.clients: Final = clients
         """The honest clients."""
         self._client_settings: Final = client_settings

@@ -12,7 +12,7 @@ from typing import Final
 
 from chainsim.trace.epochs import Epochs
 from chainsim.trace.inability import Inability
-from chainsim.trace.quorums import Link, disconnected, outside, voters
+from chainsim.trace.quorums import Link, disconnected, outside, unbridged, voters
 from chainsim.trace.records import (
     Disqualified,
     Executed,
@@ -44,9 +44,11 @@ class Voting:
         *,
         gossip: bool,
         rounds: bool,
+        writes_votes: bool,
     ) -> None:
         """``fault`` looks up a fault by its index. ``gossip`` says that validators relay messages,
-        and ``rounds`` that views restart at each height."""
+        ``rounds`` that views restart at each height, and ``writes_votes`` that a vote needs a
+        write to the disk."""
         self.committee = committee
         """The validators that decide the next block."""
         self.honest: Final = honest
@@ -54,6 +56,7 @@ class Voting:
         self.elects: Final = committee.fault_model == "crash"
         self._fault: Final = fault
         self._rounds: Final = rounds
+        self._writes_votes: Final = writes_votes
         self._epochs: Final = Epochs(committee)
         self._height = 0
         self._view = 0
@@ -77,6 +80,8 @@ class Voting:
         self.links = Hindered(0, "", (), (), 0, 0)
         self.out: Mapping[NodeId, Inability] = dict.fromkeys(committee.ids, Inability.DOWN)
         """The members that couldn't vote even if all links worked."""
+        self.relays: Collection[NodeId] = ()
+        """All members that gossip, if some of them have diverged and so aren't voters."""
         self.working: frozenset[NodeId] = frozenset()
         """The members that take part while all flapping links are up; empty without a quorum."""
         self.revision = 0
@@ -126,23 +131,26 @@ class Voting:
         """All members that can't vote, whether their own state or their links are the reason."""
         alive = [node for node in self.committee.ids if node not in self.out]
         rule = self.committee.quorum, self.committee.fault_model
-        dead = self.links.dead()
+        dead = unbridged(self.links.dead(), self.relays)
         excluded = {**self.out, **disconnected(alive, dead, *rule, gossip=self.gossip)}
         if self._flapping_matters():
-            at_worst = dead.union(*(fault.links for fault in self.links.flapping))
+            flapping = (fault.links for fault in self.links.flapping)
+            at_worst = unbridged(self.links.dead().union(*flapping), self.relays)
             for node in disconnected(alive, at_worst, *rule, gossip=self.gossip):
                 excluded.setdefault(node, Inability.FLAPPING)
         return excluded
 
     def lost_links(self, at_us: int) -> frozenset[Link]:
         """The dead links that decide who can vote at one instant of the present state."""
-        return self.links.dead_at(at_us) if self._flapping_matters() else self.links.dead()
+        dead = self.links.dead_at(at_us) if self._flapping_matters() else self.links.dead()
+        return unbridged(dead, self.relays)
 
     def _flapping_matters(self) -> bool:
         """Flapping links aren't to blame if there is no quorum even while they are up."""
         if not self.links.flapping:
             return False
-        return bool(voters(self.committee, self.out, self.links.dead(), gossip=self.gossip))
+        dead = unbridged(self.links.dead(), self.relays)
+        return bool(voters(self.committee, self.out, dead, gossip=self.gossip))
 
     def faults_of(self, node: NodeId) -> list[Fault]:
         return [self._fault(index) for index, nodes in self.hit.items() if node in nodes]
@@ -163,8 +171,12 @@ class Voting:
     def _disabled(self, node: NodeId) -> Inability | None:
         if node in self._halted:
             return Inability.HALTED
-        codes = (fault.inability() for fault in self.faults_of(node))
-        return next((Inability(code) for code in codes if code), None)
+        # A full disk stops a validator at its next write, which may come only after its votes.
+        needs_disk = self._writes_votes or self._stopped[node] is Inability.DOWN
+        for fault in self.faults_of(node):
+            if (code := fault.inability()) and (needs_disk or code != Inability.DISK_FULL):
+                return Inability(code)
+        return None
 
     def follow(self, record: Record) -> bool:
         """Apply a record; return False if it has certainly changed nothing."""
@@ -266,5 +278,10 @@ class Voting:
                 is_unheard = why is self._diverged.get(node) and node in outside(committee.ids, cut)
                 out[node] = Inability.CUT_OFF if is_unheard else why
         self.out = out
+        diverged = [node for node, why in out.items() if why is self._diverged.get(node)]
+        self.relays = ()
+        if self.gossip and diverged:
+            self.relays = [node for node in committee.ids if node in diverged or node not in out]
+        cut = unbridged(cut, self.relays)
         self.working = frozenset(voters(committee, out, cut, gossip=self.gossip))
         self.revision += 1

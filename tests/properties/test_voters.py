@@ -27,6 +27,8 @@ from tests.unit.dashboard.support import label, live, screen, until
 from tests.unit.report.conftest import recorded
 
 BRIEFLY = 'at = "1s", for = "2s"'
+FAILED_ONCE = (2094, 4125, 4162)
+"""Seeds with flapping links in a halt, a full disk under Besu, and a diverged relay."""
 NEW_DISK = (
     'kind = "crash", mode = "amnesia", node = "v3", at = "2s", for = "200ms"',
     'kind = "rotate-key", node = "v3", at = "2300ms"',
@@ -54,7 +56,7 @@ def as_older_run(observed, replayed_voters=UNSET):
     return replace(observed, summary=summary, replayed_voters=replayed_voters)
 
 
-@pytest.mark.parametrize("seed", range(sized(3, 200)))
+@pytest.mark.parametrize("seed", [*range(sized(1, 200)), *FAILED_ONCE])
 def test_outputs_count_the_same_voters_and_no_block_is_decided_without_a_quorum(seed, tmp_path):
     seen = Counter()
     assert list(contradictions(generate(seed), tmp_path, seen)) == []

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from itertools import chain, pairwise
 from operator import attrgetter
 from typing import Final, NamedTuple
@@ -56,6 +56,7 @@ class Blockages:
         self._committee = context.committee
         self.out: Mapping[NodeId, Inability] = dict.fromkeys(self._committee.ids, Inability.DOWN)
         self._links = Hindered(0, "", (), (), 0, 0)
+        self._relays: Collection[NodeId] = ()
         self._blocks_all = False
         self._entry_states: Mapping[NodeId, str] = {}
         self._since_us = 0
@@ -76,6 +77,7 @@ class Blockages:
         self._committee, self.out, self.working = now.committee, now.out, now.working
         self._links, self._blocks_all = now.links, bool(obstacles)
         self._entry_states = entry
+        self._relays = now.relays
         running = frozenset(now.committee.ids).difference(now.out)
         self._conditions.append(_Conditions(at_us, now.links, running, obstacles))
         self._since_us, self._reasons = at_us, {}
@@ -128,6 +130,7 @@ class Blockages:
         return self._reasons[down]
 
     def _explain(self, cut: frozenset[Link]) -> tuple[State, Reason] | None:
+        cut = unbridged(cut, self._relays)
         if not (members := voters(self._committee, self.out, cut, gossip=self._gossip)):
             are_enough = self._committee.n - len(self.out) >= self._committee.quorum
             kind: Kind = "links-cut" if are_enough else "validators-out"
