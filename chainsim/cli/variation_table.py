@@ -26,7 +26,7 @@ from chainsim.planning.setting_labels import headings, labels
 from chainsim.planning.variation import Row
 from chainsim.stress_testing.ranking import DELAY, HELD_UP
 from chainsim.text.quantities import long_duration
-from scenarios.metrics import METRICS, OVERNIGHT, URGENT_FIGURES
+from scenarios.metrics import ESCAPED, METRICS, OVERNIGHT, URGENT_FIGURES
 
 HARMS: Final = {harm: f"money {harm}" for harm in reversed(get_args(Harm))}
 """The verdicts that replace ``holds`` if money came to harm."""
@@ -64,7 +64,7 @@ COSTS: Final[dict[str, Callable[[Row], int | None]]] = {
 NOTE: Final = "msgs, kB, signed and checked are per block"
 BRIEF: Final = (
     *("verdict", "result", *MONEY),
-    *(METRICS[name].heading for name in (OVERNIGHT, DELAY, HELD_UP)),
+    *(METRICS[name].heading for name in (ESCAPED, OVERNIGHT, DELAY, HELD_UP)),
     *(METRICS[name].heading for name in URGENT_FIGURES),
     *("outage in", "p99", "p50", "final", "load", "down", "wait", "views", "MB"),
 )
@@ -112,9 +112,10 @@ def _columns(
     groups = points.values()
     settings = list(zip(headings(rows[0].point), *labels(list(points)), strict=True))
     figures = [("verdict", *map(_verdict, groups)), *further, *_money(groups)]
-    for asset in _assets_with(OVERNIGHT, groups):
-        debts = (_highest(OVERNIGHT, runs, asset) for runs in groups)
-        figures.append((METRICS[OVERNIGHT].heading, *debts))
+    for figure in (ESCAPED, OVERNIGHT):
+        for asset in _assets_with(figure, groups):
+            amounts = (_highest(figure, runs, asset) for runs in groups)
+            figures.append((METRICS[figure].heading, *amounts))
     figures += [*_hold_ups(groups), *_delays(groups), *_urgent(groups)]
     if len(rows) > len(points) and seeds_down(rows):
         figures.append(("outage in", *(f"{seeds_down(runs)} of {len(runs)}" for runs in groups)))

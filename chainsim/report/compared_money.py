@@ -16,6 +16,7 @@ from chainsim.results.outcome import outcome_of
 from chainsim.results.story.recovery import interruptions
 from chainsim.results.summary import RunSummary
 from chainsim.text.prose import listed, sentences
+from scenarios.metrics import ESCAPED
 
 HARMS: Final[tuple[Column, ...]] = ("failed", "late", "open")
 
@@ -32,6 +33,11 @@ class Effect(msgspec.Struct, frozen=True, kw_only=True):
 def effect_of(before: RunSummary, after: RunSummary) -> Effect:
     """Judges a run that repeats another with other settings."""
     harm = (_total_harm(before), _total_harm(after))
+    runs = before, after
+    may_hide_escape = any(run.faults and ESCAPED not in run.figures for run in runs)
+    if may_hide_escape and any(run.money.escapes for run in runs):
+        # The same value may have escaped in the run that was not compared with its baseline.
+        harm = ((), ())
     halts: tuple[Halt, ...] = ()
     if _knows_halts(before) and _knows_halts(after):
         halts = changed_halts(interruptions(before), interruptions(after))
@@ -114,7 +120,9 @@ def _breaches(run: RunSummary) -> dict[str, object]:
 def _harm(run: RunSummary) -> str:
     phrases = (phrase(run.money) for phrase in (wording.failed, wording.late, wording.still_open))
     harm = "; ".join(filter(None, phrases)) or "nothing failed or was late"
-    return "; ".join(filter(None, (harm, credit_wording.overnight(run.money))))
+    return "; ".join(
+        filter(None, (wording.escaped(run.money), harm, credit_wording.overnight(run.money)))
+    )
 
 
 def _amounts(summaries: Sequence[RunSummary]) -> remedy.ShowAmount:

@@ -143,4 +143,5 @@ def _money(outcome: Run) -> Iterator[tuple[str, object]]:
             yield from ((f"{subject} {name}", columns[name]) for name in columns.keys() - TIMING)
     for impact in outcome.money.impacts:
         yield f"failed or late {impact.asset}", impact.value_failed_or_late
+        yield f"escaped {impact.asset}", impact.value_escaped
         yield f"on others {impact.asset}", impact.value_on_others

@@ -5,9 +5,12 @@ from rich.console import Console
 
 import chainsim as api
 from chainsim.explore.sweep.worst import worst_lines
+from chainsim.results.money import remedy
 from chainsim.results.story.facts import story_of
 from chainsim.results.story.wording import sentences_of
 from chainsim.results.verdict import verdict
+from chainsim.stress_testing.findings.notes import notes
+from chainsim.stress_testing.ranking import Ranking
 
 MARKET = """
 schema = 4
@@ -131,6 +134,21 @@ def test_an_escape_is_told_and_breaks_a_bound(market, fault, protocol):
     assert "40.00 USD escaped a freeze that court ordered (o1)." in story(summary)
     assert "40.00 USD escaped an authority's order" in verdict(summary)
     assert "metric value_escaped" in [line.name for line in summary.expectations if not line.ok]
+
+
+def test_a_change_that_lets_value_escape_does_not_count_as_helping(market):
+    path = market(FREEZE, PAY)
+    harms = [api.run(path, faults).summary.money.total_harm for faults in ([], [censor("FREEZE")])]
+    worsened = remedy.judge(*harms).worsened
+    assert [(shift.figure, shift.after) for shift in worsened] == [("value_escaped", 40_00)]
+
+
+def test_a_ranking_by_another_figure_warns_of_an_escape(market):
+    rows = api.vary(
+        market(FREEZE, PAY), {"faults[0].at": ["1s", "9s"]}, [censor("FREEZE")], jobs=1
+    ).rows
+    texts = [note.text for note in notes(Ranking("value_held_up", rows))]
+    assert "Up to 40.00 USD escaped an authority's order." in texts
 
 
 def test_a_payment_that_only_wins_a_race_for_cash_has_not_escaped(market):

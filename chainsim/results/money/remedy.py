@@ -4,6 +4,7 @@ A change helps if the unsettled value, the late value, the mean delay or the ove
 and none of them rises. Differences of up to 1 % don't count, nor does a second of delay. Figures
 and assets are never weighed against each other: if some fall and others rise, that is a trade-off.
 The same figures count again for the urgent payments alone, whose harm the totals could hide.
+Value that escapes an order of an authority counts as a further figure.
 """
 
 from __future__ import annotations
@@ -20,7 +21,9 @@ from chainsim.text.quantities import long_duration, seconds
 
 Harm = Sequence[TotalHarm]
 """The total harm in each unit of valuation, the home currency first; empty if it is unknown."""
-Figure = Literal["value_unsettled", "value_settled_late", "mean_delay", "overnight_credit"]
+Figure = Literal[
+    "value_unsettled", "value_settled_late", "mean_delay", "overnight_credit", "value_escaped"
+]
 Verdict = Literal["helps", "worse", "no-difference", "trade-off", "unknown"]
 ShowAmount = Callable[[int, str], str]
 """Formats minor units of an asset."""
@@ -34,6 +37,7 @@ ALL_REPAID: Final = "no credit stays overnight"
 NOUNS: Final[dict[Figure, str]] = {
     "value_unsettled": "unsettled value",
     "value_settled_late": "late value",
+    "value_escaped": "escaped value",
     "mean_delay": "mean delay",
     "overnight_credit": "overnight credit",
 }
@@ -100,6 +104,7 @@ def _mean_harm(harms: Sequence[TotalHarm]) -> TotalHarm:
         value_unsettled=_mean([harm.value_unsettled for harm in harms]),
         value_settled_late=_mean([harm.value_settled_late for harm in harms]),
         overnight_credit=_mean([harm.overnight_credit for harm in harms]),
+        value_escaped=_mean([harm.value_escaped or 0 for harm in harms]) or msgspec.UNSET,
         has_credit=True if has_credit(harms) else msgspec.UNSET,
         credit_at_least=any(harm.credit_at_least for harm in harms) or msgspec.UNSET,
         mean_delay_us=_mean(delays_us) if delays_us else None,
@@ -197,6 +202,7 @@ def _has_delay(harm: Harm) -> bool:
 def figures(harm: TotalHarm) -> dict[Figure, tuple[int, bool]]:
     """Each known figure, with whether it is a lower bound."""
     known: dict[Figure, tuple[int, bool]] = {
+        "value_escaped": (harm.value_escaped or 0, False),
         "value_unsettled": (harm.value_unsettled, harm.at_least),
         "value_settled_late": (harm.value_settled_late, harm.at_least),
         "overnight_credit": (harm.overnight_credit, bool(harm.credit_at_least)),
@@ -333,6 +339,8 @@ def losses(harm: Harm, show: ShowAmount, show_delay: Callable[[int], str] = _del
         ):
             if value:
                 words.append(f"{_bounded(show(value, part.asset), part.at_least)} {state}")
+        if part.value_escaped:
+            words.append(f"{show(part.value_escaped, part.asset)} escaped")
         if part.overnight_credit:
             debt = _bounded(show(part.overnight_credit, part.asset), bool(part.credit_at_least))
             words.append(f"{debt} of overnight credit")

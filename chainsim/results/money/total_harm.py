@@ -2,7 +2,8 @@
 
 These figures ask for no cause, so they need no run without faults. That makes them the measure for
 comparing settings: one that fails payments by itself leaves less for an outage to spoil, and would
-look good by what the outage adds.
+look good by what the outage adds. Only the escaped value needs that run; it is here because an
+escape lowers the unsettled value, and would pass for a gain.
 """
 
 from __future__ import annotations
@@ -31,6 +32,7 @@ class _Tally:
         """The sum of value times delay."""
         self.debts: Final = defaultdict[date | None, Counter[str]](Counter)
         """The credit that stayed overnight after each day."""
+        self.escaped: Final = Counter[str]()
         self.at_least = False
         self.delay_at_least = False
         self.credit_at_least = False
@@ -65,6 +67,7 @@ class _Tally:
             value_settled_late=round(valuation.total(self.values["late"])),
             mean_delay_us=round(valuation.total(self.waited) / timed) if timed else None,
             overnight_credit=round(max(map(valuation.total, self.debts.values()), default=0)),
+            value_escaped=round(valuation.total(self.escaped)) or UNSET,
             has_credit=True if self.debts else UNSET,
             credit_at_least=self.credit_at_least or UNSET,
             at_least=self.at_least,
@@ -94,6 +97,8 @@ def total_harm(table: SettlementTable, valuation: Valuation) -> tuple[TotalHarm,
             for asset, minor in valuation.amounts(row, account, row.value(account)):
                 tally = tallies[valuation.unit_of(asset)]
                 tally.add(column, asset, minor, delay_us, waits)
+                if account in row.comparisons and row.comparisons[account].escaped:
+                    tally.escaped[asset] += minor or 0
                 if row.is_urgent:
                     tally.urgent = tally.urgent or _Tally()
                     tally.urgent.add(column, asset, minor, delay_us, waits)

@@ -15,7 +15,7 @@ from chainsim.stress_testing.outages.untried import Gap
 from chainsim.stress_testing.ranking import BY_MONEY, HELD_UP, MAX_ASSETS, Ranking
 from chainsim.text.names import fit_names
 from chainsim.text.quantities import plural, seconds
-from scenarios.metrics import METRICS, MONEY_FIGURES, OVERNIGHT
+from scenarios.metrics import ESCAPED, METRICS, MONEY_FIGURES, OVERNIGHT
 
 MAX_DIFFERENCES: Final = 5
 """The number of runs whose differences from their screened result are listed."""
@@ -46,6 +46,7 @@ def notes(ranking: Ranking) -> Iterator[Note]:
             runs = plural(len(broken), "run")
             yield Note("bad", f"{verdict}: {harm} is violated in {runs}, as in", broken[0])
     yield from (Note("warning", it) for it in _gaps(ranking))
+    yield from _escapes(ranking)
     yield from _overnight(ranking)
     if ranking.is_screened:
         yield from _screening(ranking)
@@ -68,6 +69,18 @@ def notes(ranking: Ranking) -> Iterator[Note]:
         yield Note(
             "good", "Each asset has its own order, because the scenario states no rate for it."
         )
+
+
+def _escapes(ranking: Ranking) -> Iterator[Note]:
+    """An outage that lets money escape an order may hold up nothing, and so rank last."""
+    for asset in dict.fromkeys(asset for row in ranking.rows for asset in row.money.assets):
+        values = [(row.money.amount(asset, ESCAPED) or 0, row) for row in ranking.rows]
+        largest, worst = max(values, key=lambda pair: (pair[0], not pair[1].is_screened))
+        if largest:
+            amount = worst.money.spoken(largest, asset)
+            if worst.is_screened:
+                amount = f"an estimated {amount}"
+            yield Note("warning", f"Up to {amount} escaped an authority's order.", worst)
 
 
 def _overnight(ranking: Ranking) -> Iterator[Note]:

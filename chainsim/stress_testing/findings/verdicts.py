@@ -15,6 +15,7 @@ from chainsim.text.prose import first_few, listed, sentences
 from chainsim.text.quantities import long_duration, plural
 
 EFFECTS: Final[dict[remedy.Figure, str]] = {
+    "value_escaped": "{size} {money} escapes an order",
     "value_unsettled": "{size} {money} fails",
     "mean_delay": "{money} waits {size}",
     "value_settled_late": "{size} {money} settles late",

@@ -202,6 +202,8 @@ class TotalHarm(msgspec.Struct, frozen=True, kw_only=True):
     """The same figures for the urgent payments alone; set if any were due."""
     overnight_credit: int = 0
     """The credit that banks had not repaid, in the night when it is highest."""
+    value_escaped: int | msgspec.UnsetType = msgspec.UNSET
+    """As in ``Impact``; set if any value is known to have escaped."""
     has_credit: bool | msgspec.UnsetType = msgspec.UNSET
     """Set if a bank had intraday credit, or missed a draw."""
     credit_at_least: bool | msgspec.UnsetType = msgspec.UNSET
