@@ -70,9 +70,12 @@ class Coalition(Behaviour):
 
     def removes_member(self, request: Request) -> bool:
         """Whether ``request`` removes a member, and has enough signatures to succeed."""
-        if 1 + len(request.cosignatures) < self.attacker.committee.quorum:
+        if removed_by(request.operation) not in self.members:
             return False
-        return removed_by(request.operation) in self.members
+        transaction = decode(request.operation)
+        assert transaction is not None
+        signatures = 1 + len(request.cosignatures) + len(transaction.approvers)
+        return signatures >= self.attacker.committee.quorum
 
     def inbound(self, event: Event) -> Iterable[Event]:
         if not isinstance(event, Receive):

@@ -16,6 +16,8 @@ from nodes.byzantine.behaviours.false_reply import FalseReply
 from nodes.byzantine.behaviours.reorder_transactions import ReorderTransactions
 from nodes.byzantine.behaviours.wrong_allotment import WrongAllotment
 from nodes.byzantine.behaviours.wrong_digest import WrongDigest
+from nodes.ledger.bodies import Approval, Approvals
+from nodes.ledger.governance.validators import ValidatorUpdate
 from nodes.ledger.request_execution import decode_result
 from nodes.ledger.transactions import (
     Allotment,
@@ -112,8 +114,8 @@ def test_censor_drops_only_the_targeted_requests(
 def test_undecodable_request_is_targeted_by_client_but_not_by_type() -> None:
     key = KEYS.party("a")
     junk = signed(Request(CHAIN, 0, "a", 1, b"\xc1", key.public_key), key)
-    assert not BEHAVIOURS["censor"](attacker(transactions=("AUCTION_ALLOT",))).is_target(junk)
-    assert BEHAVIOURS["censor"](attacker(clients=("a",))).is_target(junk)
+    assert not Censor(attacker(transactions=("AUCTION_ALLOT",))).is_target(junk)
+    assert Censor(attacker(clients=("a",))).is_target(junk)
 
 
 # Proposals of one's own
@@ -241,3 +243,17 @@ def test_false_reply_is_sent_once_and_replaces_the_real_reply() -> None:
     assert forgery.view >= COMMITTEE.n
     assert sent(done, "b") == [other]
     assert sent(adversary.handle(Receive(2, asked)), "a") == []
+
+
+@pytest.mark.parametrize(
+    ("leaver", "approvers", "is_opposed"),
+    [("v0", ("v2", "v3"), True), ("v0", ("v2",), False), ("v3", ("v2", "v3"), False)],
+)
+def test_coalition_keeps_out_only_a_members_removal_that_a_quorum_approves(
+    leaver, approvers, is_opposed
+):
+    signatures = tuple(Approval(party, bytes(32), b"") for party in approvers)
+    body = ValidatorUpdate(change="remove", validator=leaver)
+    removal = Transaction(body, approvals=Approvals(bytes(16), 1, signatures))
+    veto = BEHAVIOURS["veto"](attacker(members=("v0",), transactions=("FREEZE",)))
+    assert veto.opposes(Request(CHAIN, 0, "v1", 1, removal.encode(), b"")) == is_opposed
