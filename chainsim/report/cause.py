@@ -23,7 +23,7 @@ from chainsim.results.story.names import city_name
 from chainsim.results.story.recovery import interruptions
 from chainsim.results.story.sites import cut_off_by
 from chainsim.results.summary import FaultLine, NodeLine
-from chainsim.results.validators.tolerance import voters_of, worst_coalition
+from chainsim.results.validators.tolerance import shielding, voters_of, worst_coalition
 from chainsim.results.verdict import RESOURCES
 from chainsim.runs.settings import parameters
 from chainsim.text.prose import first_few, listed, sentences, spelled
@@ -113,6 +113,9 @@ class Causes:
         protocol tolerates."""
         summary, faults = self._summary, [it for it in self._faults if it.hostile or it.behaviour]
         verb = "cheated" if all(it.behaviour for it in faults) else "could not be relied on"
+        cheats = {node for fault in faults for node in fault.nodes}
+        if backing := [it for it in shielding(summary) if not cheats.issuperset(it.nodes)]:
+            faults, verb = faults + backing, "could not be relied on"
         if is_broken and not faults and not conduct(self._observed.scenario).remembers_votes:
             faults = [it for it in self._faults if it.kind in ("crash", "restart")]
             verb = "restarted and, with these settings, forgot all votes"

@@ -184,7 +184,10 @@ def conclusion(found: Outcome, exit_code: int) -> str:
     if not found.violated:
         return "no violation found" if found.judged else "nothing could be judged"
     words = ["it fails as the scenario expects"] * (found.violated != found.ignored)
-    if ignored := " and ".join(FAILURES[kind] for kind in found.ignored):
+    failures = dict(FAILURES)
+    if "censored" in found.concerns:  # the network may well serve all other requests
+        failures["liveness"] = "liveness is violated"
+    if ignored := " and ".join(failures[kind] for kind in found.ignored):
         words.append(f"{ignored}, which the scenario ignores")
     return "; ".join(words)
 

@@ -53,6 +53,8 @@ def test_one_request_that_is_kept_out_is_neither_an_outage_nor_a_loss(protocol, 
     assert summary.service.outages() == []
     assert "safety" not in outcome_of(summary).violated
     assert "validators censored TRANSFER of a, which waited 20 s" in full_verdict(summary)
+    assert f"{count} validators could not be relied on" in story(summary)
+    assert "stalls" not in full_verdict(summary)
     assert "stood still" not in story(summary)
     assert "no attack" not in story(summary)
     liveness = check(summary, "liveness").detail
@@ -83,6 +85,12 @@ def test_a_payment_that_one_entry_node_fakes_is_told_and_is_no_violation(protoco
     assert not outcome_of(summary).violated
     assert "validators faked the success of TRANSFER of a" in full_verdict(summary)
     assert "not judged: 1 that a Byzantine entry node" in check(summary, "durability").detail
+
+
+def test_a_payment_that_is_faked_while_no_quorum_works_is_told():
+    crash = '{ kind = "crash", nodes = ["v2", "v3"], at = "1s" }'
+    summary = run(*settings("pbft"), faults=[*attack("fake-payment", 2), crash])
+    assert "validators faked the success of TRANSFER of a" in full_verdict(summary)
 
 
 def test_a_faked_order_for_the_queue_is_owed_like_a_vetoed_one():

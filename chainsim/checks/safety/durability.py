@@ -33,7 +33,7 @@ class Durability(Check):
     """Checks that an acknowledged request is in every later execution of its height."""
 
     name = "durability"
-    phrase = "confirmed transactions were lost"
+    phrase = "confirmed transactions were lost, or never ran"
     doubts_ownership = True
     subscribes = (Executed, Installed, Final, FaultChanged, Diverged)
 

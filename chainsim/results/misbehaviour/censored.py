@@ -18,21 +18,30 @@ MOMENT_US: Final = 1_000_000
 def censored_in(
     period: FaultLine, fault: ByzantineFault, requests: Requests, censorship: Censorship
 ) -> tuple[Censored, ...]:
-    """The targeted requests that were sent during one period of a fault, and that still waited for
-    a proposal while its validators could keep them out; by party and type, the earliest first."""
+    """The requests that one period of a fault kept out, by party and type, the earliest first."""
     groups = defaultdict[tuple[str, str], list[RequestRow]](list)
     for row in requests.rows:
-        if row.plan is None or row.sent_us is None or row.sent_us < period.from_us:
-            continue
-        until_us = min(period.until_us or NEVER_US, _proposed_us(row))
-        if until_us <= row.sent_us:
-            continue
-        censors = censorship.of(row, 0, until_us, period.index)
-        # A double spend holds each payment for a moment, which is not worth telling beside it.
-        is_brief = fault.traits.CONFLICTS and censors.total() < MOMENT_US
-        if censors.keys() & period.nodes and not is_brief:
+        if row.plan and _was_kept_out(row, period, fault, censorship):
             groups[row.plan.party, row.type].append(row)
     return tuple(_totals(*key, rows, requests.end_us) for key, rows in groups.items())
+
+
+def _was_kept_out(
+    row: RequestRow, period: FaultLine, fault: ByzantineFault, censorship: Censorship
+) -> bool:
+    """Whether a targeted request waited for a proposal while the fault's validators could deny it
+    one, or got a false result from them."""
+    until_us = min(period.until_us or NEVER_US, _proposed_us(row))
+    if row.plan is None or row.sent_us is None or until_us <= max(row.sent_us, period.from_us):
+        return False
+    if row.is_faked and fault.traits.ONLY_DECEIVES_CLIENTS:  # that needs neither lead nor quorum
+        return period.from_us <= (row.final_us or 0) and fault.selects(row.plan.party, row.type)
+    if row.sent_us < period.from_us and row.batch and not fault.traits.TAKES_LEAD:
+        return False  # a leader drops requests on arrival, so it may have had this one already
+    censors = censorship.of(row, period.from_us, until_us, period.index)
+    # A double spend holds each payment for a moment, which is not worth telling beside it.
+    is_brief = fault.traits.CONFLICTS and censors.total() < MOMENT_US
+    return bool(censors.keys() & period.nodes) and not is_brief
 
 
 def _totals(party: str, type_: str, rows: list[RequestRow], end_us: int) -> Censored:

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from chainsim.results.outcome import Outcome, gravely_censored
+from chainsim.results.outcome import Outcome
 from chainsim.results.story.names import Names
 from chainsim.results.story.network import NOTABLE_PPM
 from chainsim.results.summary import RunSummary
+from chainsim.results.validators.tolerance import shielding
 from chainsim.text.prose import listed
 from chainsim.text.quantities import plural, seconds
 from nodes.byzantine import traits_of
@@ -20,8 +21,7 @@ def missing_attacks(summary: RunSummary, names: Names) -> Iterator[str]:
     acted = {deeds.node for deeds in every if deeds.counts}
     # A member of a coalition is guilty of what the others have signed with its key.
     acted.update(summary.culprits)
-    for fault in filter(gravely_censored, summary.faults):
-        # Censors that never lead still shield the one that does, since they wait for nothing.
+    for fault in shielding(summary):
         backers = [it.node for it in fault.deeds or () if it.node not in acted and not it.has_led]
         if backers and traits_of(fault.behaviour).AS_PRIMARY:
             yield f"{names.of(backers)} never led, but would have censored the same requests"

@@ -11,7 +11,7 @@ from chainsim.results.story.faults import moment
 from chainsim.results.story.names import Names
 from chainsim.results.summary import RunSummary
 from chainsim.results.summary_parts.highlight_values import Highlights, Reconfiguration
-from chainsim.results.validators.tolerance import voters_of, worst_coalition
+from chainsim.results.validators.tolerance import shielding, voters_of, worst_coalition
 from chainsim.text.prose import MAX_NAMED, listed
 from chainsim.text.quantities import long_duration, plural
 from scenarios.units import PPM
@@ -44,6 +44,7 @@ def defences(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[st
     # Unless a rule broke, attacks that follow one another may each have been tolerated.
     is_broken = bool(outcome.violated)
     counted = [fault for fault in faults if (fault.hostile if is_broken else fault.behaviour)]
+    counted += shielding(summary)
     faulty, validators = worst_coalition(voters_of(summary), counted, lasting=is_broken)
     if highlights.tolerated is not None and len(faulty) > validators.tolerated:
         yield (

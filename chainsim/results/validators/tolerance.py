@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from chainsim.results.outcome import gravely_censored
 from chainsim.results.service.voters import ValidatorSet, Voters
 from chainsim.results.spans import NEVER_US
 from chainsim.results.summary import FaultLine, RunSummary
@@ -29,6 +30,12 @@ def voters_of(summary: RunSummary) -> Voters:
         for at_us, ids in members.items()
     )
     return Voters(tuple(sets))
+
+
+def shielding(summary: RunSummary) -> list[FaultLine]:
+    """The faults that kept a request out for long, with all their validators. Those that never led
+    have no deeds, yet they count against the tolerance: they didn't ask for another leader."""
+    return [fault for fault in summary.faults if gravely_censored(fault)]
 
 
 def worst_coalition(
