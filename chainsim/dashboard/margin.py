@@ -74,7 +74,7 @@ def margin(
     working = partial(taking_part, cut=cut, quorum=quorum, fault_model=fault_model, gossip=gossip)
     alive = [id_ for id_ in validators if id_ in running]
     core = working(alive)
-    unlinked = disconnected(alive, cut, quorum, fault_model, gossip=gossip)
+    unlinked = disconnected(validators, alive, cut, quorum, fault_model, gossip=gossip)
     missing = tuple(id_ for id_ in validators if id_ not in alive or id_ in unlinked)
     if not core:
         sides = sides_of(alive, cut, gossip=gossip)

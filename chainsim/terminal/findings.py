@@ -16,7 +16,7 @@ from rich.text import Text
 from chainsim.checks import RANKS
 from chainsim.checks.base import Stall
 from chainsim.results.fork.values import Fork
-from chainsim.results.fork.wording import guilt
+from chainsim.results.fork.wording import contrast, guilt
 from chainsim.results.story.alarms import BROKEN
 from chainsim.results.story.names import Names
 from chainsim.results.summary import OF_WORKLOAD, CheckLine, RunSummary
@@ -111,7 +111,7 @@ class _Findings:
             return "unknown: the recorded blocks don't show which balances differ"
         when = f"as of block {differences.height:,}"
         if not differences.balances:
-            return f"no balance differs {when}"
+            return "; ".join((f"no balance differs {when}", *contrast(differences, fork)))
         balance, *others = differences.balances
         account = self._names.account(balance.account)
         if balance.partition != "free":

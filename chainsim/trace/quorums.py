@@ -60,6 +60,7 @@ def _deciding(alive: list[NodeId], cut: Collection[Link], quorum: int) -> list[N
 
 
 def disconnected(
+    members: Iterable[NodeId],
     alive: Sequence[NodeId],
     cut: Collection[Link],
     quorum: int,
@@ -73,9 +74,12 @@ def disconnected(
         return {}
     if working := taking_part(alive, cut, quorum, fault_model, gossip=gossip):
         return {node: Inability.CUT_OFF for node in alive if node not in working}
-    largest, *others = sides_of(alive, cut, gossip=gossip)
-    is_tied = others and len(others[0]) == len(largest)
-    apart = Inability.SPLIT if is_tied else Inability.CUT_OFF
+    sides = sides_of(alive, cut, gossip=gossip)
+    tied = [side for side in sides if len(side) == len(sides[0])]
+    # An isolated validator stays the one that is cut off, however many of the others stop.
+    isolated = outside(members, cut)
+    largest, *rivals = [side for side in tied if not isolated.issuperset(side)] or tied
+    apart = Inability.SPLIT if rivals else Inability.CUT_OFF
     reasons = {node: apart for node in alive if node not in largest}
     if len(largest) >= quorum:
         linked = _linked(largest, cut, quorum)

@@ -29,6 +29,7 @@ from consensus.causes import Cause, cause_of
 from consensus.declaration import LEADER_ELECTED
 from consensus.types import Committee, NodeId
 from scenarios.faults import Fault
+from scenarios.faults.byzantine import ByzantineFault
 
 _STOPS: Final = {"down": Inability.DOWN, "paused": Inability.PAUSED}
 
@@ -61,6 +62,8 @@ class Voting:
         self._height = 0
         self._view = 0
         """The highest view or term that has had a leader in the current epoch."""
+        self._opened = 0
+        """The highest such view that its own leader has entered, honest or not."""
         self._elected: NodeId = ""
         self._epoch_of: Final[dict[NodeId, int]] = defaultdict(lambda: committee.epoch)
         """The epoch that each validator has last entered."""
@@ -129,14 +132,15 @@ class Voting:
 
     def excluded(self) -> dict[NodeId, Inability]:
         """All members that can't vote, whether their own state or their links are the reason."""
-        alive = [node for node in self.committee.ids if node not in self.out]
+        members = self.committee.ids
+        alive = [node for node in members if node not in self.out]
         rule = self.committee.quorum, self.committee.fault_model
         dead = unbridged(self.links.dead(), self.relays)
-        excluded = {**self.out, **disconnected(alive, dead, *rule, gossip=self.gossip)}
+        excluded = {**self.out, **disconnected(members, alive, dead, *rule, gossip=self.gossip)}
         if self._flapping_matters():
             flapping = (fault.links for fault in self.links.flapping)
             at_worst = unbridged(self.links.dead().union(*flapping), self.relays)
-            for node in disconnected(alive, at_worst, *rule, gossip=self.gossip):
+            for node in disconnected(members, alive, at_worst, *rule, gossip=self.gossip):
                 excluded.setdefault(node, Inability.FLAPPING)
         return excluded
 
@@ -199,7 +203,7 @@ class Voting:
                 self.hit[record.index] = record.nodes
                 if not record.active:
                     del self.hit[record.index]
-                if self._fault(record.index).inability():
+                if self._fault(record.index).inability() or self._votes_for_all(record.index):
                     self._members_changed()
             case Disqualified():
                 self._diverged[record.node] = record.state
@@ -235,7 +239,7 @@ class Voting:
                 self.committee = committee
                 self._changing.clear()
                 self._left_us.clear()
-                self._view = 0
+                self._view = self._opened = 0
                 self._members_changed()
                 return True
         return ends_round
@@ -259,8 +263,29 @@ class Voting:
         node = record.node
         if record.event == "epoch-entered":
             self._epoch_of[node] = self._epochs.at(record.sequence + 1).epoch
-        elif node in self.honest and self._epoch_of[node] == self.committee.epoch:
-            self._view = max(self._view, record.view)
+        elif self._epoch_of[node] == self.committee.epoch:
+            signed_for = self._signed_for()
+            if node in self.honest:
+                self._view = max(self._view, record.view)
+            if node == self.committee.primary(record.view):
+                self._opened = max(self._opened, record.view)
+            if signed_for != self._signed_for():
+                self._members_changed()
+
+    def _votes_for_all(self, index: int) -> bool:
+        fault = self._fault(index)
+        return isinstance(fault, ByzantineFault) and fault.traits.VOTES_FOR_ALL
+
+    def _signed_for(self) -> set[NodeId]:
+        """The stopped members whose votes a leading accomplice casts with their keys."""
+        leader = self.committee.primary(max(self._view, self._opened))
+        leaders = self.committee.ids if self._rounds else (leader,)
+        found: set[NodeId] = set()
+        for index in filter(self._votes_for_all, self.hit):
+            coalition = self.hit[index]
+            if any(node in leaders and not self.inability(node) for node in coalition):
+                found.update(filter(self.inability, coalition))
+        return found
 
     def _on_election(self, record: Reached) -> bool:
         if record.view < self._view:
@@ -277,6 +302,12 @@ class Voting:
                 # A wrong state is the reason only if the others can hear the validator.
                 is_unheard = why is self._diverged.get(node) and node in outside(committee.ids, cut)
                 out[node] = Inability.CUT_OFF if is_unheard else why
+        signed_for = self._signed_for()
+        if signed_for and not voters(committee, out, cut, gossip=self.gossip):
+            # A stopped member is shown as a voter only if its key completes the quorum.
+            unsigned = {node: why for node, why in out.items() if node not in signed_for}
+            if voters(committee, unsigned, cut, gossip=self.gossip):
+                out = unsigned
         self.out = out
         diverged = [node for node, why in out.items() if why is self._diverged.get(node)]
         self.relays = ()

@@ -54,6 +54,8 @@ class Behaviour:
     """Whether they neither propose nor sign the removal of one of them."""
     HAS_TWIN: ClassVar[bool] = False
     """Whether a second copy of the validator runs with the same key."""
+    VOTES_FOR_ALL: ClassVar[bool] = False
+    """Whether a member that leads signs every block with the keys of all members."""
     CENSORS: ClassVar[bool] = False
     """Whether it keeps the requests that ``clients`` and ``transactions`` select out of blocks."""
     REORDERS: ClassVar[bool] = False

@@ -148,7 +148,7 @@ class Causes:
 
     def _absent(self) -> dict[NodeId, str]:
         """Map each validator that can't help a quorum to its key in ``ABSENCES``."""
-        connectivity, group = self._connectivity, self._connectivity.largest_group()
+        connectivity, group = self._connectivity, self._connectivity.main_group()
         absent = {}
         for node in connectivity.committee.ids:
             if node not in connectivity.running:

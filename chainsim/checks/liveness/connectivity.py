@@ -12,7 +12,7 @@ from itertools import starmap
 from typing import Final, NamedTuple
 
 from chainsim.trace.inability import Inability
-from chainsim.trace.quorums import unbridged
+from chainsim.trace.quorums import outside, unbridged
 from chainsim.trace.records import Disqualified, Hindered, NodeChanged
 from consensus.types import Committee, NodeId
 from nodes.chain_spec import Clients
@@ -64,6 +64,8 @@ class Connectivity:
         self._quorums: tuple[Quorum, ...] | None = None
         self.changed_us = 0
         """Time of the last change to any process or impairment."""
+        self.quorum_lost_us: int | None = 0
+        """Since when ``may_have_quorum`` has been false; None while it is true."""
         self.impaired_us = 0
         """Time of the last record of impairments, even if it only changed the types of message."""
 
@@ -73,7 +75,7 @@ class Connectivity:
         else:
             self.running.discard(record.node)
         self._node_since[record.node] = self.changed_us = record.at_us
-        self._quorums = None
+        self._changed(record.at_us)
 
     def disqualified(self, record: Disqualified) -> None:
         if record.state:
@@ -81,7 +83,7 @@ class Connectivity:
         else:
             del self.diverged[record.node]
         self._node_since[record.node] = self.changed_us = record.at_us
-        self._quorums = None
+        self._changed(record.at_us)
 
     def impairments_changed(self, record: Hindered) -> None:
         slow = frozenset(record.machines)
@@ -94,14 +96,21 @@ class Connectivity:
         self.impaired_us = record.at_us
         self._unreliable = dict.fromkeys(record.lines)
         self._unreliable |= {(sender, to): types for sender, to, types in record.selective}
-        self._quorums = None
+        self._changed(record.at_us)
 
     def committee_changed(self, at_us: int, committee: Committee) -> None:
         for node in committee.ids:
             if node not in self.committee:
                 self._node_since[node] = max(at_us, self.since_us(node))
         self.committee = committee
+        self._changed(at_us)
+
+    def _changed(self, at_us: int) -> None:
         self._quorums = None
+        if self.may_have_quorum():
+            self.quorum_lost_us = None
+        elif self.quorum_lost_us is None:
+            self.quorum_lost_us = at_us
 
     def is_healthy(self, node: NodeId) -> bool:
         """Whether the node is running and no fault slows its machine."""
@@ -153,6 +162,12 @@ class Connectivity:
     def largest_group(self) -> frozenset[NodeId]:
         """The largest group of running validators, honest or not, with no cut link among them."""
         return _clique(self._running_members(), {_link(*link) for link in self._unbridged()})
+
+    def main_group(self) -> frozenset[NodeId]:
+        """Like ``largest_group``, but a tie goes against the validators that a cut isolates."""
+        cut = self._unbridged()
+        inside = self._running_members() - outside(self.committee.ids, cut)
+        return max(_clique(inside, set(starmap(_link, cut))), self.largest_group(), key=len)
 
     def _unbridged(self) -> frozenset[_Link]:
         return unbridged(self._cut, self._running_members()) if self._gossip else self._cut

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from chainsim.checks.base import Stall
 from chainsim.checks.context import NodeStatus
 from chainsim.checks.liveness.bounds import FOREVER_US
-from chainsim.checks.liveness.causes import Cause, Causes, Wait, was
+from chainsim.checks.liveness.causes import FAULTS_QUOTED, Cause, Causes, Wait, was
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.facts.collector import Collector
 from chainsim.checks.liveness.facts.wording import Wording
@@ -128,8 +128,10 @@ class Diagnosis:
     def stall(self, stuck: str, since_us: int, seen: Observation) -> Stall:
         """Build the explanation of a stall from its first sentence and the diagnosis ``seen``."""
         cause = seen.cause
-        setting = cause.setting or next((f"faults[{it}]" for it in cause.faults), "")
-        unquoted = cause._replace(setting=setting, faults=()) if cause.faults else cause
+        faults = [f"faults[{it}]" for it in cause.faults[:FAULTS_QUOTED]]
+        setting = cause.setting or next(iter(faults), "")
+        places = cause.setting or ", ".join(sorted(faults))
+        unquoted = cause._replace(setting=places, faults=()) if cause.faults else cause
         return Stall(
             stuck=f"{stuck}.",
             activity=f"At {self._context.clock.at(seen.at_us)}, {seen.activity}.",

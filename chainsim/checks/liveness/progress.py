@@ -314,9 +314,12 @@ class Liveness(ClusterCheck):
                 self._report(Wait(node, number, since_us, done_us), how_long, seen)
 
     def _report_no_quorum(self, end: RunEnd) -> None:
-        since_us = max(self.cluster.last_fault_us, self.cluster.block_us[self.cluster.top])
+        cluster = self.cluster
+        since_us = max(cluster.connectivity.quorum_lost_us or 0, cluster.block_us[cluster.top])
         since = self.context.clock.at(since_us)
-        stuck = f"The run ends without a quorum, which has been missing since {since} or earlier"
+        if cluster.outage_since_us(end.at_us) < since_us:  # a silent validator counts as running
+            since += " or earlier"
+        stuck = f"The run ends without a quorum, which has been missing since {since}"
         seen = self._diagnosis.observe(Wait("", 0, since_us, end.at_us))
         stall = self._diagnosis.stall(stuck, since_us, seen)
         self.fail(since_us, "", seen.height, stall, Failure.NO_QUORUM)

@@ -11,10 +11,17 @@ from chainsim.checks.context import BalanceKey
 from chainsim.checks.money.books import Books
 from chainsim.checks.results import ENVELOPE_CODES
 from chainsim.results.fork.tree import BlockTree, Hashes
-from chainsim.results.fork.values import Branch, Differences, DisputedBalance, DisputedTransaction
+from chainsim.results.fork.values import (
+    Branch,
+    Contrast,
+    Differences,
+    DisputedBalance,
+    DisputedTransaction,
+)
 from chainsim.results.money.valuation import Valuation
 from chainsim.results.run_result import receipts_of
 from chainsim.text.amounts import Units, tokens_of, unit_of
+from consensus.messages import Batch
 from nodes.block import Block
 from nodes.ledger.currencies import places_of
 from nodes.ledger.receipts import Receipt
@@ -60,7 +67,18 @@ def differences_of(
         transactions=tuple(_transactions(compared)),
         later_transactions=tuple(len(_results(blocks[length:])) for blocks in branches.values()),
         units=units,
+        first_block=tuple(_contrasts([blocks[0].batch for blocks in compared])),
     )
+
+
+def _contrasts(batches: Sequence[Batch]) -> Iterator[Contrast]:
+    orders = {tuple(request.digest for request in batch.requests) for batch in batches}
+    if len(orders) > 1:
+        yield "order" if len(set(map(frozenset, orders))) == 1 else "transactions"
+    if len({batch.time_us for batch in batches}) > 1:
+        yield "time"
+    if len({batch.proposer for batch in batches}) > 1:
+        yield "proposer"
 
 
 def _changes(blocks: Iterable[Block], tree: BlockTree) -> Counter[BalanceKey]:

@@ -7,6 +7,8 @@ import msgspec
 from chainsim.results.summary_parts.check_values import MisbehaviourLine
 from nodes.ledger.currencies import Units
 
+Contrast = Literal["transactions", "order", "time", "proposer"]
+
 
 class Branch(msgspec.Struct, frozen=True, kw_only=True):
     """One of the conflicting chains that honest validators executed."""
@@ -56,6 +58,8 @@ class Differences(msgspec.Struct, frozen=True, kw_only=True):
     later_transactions: tuple[int, ...]
     """The number of each branch's transactions above ``height``, which are not compared."""
     units: Units
+    first_block: tuple[Contrast, ...] = ()
+    """What differs between the proposals at the split; empty if nothing does, or if unrecorded."""
 
 
 class Signers(msgspec.Struct, frozen=True):

@@ -22,6 +22,7 @@ _WITHOUT_CULPRITS: Final = {
     "no-forensics": "this protocol has no forensics, so no validator can be proven guilty",
     "diverged": "a software bug explains the difference, so no validator is guilty of it",
 }
+_CONTRASTS: Final = {"order": "order of transactions", "time": "timestamp"}
 
 Name = Callable[[str], str]
 """Gives the display name of an id."""
@@ -172,12 +173,20 @@ def _table(differences: Differences) -> Iterator[tuple[str, ...]]:
         yield (balance.account + partition, *amounts)
 
 
+def contrast(differences: Differences, fork: Fork) -> Iterator[str]:
+    """Yields a clause on what tells the branches apart, if no balance does."""
+    if differences.first_block and not differences.balances:
+        what = listed([_CONTRASTS.get(it, it) for it in differences.first_block])
+        yield f"the versions of block {fork.height:,} differ in their {what}"
+
+
 def _transactions(differences: Differences, fork: Fork) -> Iterator[str]:
     up_to, disputed = f"up to block {differences.height:,}", differences.transactions
     if not disputed:
         is_reordered = differences.balances and fork.inquiry != "diverged"
         order = ", but in another order or in other blocks" if is_reordered else ""
         yield f"{up_to}, the branches have the same transactions{order}"
+        yield from contrast(differences, fork)
     if lacking := sum(None in transaction.codes for transaction in disputed):
         yield f"{up_to}, {plural(lacking, 'transaction')} did not reach every branch"
     if changed := len(disputed) - lacking:

@@ -13,7 +13,7 @@ from chainsim.results.service.periods import Period, State, append_uncovered
 from chainsim.results.service.reasons import Kind, Reason
 from chainsim.trace.entry_access import Loss
 from chainsim.trace.inability import Inability
-from chainsim.trace.quorums import Link, unbridged, voters
+from chainsim.trace.quorums import Link, disconnected, unbridged, voters
 from chainsim.trace.records import Hindered
 from chainsim.trace.voting import Voting
 from consensus.types import NodeId
@@ -129,13 +129,22 @@ class Blockages:
             self._reasons[down] = self._explain(frozenset(self._links.cut).union(*flapped))
         return self._reasons[down]
 
+    def _cut_off(self, cut: frozenset[Link]) -> dict[NodeId, Inability]:
+        """The running members that ``cut`` parts from the rest; none if it singles out no side."""
+        committee = self._committee
+        alive = [node for node in committee.ids if node not in self.out]
+        rule = committee.quorum, committee.fault_model
+        apart = disconnected(committee.ids, alive, cut, *rule, gossip=self._gossip)
+        return apart if set(apart.values()) == {Inability.CUT_OFF} else {}
+
     def _explain(self, cut: frozenset[Link]) -> tuple[State, Reason] | None:
         cut = unbridged(cut, self._relays)
         if not (members := voters(self._committee, self.out, cut, gossip=self._gossip)):
             are_enough = self._committee.n - len(self.out) >= self._committee.quorum
             kind: Kind = "links-cut" if are_enough else "validators-out"
-            states = tuple(why.words for why in self.out.values())
-            return "no-quorum", Reason(kind, tuple(self.out), states=states)
+            out = {**self.out, **self._cut_off(cut)}
+            states = tuple(why.words for why in out.values())
+            return "no-quorum", Reason(kind, tuple(out), states=states)
         for phase, name in enumerate(self._protocol.needed if self._links.dropped else ()):
             dropped = (links for types, links in self._links.dropped if not types or name in types)
             lost = unbridged(cut.union(*dropped), members) if self._gossip else cut.union(*dropped)

@@ -32,8 +32,10 @@ LABELS: Final[dict[State, str]] = {
 """Display names of the states, from best to worst."""
 OUTAGE_STATES: Final[tuple[State, ...]] = ("stalled", "changing-leader", "no-quorum")
 DECISIVE: Final = ("clients-cut-off", "messages-lost", "day-not-opened")
-MAX_CAUSES: Final = 2
+MAX_CAUSES: Final = 3
 """The number of causes that the explanation of an outage names."""
+BRIEF_US: Final = 1_000_000
+"""A shorter cause is named only if it takes up a tenth of the time."""
 
 
 class Period(msgspec.Struct, frozen=True):
@@ -55,6 +57,11 @@ class Period(msgspec.Struct, frozen=True):
     @property
     def length_us(self) -> int:
         return self.until_us - self.from_us
+
+    @property
+    def clause(self) -> str:
+        """The cause without semicolons, which would seem to separate the items of a list."""
+        return self.reason.worded(" and ") if self.reason.states else self.cause
 
     @property
     def rules_out_service(self) -> bool:
@@ -106,17 +113,22 @@ class Outage(msgspec.Struct, frozen=True):
 
     @property
     def explanation(self) -> str:
-        """Describe the outage's worst state and its main causes. The time spent in that state is
-        included if it is at most 90 % of the outage."""
+        """Describe the outage's worst state and its causes in order. The time spent in that state
+        is included if it is at most 90 % of the outage."""
         state = self.origin.state
         times_us = Counter[str]()
         for period in self.periods:
             times_us[period.cause] += period.length_us * (period.state == state)
         length_us = times_us.total()
-        main = [cause for cause, us in times_us.most_common(MAX_CAUSES) if 10 * us >= length_us]
-        causes = ", then ".join(
-            cause for cause in times_us if cause in (main or [self.origin.cause])
-        )
+        main = {cause for cause, us in times_us.items() if us >= BRIEF_US or 10 * us >= length_us}
+        periods = (it for it in self.periods if it.state == state and it.cause in main)
+        phases = [next(same) for _, same in groupby(periods, lambda it: it.cause)] or [self.origin]
+        if len(phases) > MAX_CAUSES:
+            first, *later = phases
+            longest = max(later, key=lambda it: times_us[it.cause])
+            causes = f"{first.clause}, then {len(later):,} more phases, above all {longest.clause}"
+        else:
+            causes = ", then ".join(it.clause for it in phases)
         words = LABELS[state] + (f": {causes}" if causes else "")
         if 10 * length_us > 9 * (self.periods[-1].until_us - self.from_us):
             return words

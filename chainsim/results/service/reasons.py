@@ -9,6 +9,7 @@ import msgspec
 from chainsim.results.service.triggers import Trigger
 from chainsim.text.names import names
 from chainsim.text.quantities import plural, seconds
+from chainsim.trace.inability import Inability
 
 Kind = Literal[
     "none", "validators-out", "links-cut", "leader-out", "leader-abandoned", "term-lost",
@@ -71,14 +72,17 @@ class Reason(msgspec.Struct, frozen=True, omit_defaults=True):
     """The repair, restart or move that removed what ruled out service, if one did."""
 
     def __str__(self) -> str:
+        return self.worded("; ")
+
+    def worded(self, separator: str) -> str:
         groups: dict[str, list[str]] = {}
         for node, state in zip(self.nodes, self.states, strict=False):
             groups.setdefault(state, []).append(node)
         parts = [f"{names(ids)} {'are' if ids[1:] else 'is'} {how}" for how, ids in groups.items()]
-        parts.append(
-            TEMPLATES.get(self.kind, "").format(nodes=names(self.nodes), subject=self.subject)
-        )
-        text = "; ".join(filter(None, parts))
+        if self.kind != "links-cut" or Inability.CUT_OFF.words not in groups:
+            template = TEMPLATES.get(self.kind, "")
+            parts.append(template.format(nodes=names(self.nodes), subject=self.subject))
+        text = separator.join(filter(None, parts))
         if self.elections:
             failed = f"{plural(self.elections, 'election')} failed"
             leaderless = f"{plural(self.elections, 'term')} passed without an honest leader"

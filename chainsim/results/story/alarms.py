@@ -5,7 +5,7 @@ A failure is reported as one even if the scenario expects it.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterator
 from typing import Final
 
 from chainsim.checks import RANKS
@@ -14,8 +14,9 @@ from chainsim.results.money.summary.wording import SOURCES, queue_overflow
 from chainsim.results.outcome import Outcome, idle_faults
 from chainsim.results.summary import CheckLine, RunSummary, Subject
 from chainsim.results.verdict import concerns, recorded_losses
-from chainsim.text.prose import MAX_NAMED, first_few
+from chainsim.text.prose import MAX_NAMED, first_few, listed
 from chainsim.text.quantities import plural
+from chainsim.trace.inability import Inability
 from nodes.byzantine import traits_of
 from scenarios.metrics import METRICS
 
@@ -187,7 +188,7 @@ def has_only_false_receipts(summary: RunSummary) -> bool:
     )
 
 
-def _stall(summary: RunSummary, failed: Iterable[CheckLine]) -> str:
+def _stall(summary: RunSummary, failed: Collection[CheckLine]) -> str:
     categories = {category for check in failed for category in check.categories}
     if "livelock" in categories and not (summary.view_changes or summary.view_changes_attempted):
         # Rounds have passed, but nothing shows that the protocol has leaders.
@@ -197,6 +198,12 @@ def _stall(summary: RunSummary, failed: Iterable[CheckLine]) -> str:
     if is_kept_out and is_serving and categories & {"lost-state", "starvation"}:
         return "dishonest validators kept some business out of the ledger"
     grave = [words for category, words in STALLS.items() if category in categories]
+    if grave[:1] == [STALLS["laggard"]] and (voters := summary.service.voters):
+        out = voters.out_at(summary.virtual_time_us)
+        behind = {it.node for check in failed for it in check.findings if it.category == "laggard"}
+        if behind and all(out.get(node) is Inability.HALTED for node in behind):
+            why = "a contradiction between the branches" if summary.fork else "a failure"
+            return f"{why} made {listed(sorted(behind))} halt for good"
     return grave[0] if grave else "the network did not serve all users in time"
 
 

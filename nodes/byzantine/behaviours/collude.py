@@ -29,6 +29,7 @@ class Collude(Rewriter):
     OPTIONS = ("groups",)
     SAMPLING = Sampling(Drawn.IN_COALITION)
     SHARES_KEYS = True
+    VOTES_FOR_ALL = True
     NEEDS_PARTNER = True
     STOPPED_BY = (1, 34)
     ATTACKS_WITH = (Statement,)
