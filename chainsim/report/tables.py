@@ -113,7 +113,7 @@ def baseline(summary: RunSummary) -> list[tuple[Number, Number, str]]:
     one, other = found.disturbed, found.undisturbed
     rates = one.throughput_per_hour, other.throughput_per_hour
     rows = [
-        (*_both("throughput", "throughput_per_hour", rates, per_second), summary.throughput_ratio)
+        (*_both("throughput", "throughput_per_hour", rates, per_second), summary.throughput_remark)
     ]
     for name in ("p50", "p99", "max"):
         times = getattr(one.finality_us, name), getattr(other.finality_us, name)

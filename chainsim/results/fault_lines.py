@@ -12,6 +12,8 @@ from chainsim.results.misbehaviour.censored import censored_in
 from chainsim.results.spans import NEVER_US
 from chainsim.results.summary import FaultLine
 from chainsim.results.transactions.requests import Requests
+from nodes.byzantine.coalition import removed_by
+from nodes.ledger.codes import E_QUORUM
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Partition
 from scenarios.faults.process import Crash
@@ -39,6 +41,8 @@ def fault_lines(scenario: Scenario, requests: Requests) -> tuple[FaultLine, ...]
             if fault.traits.CENSORS:
                 line = replace(line, censored=censored_in(line, fault, requests, censorship))
             return replace(line, behaviour=fault.behaviour)
+        if line.kind == "remove-validator" and (refusers := _defeated_by(line, requests)):
+            return replace(line, refusers=refusers, nothing="")
         if isinstance(fault, Crash):
             return _until_return(line, fault, history)
         return line
@@ -70,6 +74,15 @@ def _refusers(line: FaultLine, requests: Requests) -> tuple[str, ...]:
         if is_during and row.sent_us is not None and row.plan and row.plan.opposition:
             refusers.update(row.plan.opposition.refusers)
     return tuple(node for node in line.nodes if node in refusers)
+
+
+def _defeated_by(removal: FaultLine, requests: Requests) -> tuple[str, ...]:
+    """The validators for lack of whose signatures the ledger refused a removal."""
+    for row in requests.planned if removal.nothing else ():
+        step = row.plan if row.chain_code == E_QUORUM else None
+        if step and step.opposition and removed_by(step.operation) in removal.nodes:
+            return step.opposition.refusers
+    return ()
 
 
 def _until_return(line: FaultLine, crash: Crash, history: History) -> FaultLine:

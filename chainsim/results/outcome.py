@@ -61,6 +61,7 @@ def outcome_of(run: RunResult | RunSummary) -> Outcome:
         "unserved": bool(run.unserved),
         "doubt": any(check.doubt for check in checks) or any(it.doubt for it in run.expectations),
         "censored": any(map(gravely_censored, run.faults)),
+        "resisted": any(fault.refusers and not fault.behaviour for fault in run.faults),
         "dropped": run.transactions.dropped > 0,
         "held": run.transactions.held > 0,
         "liveness-not-judged": _is_liveness_unjudged(run),

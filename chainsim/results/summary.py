@@ -247,6 +247,15 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
         return percent(share, PPM)
 
     @property
+    def throughput_remark(self) -> str:
+        """``throughput_ratio`` beside the two rates. In real days it is not their ratio."""
+        ratio, it = self.throughput_ratio, self.beside
+        if not (it and self.clock.is_real):
+            return ratio
+        of_rates = percent(it.disturbed.throughput_per_hour, it.undisturbed.throughput_per_hour)
+        return ratio if ratio == of_rates else f"{ratio} final on the day"
+
+    @property
     def measured(self) -> dict[str, Measured]:
         """The figures as they were recorded, in the order of their declaration."""
         bounds = {*self.at_least, *(f"finality_{name}" for name in self.finality_over)}

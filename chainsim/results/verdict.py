@@ -247,6 +247,8 @@ def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:
                 yield Phrase(concern, f"{who} miscalculated a balance", ending)
         elif concern == "censored":
             yield _censorship(run.faults)
+        elif concern == "resisted":
+            yield Phrase(concern, "a coalition blocked the removal of a member")
         elif concern == "unserved":
             who = listed(first_few(line.party for line in run.unserved))
             yield Phrase(concern, f"{who} had no service", f", and {business_wait(run.unserved)}")

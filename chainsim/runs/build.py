@@ -28,7 +28,7 @@ from chainsim.runs.setup import MakeWorld, Setup
 from chainsim.simulation.dispatch.dispatcher import Dispatcher
 from chainsim.simulation.dispatch.steps import Step
 from chainsim.simulation.scheduler import gc_disabled
-from chainsim.simulation.status import BaselineProgress, Progress, awaits_election
+from chainsim.simulation.status import BaselineProgress, Progress, awaits_election, holds_requests
 from chainsim.simulation.swaps import code_is_unpatched
 from chainsim.simulation.world import World
 from chainsim.trace.recorder import Recorder
@@ -39,7 +39,7 @@ from consensus.protocol import PROTOCOLS
 from consensus.types import NodeId
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.memo import ExecutionMemo, Memo
-from scenarios.faults.byzantine import ALTER
+from scenarios.faults.byzantine import ALTER, ByzantineFault
 from scenarios.market.genesis import has_assets
 from scenarios.plan.attackers import hostile_parties
 from scenarios.schema import Scenario, seats
@@ -240,10 +240,19 @@ class Simulation(Setup):
     def settled(self) -> bool:
         """Whether all requests are final, all nodes have caught up, and neither a fault nor an
         election is pending."""
-        if not self.world.settled() or self.suite.is_waiting():
+        if not self.world.settled() or self.suite.is_waiting() or self._holds_faked_request():
             return False
         connectivity = self.suite.cluster.connectivity
         return not (awaits_election(self.world, connectivity.is_cut) and connectivity.quorums())
+
+    def _holds_faked_request(self) -> bool:
+        """Whether honest validators may yet execute a request whose client no longer waits,
+        because a coalition has faked its result."""
+        attacks = (it.traits for it in self.scenario.faults if isinstance(it, ByzantineFault))
+        if not any(it.CENSORS and it.ONLY_DECEIVES_CLIENTS for it in attacks):
+            return False
+        rows = self.measurement.log.rows.values()
+        return holds_requests(self.world) and any(row.is_faked for row in rows)
 
     def conclude(self) -> RunResult:
         """Ends the measured run and returns its result. While a verdict is undecided, the run

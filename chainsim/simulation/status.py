@@ -131,6 +131,13 @@ def settled(world: Cluster) -> bool:
     return caught_up and few and len(members) - changing >= enough
 
 
+def holds_requests(world: Cluster) -> bool:
+    """Whether a running honest validator has a request in its mempool."""
+    honest = (host.node for host in _running(world) if not world.faults.is_hostile(host))
+    pools = (getattr(node, "mempool", None) for node in honest)
+    return any(pool is not None and pool.waiting for pool in pools)
+
+
 def awaits_election(world: Cluster, is_cut: Callable[[NodeId, NodeId], bool]) -> bool:
     """Whether no leader reaches a quorum of its followers, in a protocol that elects one even
     without requests. The replicas of such a protocol name their ``established_leader``."""

@@ -111,7 +111,7 @@ def _sections(summary: RunSummary, options: ConsoleOptions) -> Iterable[Renderab
     if service.clients or service.periods[1:] or service.outages() or service.unknown_us:
         yield section("Service", service_table(service, summary.clock, marks.dot))
     if summary.beside is not None:
-        both = baseline_table(summary.beside, summary.throughput_ratio, known(summary.protocol))
+        both = baseline_table(summary.beside, summary.throughput_remark, known(summary.protocol))
         yield section("Compared with the same run without faults", both)
         if changes := summary.beside.changes:
             title = "What the faults changed" + (f" {scope(summary.fork)}" if summary.fork else "")

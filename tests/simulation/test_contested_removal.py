@@ -53,7 +53,8 @@ def test_three_of_seven_survive_a_removal_by_not_signing(protocol):
 
 def test_a_refusal_to_sign_is_an_effect_of_the_fault():
     summary = chainsim.run(network(coalition(3), REMOVAL)).summary
-    (fault,) = summary.effective_faults
+    fault, removal = summary.effective_faults
+    assert removal.refusers == fault.refusers
     assert "v2: refused to sign a removal" in fault.what_each_did(summary.clock)
 
 

@@ -19,7 +19,7 @@ from chainsim.checks.context import CheckContext
 from chainsim.results.changes import relations
 from chainsim.results.changes.delays import Delays
 from chainsim.results.changes.outcomes import NEVER, Outcomes
-from chainsim.results.changes.overtaking import Overtaking, swapped_by_leader
+from chainsim.results.changes.overtaking import Overtaking, swapped_by_leader, swapped_by_split
 from chainsim.results.changes.pairs import Pair, pairs
 from chainsim.results.changes.relations import Needs
 from chainsim.results.changes.values import MAX_CAUSES, Cause, Kind, joint
@@ -285,7 +285,8 @@ class Causes:
         return swap
 
     def _by_leader(self, slow: Pair, fast: Pair) -> Cause | None:
-        return swapped_by_leader(slow, fast, self._run.requests.history, self._faults)
+        swap = slow, fast, self._run.requests.history, self._faults
+        return swapped_by_leader(*swap) or swapped_by_split(*swap)
 
     def _through(self, pair: Pair, keys: list[Key]) -> Cause | None:
         return self._inherited(keys) or self._reordering(pair, Needs(keys, keys), self._related)

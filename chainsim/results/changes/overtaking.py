@@ -13,6 +13,7 @@ from typing import Final
 from chainsim.results.changes.pairs import Pair
 from chainsim.results.changes.values import Cause
 from chainsim.results.history import History
+from nodes.byzantine.behaviours.spend_twice import SpendTwice
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.plan.remedies import Key
@@ -68,6 +69,30 @@ class Overtaking:
             for key in dict.fromkeys(self._keys_of(pair)):
                 by_key[key].append(pair)
         return {key: _Sequence(pairs) for key, pairs in by_key.items()}
+
+
+def swapped_by_split(
+    slow: Pair, fast: Pair, history: History, faults: Sequence[Fault]
+) -> Cause | None:
+    """Blame the leader that split a block between two payments of one payer, if the version with
+    ``fast`` in place of ``slow`` was decided."""
+    proposed_us = fast.row.batch.proposed_us if fast.row and fast.row.batch else None
+    if proposed_us is None or slow.step.party != fast.step.party:
+        return None
+    due_us = max(slow.step.at_us, fast.step.at_us)
+    by_index = dict(enumerate(faults))
+    for period in history.faults:
+        fault = by_index.get(period.index)
+        if not (isinstance(fault, ByzantineFault) and fault.behaviour == SpendTwice.NAME):
+            continue
+        if not all(fault.selects(it.step.party, it.step.type) for it in (slow, fast)):
+            continue
+        leader = history.leader_before(proposed_us + 1)
+        for deeds in period.deeds or ():
+            is_during = due_us <= (deeds.last_us or 0) and (deeds.first_us or 0) <= proposed_us
+            if deeds.node == leader and deeds.attacked and is_during:
+                return Cause("reordered", leader)
+    return None
 
 
 def swapped_by_leader(

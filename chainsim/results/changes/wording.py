@@ -69,7 +69,7 @@ def brief_cause(found: Cause) -> str:
         type=found.type,
         party=names(found.parties) if first[NODES_NAMED - 1 :] else parties,
         was="were" if first else "was",
-        censor=f"the coalition of {found.censor}" if found.by_coalition else found.censor,
+        censor="a coalition" if found.by_coalition else found.censor,
         entry=entry_failure(dict(found.entry_nodes or ())),
     )
 
@@ -93,7 +93,12 @@ def headline(changes: Changes) -> str:
     if not changes.balance_count and not changes.receipt_count:
         return "no balance and no receipt differs from the run without faults"
     balances, receipts = plural(changes.balance_count, "balance"), changes.receipt_count
-    kinds = ", ".join(f"{count:,} from {KINDS[kind]}" for kind, count in changes.by_cause.items())
+    labels = dict(KINDS)
+    absences = [it.cause for it in changes.receipts if it.cause.kind == "absent"]
+    if censored := sum(bool(it.censor) for it in absences):
+        is_all = censored == changes.by_cause["absent"]
+        labels["absent"] = "censorship" if is_all else "a censored or absent party"
+    kinds = ", ".join(f"{count:,} from {labels[kind]}" for kind, count in changes.by_cause.items())
     counts = f"{balances} and {plural(receipts, 'receipt')} differ from the run without faults"
     return f"{counts} ({kinds})" if kinds else counts
 

@@ -23,8 +23,9 @@ from chainsim.results.run_result import receipts_of
 from chainsim.text.amounts import Units, tokens_of, unit_of
 from consensus.messages import Batch
 from nodes.block import Block
+from nodes.byzantine.coalition import PAYMENTS
 from nodes.ledger.currencies import places_of
-from nodes.ledger.receipts import Receipt
+from nodes.ledger.receipts import Posting, Receipt
 from nodes.ledger.succession import opening_balances
 from scenarios.plan.probe import user_receipts
 from scenarios.schema import Scenario
@@ -67,6 +68,7 @@ def differences_of(
         transactions=tuple(_transactions(compared)),
         later_transactions=tuple(len(_results(blocks[length:])) for blocks in branches.values()),
         units=units,
+        spent_twice=tuple(_spent_twice(shared, compared)),
         first_block=tuple(_contrasts([blocks[0].batch for blocks in compared])),
     )
 
@@ -79,6 +81,25 @@ def _contrasts(batches: Sequence[Batch]) -> Iterator[Contrast]:
         yield "time"
     if len({batch.proposer for batch in batches}) > 1:
         yield "proposer"
+
+
+def _spent_twice(
+    shared: Counter[BalanceKey], branches: Iterable[Sequence[Block]]
+) -> Iterator[tuple[str, str, int]]:
+    """Yields the overdrafts that honouring the payments of all branches would cause."""
+    # Equal payments on two branches are one, even if it was sent again under another number.
+    moves = Counter[tuple[str, tuple[Posting, ...]]]()
+    for blocks in branches:
+        moves |= Counter((it.type, it.postings) for it in receipts_of(blocks))
+    left = +shared
+    for type_, postings in moves.elements():
+        # Other debits may be two versions of one settlement, so they prove nothing.
+        is_payment = type_ in PAYMENTS and len(postings) == 2
+        for it in postings:
+            if is_payment or it.delta > 0:
+                left[it.account, it.asset, it.partition] += it.delta
+    for (account, asset, _), minor in (-left).most_common():
+        yield account, asset, minor
 
 
 def _changes(blocks: Iterable[Block], tree: BlockTree) -> Counter[BalanceKey]:

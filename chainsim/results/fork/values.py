@@ -60,6 +60,8 @@ class Differences(msgspec.Struct, frozen=True, kw_only=True):
     units: Units
     first_block: tuple[Contrast, ...] = ()
     """What differs between the proposals at the split; empty if nothing does, or if unrecorded."""
+    spent_twice: tuple[tuple[str, str, int], ...] = ()
+    """(account, asset, minor units) by which all branches' payments together exceed its funds."""
 
 
 class Signers(msgspec.Struct, frozen=True):

@@ -158,6 +158,9 @@ def _doubt(fork: Fork, name: Name) -> Iterator[str]:
     if not balances:
         yield f"no balance differs {when}"
         return
+    for account, asset, minor in fork.differences.spent_twice[:MAX_NAMED]:
+        amount = fork.differences.units.text(minor, asset)
+        yield f"{amount} of {account} was spent twice, in different payments on the branches"
     owners = _names((balance.owner or balance.account for balance in balances), name)
     yield f"the holdings of {owners} {'are' if fork.ledgers > 1 else 'were'} in doubt"
     largest = f"; these are the {spelled(MAX_BALANCES)} largest" if balances[MAX_BALANCES:] else ""

@@ -10,6 +10,7 @@ from chainsim.results.spans import NEVER_US
 from chainsim.results.summary_parts.node_values import Censored, FaultLine
 from chainsim.results.transactions.request_log import RequestRow
 from chainsim.results.transactions.requests import Requests
+from nodes.ledger.codes import OK
 from scenarios.faults.byzantine import ByzantineFault
 
 MOMENT_US: Final = 1_000_000
@@ -23,7 +24,7 @@ def censored_in(
     for row in requests.rows:
         if row.plan and _was_kept_out(row, period, fault, censorship):
             groups[row.plan.party, row.type].append(row)
-    return tuple(_totals(*key, rows, requests.end_us) for key, rows in groups.items())
+    return tuple(_totals(*key, rows, fault, requests.end_us) for key, rows in groups.items())
 
 
 def _was_kept_out(
@@ -34,7 +35,7 @@ def _was_kept_out(
     until_us = min(period.until_us or NEVER_US, _proposed_us(row))
     if row.plan is None or row.sent_us is None or until_us <= max(row.sent_us, period.from_us):
         return False
-    if row.is_faked and fault.traits.ONLY_DECEIVES_CLIENTS:  # that needs neither lead nor quorum
+    if _was_deceived(row, fault):  # that needs neither lead nor quorum
         return period.from_us <= (row.final_us or 0) and fault.selects(row.plan.party, row.type)
     if row.sent_us < period.from_us and row.batch and not fault.traits.TAKES_LEAD:
         return False  # a leader drops requests on arrival, so it may have had this one already
@@ -44,7 +45,15 @@ def _was_kept_out(
     return bool(censors.keys() & period.nodes) and not is_brief
 
 
-def _totals(party: str, type_: str, rows: list[RequestRow], end_us: int) -> Censored:
+def _was_deceived(row: RequestRow, fault: ByzantineFault) -> bool:
+    """Whether the client accepted a success before any validator had executed its request."""
+    is_early = (row.final_us or NEVER_US) < (row.executed_us or NEVER_US)
+    return fault.traits.ONLY_DECEIVES_CLIENTS and row.code == OK and is_early
+
+
+def _totals(
+    party: str, type_: str, rows: list[RequestRow], fault: ByzantineFault, end_us: int
+) -> Censored:
     unexecuted = [row for row in rows if row.executed_us is None]
     return Censored(
         party,
@@ -53,6 +62,7 @@ def _totals(party: str, type_: str, rows: list[RequestRow], end_us: int) -> Cens
         accepted=sum(row.succeeded for row in rows),
         unexecuted=len(unexecuted),
         faked=sum(row.is_faked for row in rows),
+        deceived=sum(_was_deceived(row, fault) for row in rows),
         longest_us=max(min(_proposed_us(row), end_us) - (row.sent_us or 0) for row in rows),
     )
 

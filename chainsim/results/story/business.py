@@ -75,6 +75,7 @@ _STEPS: Final = {
     "COMMODITY_REDEEM": "metal withdrawal",
     "DVP_PROPOSE": "trade",
     "DVP_SETTLE": "trade settlement",
+    "VALIDATOR_UPDATE": "membership change",
 }
 
 

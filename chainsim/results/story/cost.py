@@ -314,12 +314,20 @@ def _held_up(story: Story) -> Iterator[str]:
         opening = "in another asset, they"
         if not held.never_settled:
             yield f"it waited {length}"
+        elif held.never_settled == held.value_held_up == _refused(story, held.asset):
+            yield "the ledger refused all of it, so it never settled"
         elif held.never_settled == held.value_held_up:
             yield "none of it had settled when the run ended"
         else:
             rest = wording.rounded(money, held.never_settled, held.asset)
             yield f"of that, {rest} had not settled when the run ended"
             yield f"the rest waited {length}"
+
+
+def _refused(story: Story, asset: str) -> int:
+    """The value that failed only with the faults, by a refusal of the ledger."""
+    failed = (it for it in story.money.setbacks or () if it.result == "failed" and it.code)
+    return sum(it.value for it in failed if it.origin == "faults" and it.asset == asset)
 
 
 def _balances(story: Story) -> Iterator[str]:

@@ -180,7 +180,9 @@ def _deed(line: FaultLine, names: Names, scenario: Scenario | None) -> str:
         noun = noun_of(entry.type for entry in line.censored)
         count = plural(sum(entry.count for entry in line.censored), noun)
         victims = names.of(entry.party for entry in line.censored)
-        return f"{names.fault(line, '{who}', with_leader=True)} censored {count} of {victims}"
+        # The sender of a membership change is not its subject.
+        link = "sent by" if all(it.type == "VALIDATOR_UPDATE" for it in line.censored) else "of"
+        return f"{names.fault(line, '{who}', with_leader=True)} censored {count} {link} {victims}"
     template = _PROPOSALS.get(line.kind, "")
     if is_users(line.behaviour):
         return f"{names.fault(line, '{who}', with_leader=True)} ran the attack {line.behaviour}"

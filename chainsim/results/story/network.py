@@ -9,11 +9,12 @@ from chainsim.results.outcome import Outcome, gravely_censored
 from chainsim.results.story.business import counted, noun_of
 from chainsim.results.story.faults import moment
 from chainsim.results.story.names import Names
-from chainsim.results.summary import RunSummary
+from chainsim.results.summary import FaultLine, RunSummary
 from chainsim.results.summary_parts.highlight_values import Highlights, Reconfiguration
 from chainsim.results.validators.tolerance import shielding, voters_of, worst_coalition
 from chainsim.text.prose import MAX_NAMED, listed
 from chainsim.text.quantities import long_duration, plural
+from nodes.byzantine import traits_of
 from scenarios.units import PPM
 
 MAX_ATTACKS: Final = 4
@@ -114,11 +115,16 @@ def _fate_of_censored(summary: RunSummary, names: Names) -> Iterator[str]:
     noun = noun_of(entry.type for entry in entries)
     is_one = sum(entry.count for entry in entries) == 1
     length = long_duration(max(entry.longest_us or 0 for entry in entries))
-    if faked := [entry for entry in entries if entry.faked]:
+    if faked := [entry for entry in entries if entry.faked or entry.deceived]:
         what = counted(1, noun) if is_one else f"{noun}s"
         who = names.of(entry.party for entry in faked)
-        yield f"{who} accepted a false confirmation of {what} that no block contains"
-    elif is_one and entries[0].unexecuted:
+        if all((entry.faked or 0) >= (entry.deceived or 0) for entry in faked):
+            yield f"{who} accepted a false confirmation of {what} that no block contains"
+            return
+        yield f"{who} accepted a false confirmation of {what} that had not been executed"
+    elif any(_tried_to_fake(fault) for fault in summary.effective_faults):
+        yield "no client accepted a false confirmation of a planned payment"
+    if is_one and entries[0].unexecuted:
         yield f"the {noun} was still not in the ledger when the run ended, after {length}"
     elif all(entry.accepted == entry.count for entry in entries):
         yield f"the ledger accepted every censored {noun} in the end"
@@ -127,6 +133,10 @@ def _fate_of_censored(summary: RunSummary, names: Names) -> Iterator[str]:
     else:
         share = "only some" if any(entry.accepted for entry in entries) else "none"
         yield f"by the end of the run, the ledger had accepted {share} of the censored {noun}s"
+
+
+def _tried_to_fake(fault: FaultLine) -> bool:
+    return bool(fault.censored) and traits_of(fault.behaviour).ONLY_DECEIVES_CLIENTS
 
 
 def _membership(

@@ -32,6 +32,7 @@ AMBER: Final[dict[Concern, str]] = {
     "missed-bids": "missed bids",
     "extended": "the extended day",
     "censored": "censored requests",
+    "resisted": "a removal that a coalition blocked",
     "dropped": "transactions without a result",
     "outage": "the length of the outage",
     "short-outages": "the total length of the outages",
@@ -167,5 +168,8 @@ def _amber(story: Story) -> str:
     """The reason for an amber mark, unless an alarm gives it."""
     if story.outcome.tone != "warning" or story.alarms or not story.outcome.concerns:
         return ""
-    reasons = [AMBER[concern] for concern in story.outcome.concerns]
+    phrases = dict(AMBER)
+    if wording.is_only_blocked(story.money):
+        phrases["failed"] = "settlements that an order blocked"
+    reasons = [phrases[concern] for concern in story.outcome.concerns]
     return f"the result is marked amber for {listed(reasons)}"

@@ -83,6 +83,8 @@ class Censored(msgspec.Struct, frozen=True):
     """The number of the unexecuted requests whose client was told that they had succeeded."""
     longest_us: int | msgspec.UnsetType = msgspec.UNSET
     """The longest time from the sending of one until its proposal, or else the end of the run."""
+    deceived: int | msgspec.UnsetType = msgspec.UNSET
+    """The number whose client accepted a false success, even if they were executed later."""
 
 
 def shown_deeds(deeds: Deeds, clock: Clock) -> str:
@@ -131,7 +133,8 @@ class FaultLine(msgspec.Struct, frozen=True, kw_only=True):
     standbys: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
     """The ``nodes`` whose standby site the fault hit too, because it has ``sites = "both"``."""
     refusers: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
-    """The members of a coalition that refused to sign a member's removal in this period."""
+    """The members of a coalition that refused to sign a member's removal in this period. The line
+    of the removal itself has them only if it failed for lack of signatures."""
 
     @property
     def no_effect(self) -> str:
@@ -162,7 +165,8 @@ class FaultLine(msgspec.Struct, frozen=True, kw_only=True):
         if self.no_effect:
             return []
         refusers = self.refusers or ()
-        told = (deeds for deeds in self.deeds or () if deeds.counts or deeds.node not in refusers)
+        # A refusal is an act of the whole coalition, so none of its members was idle.
+        told = (deeds for deeds in self.deeds or () if deeds.counts or not refusers)
         lines = [shown_deeds(deeds, clock) for deeds in told]
         return lines + [f"{node}: refused to sign a removal" for node in refusers]
 

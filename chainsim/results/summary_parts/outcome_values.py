@@ -17,6 +17,7 @@ Concern = Literal[
     "missed-bids",
     "extended",
     "censored",
+    "resisted",
     "dropped",
     "outage",
     "short-outages",

@@ -24,7 +24,7 @@ class FakePayment(Coalition):
     """
 
     NAME = "fake-payment"
-    DEED = "confirmed payments without executing them"
+    DEED = "sent false confirmations of payments"
     DEFAULT_TYPES = PAYMENTS
     STOPPED_BY = (31,)
     ATTACKS_WITH = (Reply,)

@@ -114,10 +114,15 @@ def failed(summary: Settlements, *, is_cut_short: bool = False) -> str:
         words = f"{values(summary, 'failed', MAX_ASSETS)} of {listed(series)}"
         return _attributed(summary, f"{words} (face value) stayed unsold", "failed")
     verb = "failed to settle" + " or stayed unsold" * bool(unsold)
-    failures = [setback for setback in summary.setbacks or () if setback.result in FAILURES]
-    if failures and all(setback.order for setback in failures):
+    if is_only_blocked(summary):
         verb = "was blocked by an order"
     return _harm(summary, "failed", verb)
+
+
+def is_only_blocked(summary: Settlements) -> bool:
+    """Whether settlements failed, and each of them because of an authority's order."""
+    failures = [setback for setback in summary.setbacks or () if setback.result in FAILURES]
+    return bool(failures) and all(setback.order for setback in failures)
 
 
 def queue_overflow(summary: Settlements) -> str:

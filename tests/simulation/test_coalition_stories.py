@@ -1,0 +1,120 @@
+"""The story of a coalition's attack says what the attack achieved, and no more."""
+
+import pytest
+
+from chainsim.results.changes.wording import headline
+from chainsim.results.story.facts import story_of
+from chainsim.results.story.wording import sentences_of
+from chainsim.runs.build import build
+from chainsim.runs.recorded import summarise
+from scenarios.loader import load_text
+
+NETWORK = """
+schema = 4
+name = "cartel"
+duration = 2027-03-01T13:00:00
+calendar = { start = 2027-03-01, day = "24h", hours = "09:00-17:00" }
+consensus.signatures = "fast"
+validators = 7
+cities = ["dubai", "dubai", "karachi", "singapore", "islamabad", "karachi", "islamabad"]
+expect = { beside = "undisturbed", safety = "ignore" }
+
+[genesis]
+include = "none"
+parties = [
+  { id = "central-bank", role = "central-bank" },
+  { id = "regulator", role = "licensor" },
+  { id = "a", role = "bank", city = "dubai" },
+  { id = "b", role = "bank" },
+  { id = "c", role = "bank" },
+]
+accounts = [
+  { id = "a/cash", owner = "a", balance = ["50.00 PKR"] },
+  { id = "b/cash", owner = "b" },
+  { id = "c/cash", owner = "c" },
+]
+"""
+REMOVAL = '{ kind = "remove-validator", node = "v0", at = 2027-03-01T10:01:00 }'
+
+
+def step(party, type_, body, minute=1):
+    when = f"at = 2027-03-01T10:0{minute}:00, wait = false"
+    return f'{{ {when}, from = "{party}", tx = "{type_}", body = {{ {body} }} }}'
+
+
+def pay(payee, amount=50, minute=1):
+    body = f'source = "a/cash", target = "{payee}/cash", amount = "{amount}.00 PKR"'
+    return step("a", "TRANSFER", body, minute)
+
+
+FREEZE = step("regulator", "FREEZE", 'account = "a/cash", order = "o1"')
+
+
+def attack(behaviour, members, *steps, protocol="pbft", fault=""):
+    """The summary and the story of a run. A veto aims at the regulator, and other attacks at a."""
+    target = "regulator" if behaviour == "veto" else "a"
+    who = f"nodes = {[f'v{n}' for n in range(members)]}, clients = {[target]}"
+    when = 'at = 2027-03-01T10:00:00, for = "3m"'
+    overrides = [
+        f"consensus.protocol={protocol}",
+        f'workload=[{{ kind = "days" }}, {{ kind = "script", steps = [{", ".join(steps)}] }}]',
+        f'faults=[{{ kind = "byzantine", behaviour = "{behaviour}", {who}, {when} }}, {fault}]',
+    ]
+    scenario = load_text(NETWORK, overrides=overrides)
+    summary = summarise(scenario, build(scenario).run(), 0)
+    return summary, " ".join(sentences_of(story_of(summary)))
+
+
+def test_a_faked_payment_that_reached_only_the_leader_stays_unpaid():
+    summary, story = attack("fake-payment", 3, pay("b"))
+    assert summary.ended == "settled"
+    assert "stayed unpaid" in story
+
+
+def test_a_run_waits_for_a_faked_payment_that_honest_validators_hold():
+    _, story = attack("fake-payment", 3, pay("b"), protocol="qbft")
+    assert "A transfer settled on time" in story
+    assert "accepted a false confirmation of a transfer that had not been executed" in story
+
+
+def test_a_fake_within_the_tolerance_deceives_no_client():
+    _, story = attack("fake-payment", 2, pay("b"))
+    assert "No client accepted a false confirmation" in story
+
+
+def test_a_split_that_only_swaps_two_payments_is_blamed_on_its_leader():
+    _, story = attack("spend-twice", 2, pay("b"), pay("c"), protocol="qbft")
+    assert "The ledger refused all of it" in story
+    assert "Because the leader v1 reordered transactions" in story
+
+
+@pytest.mark.parametrize(("amount", "twice"), [(50, 50), (30, 10), (25, 0)])
+def test_money_is_spent_twice_as_far_as_the_payments_exceed_the_funds(amount, twice):
+    summary, story = attack("spend-twice", 3, pay("b", amount), pay("c", amount))
+    assert sum(minor for _, _, minor in summary.fork.differences.spent_twice) == 100 * twice
+    assert (f"{twice}.00 PKR of a/cash was spent twice" in story) == bool(twice)
+
+
+def test_a_blocked_removal_is_no_idle_fault():
+    summary, story = attack("veto", 3, pay("b", minute=2), fault=REMOVAL)
+    assert "amber for a removal that a coalition blocked." in story
+    assert "no such transaction" not in str(summary.faults[0].what_each_did(summary.clock))
+
+
+def test_a_censored_removal_is_told_as_a_membership_change():
+    summary, story = attack("veto", 2, pay("b", minute=2), fault=REMOVAL)
+    assert "censored 1 membership change sent by" in story
+    assert "resisted" not in summary.outcome.concerns
+
+
+def test_a_vetoed_freeze_is_blamed_on_censorship():
+    summary, story = attack("veto", 3, FREEZE, pay("b", minute=2))
+    assert "Because a coalition censored" in story
+    assert "1 from censorship" in headline(summary.changes)
+    assert summary.throughput_remark == "100 % final on the day"
+
+
+def test_an_enforced_freeze_is_amber_for_what_it_blocked():
+    summary, story = attack("veto", 2, FREEZE, pay("b", minute=2))
+    assert "failed" in summary.outcome.concerns
+    assert "amber for settlements that an order blocked" in story
