@@ -202,6 +202,7 @@ class Gate(NamedTuple):
 
 KEYS: Final = {
     "safety": Gate("safety", "fork", "violated"),
+    "checks": Gate("safety", "broken rule of the user", "violated"),
     "liveness": Gate("liveness", "quorum stays down", "stalls"),
     "within": Gate("liveness", "leader crash", "stalls"),
     "min_height": Gate("min_height", "quorum stays down", "4"),
@@ -234,6 +235,7 @@ EQUIVOCATOR: Final = (
 ACCOMPLICE: Final = '{kind="byzantine", node="v1", behaviour="accomplice"}'
 MISHAPS: Final = {
     "healthy": (DOWNTIME,),
+    "broken rule of the user": ('expect.checks=["tests.own_checks:Never"]',),
     "no work": ("workload=[]", "calendar={}", "duration=1s"),
     "sparse work": ('workload=[{kind="days", start="0s"}]', "calendar.hours=00:00-23:00"),
     "outage": (down("v2 v3", "13h", "18h"),),

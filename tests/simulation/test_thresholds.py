@@ -70,3 +70,10 @@ def test_a_coalition_takes_the_lead_of_an_idle_network_as_soon_as_its_fault_begi
 def test_members_that_no_quorum_can_spare_win_under_besus_rules(goal, option):
     settings = {"consensus.qbft": dict([option])}
     assert succeeds(Attempt(goal, "qbft", 4, 2, "scattered"), settings)
+
+
+@pytest.mark.parametrize(
+    ("protocol", "n", "count", "seed"), [("pbft", 8, 4, 70282), ("qbft", 7, 3, 70318)]
+)
+def test_distant_victims_decide_before_they_can_fetch_the_other_block(protocol, n, count, seed):
+    assert succeeds(Attempt("spend-twice", protocol, n, count, "first", seed))

@@ -9,8 +9,8 @@ from tests.simulation.thresholds import Attempt, attempts, succeeds
 from tools.acceptance.command import Scale, Verdict
 from tools.journal import Journal, Step
 
-FIRST_SEED = 70_000
-"""The behaviours were developed on seeds below 1,000."""
+FIRST_SEED = 90_001
+"""The behaviours were developed on seeds below 71,000."""
 
 
 def steps(scale: Scale) -> list[Step]:

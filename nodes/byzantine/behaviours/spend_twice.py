@@ -9,17 +9,14 @@ from msgspec.structs import replace
 
 from consensus.effects import Effect
 from consensus.events import Event, Receive
-from consensus.messages import Batch, Message, Proposal, Request, Statement, Vote
+from consensus.messages import Batch, CertifiedBatch, Message, Proposal, Request, Statement, Vote
 from consensus.types import NodeId, Sequence, View
 from nodes.byzantine.attacker import Attacker
 from nodes.byzantine.base import Rewriter
 from nodes.byzantine.coalition import PAYMENTS, Coalition, requests_in
+from nodes.byzantine.forging.split_block import SplitBlock
 from nodes.effects import BlockExecuted
 from nodes.entry import EntryRequest
-
-COPIES: Final = 3
-"""How often the conflicting messages are sent. A validator that misses one, or gets it late, learns
-the other side's block instead, and then there is no fork."""
 
 
 class SpendTwice(Coalition, Rewriter):
@@ -51,8 +48,8 @@ class SpendTwice(Coalition, Rewriter):
         self._split: Proposal | None = None
         """The members' own proposal in their latest attempt at a fork."""
         self._is_over = False
-        self._sides: dict[NodeId, list[Message]] = {}
-        """At the member that made it: the proposal and votes for each other validator."""
+        self._versions: SplitBlock | None = None
+        """The versions of the last block that this member has split itself."""
 
     def opposes(self, request: Request) -> bool:
         return self.removes_member(request)
@@ -95,7 +92,10 @@ class SpendTwice(Coalition, Rewriter):
         for effect in effects:
             if isinstance(effect, BlockExecuted):
                 self._forget(effect.block.batch)
-        return Rewriter.outbound(self, now_us, Coalition.outbound(self, now_us, effects))
+        done = Rewriter.outbound(self, now_us, Coalition.outbound(self, now_us, effects))
+        if self._versions is not None:
+            done += self._versions.release()
+        return done
 
     def _forget(self, executed: Batch) -> None:
         """Stop holding the executed payments. After a split, the first of them ends the attack."""
@@ -108,7 +108,14 @@ class SpendTwice(Coalition, Rewriter):
 
     # -- splitting the block ----------------------------------------------------------
 
+    def hear(self, message: Message) -> None:
+        if self._versions is not None:
+            self._versions.hear(message)
+
     def rewrite(self, to: NodeId, message: Message) -> list[Message]:
+        if isinstance(message, CertifiedBatch) and self._split is not None:
+            # The proof that one version is decided would take the victims off the other.
+            return [] if message.sequence == self._split.sequence else [message]
         if not isinstance(message, Proposal | Vote):
             return [message]
         is_own = message.sender == self.attacker.id
@@ -117,18 +124,18 @@ class SpendTwice(Coalition, Rewriter):
         split = self._split
         if split is None or (message.epoch, message.slot()) != (split.epoch, split.slot()):
             return [message]
-        if split.sender != self.attacker.id:
+        if self._versions is None or split.sender != self.attacker.id:
             # A validator keeps only a member's first vote, so none may overtake the leader's.
-            return [message] if to in self.members else []
+            return [message] if to == split.sender else []
         if not is_own:
             return []  # relaying would show one side what the other has
-        side = self._sides.get(to, [message])
-        if isinstance(message, Proposal):
-            return [each for each in side for _ in range(COPIES)]
-        return [vote for vote in side if vote.TYPE == message.TYPE]
+        return self._versions.in_place_of(message, to)
 
     def _is_new_attempt(self, proposal: Proposal) -> bool:
         """Whether the attack goes on, and no block has been split since this leader took over."""
+        justification = self.attacker.protocol.justification
+        if justification is not None and justification(proposal)[1]:
+            return False  # it repeats a prepared block, so honest validators accept no rival
         if self._split is None:
             return True
         return not self._is_over and self._turn_of(proposal) > self._turn_of(self._split)
@@ -142,10 +149,8 @@ class SpendTwice(Coalition, Rewriter):
         if proposal.batch is None or not payments:
             return
         self._split = proposal
-        own = self.attacker.proposal_and_votes(proposal, proposal.batch)
-        rival = self.attacker.proposal_and_votes(proposal, self._rival(proposal.batch, payments[0]))
-        self._sides = dict.fromkeys(self.attacker.peers, own)
-        self._sides.update(dict.fromkeys(self._victims(), rival))
+        rival = self._rival(proposal.batch, payments[0])
+        self._versions = SplitBlock(self.attacker, proposal, rival, self._victims())
 
     def _rival(self, batch: Batch, first: Request) -> Batch:
         """The victims' block: ``batch`` with the payer's other payment in place of ``first``."""

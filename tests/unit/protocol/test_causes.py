@@ -13,6 +13,7 @@ RECORDED = {
     Cause.INVALID_NEW_VIEW: ("invalid NEW-VIEW", False),
     Cause.JOINED_VIEW_CHANGE: ("2 others changed view", False),
     Cause.JOINED_ROUND_CHANGE: ("2 others changed round", False),
+    Cause.REQUESTED: ("its operator called for another leader", False),
     Cause.AMNESIA: ("no log: amnesia, so its key may never vote again (rule 25)", False),
     Cause.DIVERGED: ("own state at 17 differs from a quorum's", False),
 }
