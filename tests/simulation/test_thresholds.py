@@ -6,7 +6,14 @@ import chainsim
 import consensus.types
 from chainsim.results.validators.coalitions import Goal, prospect
 from nodes.chain_spec import Clients
-from tests.simulation.thresholds import THRESHOLDS, Attempt, attempts, document_of, succeeds
+from tests.simulation.thresholds import (
+    THRESHOLDS,
+    Attempt,
+    attempts,
+    document_of,
+    payment,
+    succeeds,
+)
 
 GOALS = {
     "silence": Goal.HALT_BY_SILENCE,
@@ -77,3 +84,9 @@ def test_members_that_no_quorum_can_spare_win_under_besus_rules(goal, option):
 )
 def test_distant_victims_decide_before_they_can_fetch_the_other_block(protocol, n, count, seed):
     assert succeeds(Attempt("spend-twice", protocol, n, count, "first", seed))
+
+
+def test_a_first_payment_stays_out_while_its_payers_other_requests_pass():
+    other = {"at": "4s", "from": "payer", "tx": "NOOP", "body": {}, "wait": False}
+    steps = [payment("3s", "payer", "north"), other, payment("30s", "payer", "south")]
+    assert succeeds(Attempt("spend-twice", "pbft", 4, 2, "first"), {"workload[0].steps": steps})

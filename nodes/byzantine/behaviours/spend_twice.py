@@ -10,13 +10,16 @@ from msgspec.structs import replace
 from consensus.effects import Effect
 from consensus.events import Event, Receive
 from consensus.messages import Batch, CertifiedBatch, Message, Proposal, Request, Statement, Vote
-from consensus.types import NodeId, Sequence, View
+from consensus.types import Digest, NodeId, Sequence, View
 from nodes.byzantine.attacker import Attacker
-from nodes.byzantine.base import Rewriter
+from nodes.byzantine.base import Rewriter, remember
 from nodes.byzantine.coalition import PAYMENTS, Coalition, requests_in
 from nodes.byzantine.forging.split_block import SplitBlock
 from nodes.effects import BlockExecuted
 from nodes.entry import EntryRequest
+
+MAX_REMEMBERED: Final = 4_096
+"""Maximum number of executed payments that are remembered."""
 
 
 class SpendTwice(Coalition, Rewriter):
@@ -41,8 +44,8 @@ class SpendTwice(Coalition, Rewriter):
         super().__init__(attacker)
         self._payments: Final[dict[str, dict[int, Request]]] = {}
         """Up to two unexecuted payments of each payer, by request number."""
-        self._executed: Final[dict[str, int]] = {}
-        """Each party's highest executed request number."""
+        self._executed: Final[dict[Digest, None]] = {}
+        """The latest executed payments, whose repetitions are not held."""
         self._heard_us: Final[dict[NodeId, int]] = {}
         """When each validator was last heard from."""
         self._split: Proposal | None = None
@@ -77,7 +80,7 @@ class SpendTwice(Coalition, Rewriter):
 
     def _open_payments(self, message: Message) -> list[Request]:
         targets = filter(self.is_target, requests_in(message))
-        return [each for each in targets if each.number > self._executed.get(each.sender, 0)]
+        return [each for each in targets if each.digest not in self._executed]
 
     def _hold(self, payment: Request) -> list[Request]:
         """Note a payment; return its payer's two payments in their order, once there are two."""
@@ -99,12 +102,10 @@ class SpendTwice(Coalition, Rewriter):
 
     def _forget(self, executed: Batch) -> None:
         """Stop holding the executed payments. After a split, the first of them ends the attack."""
-        if self._split is not None and any(map(self.is_target, executed.requests)):
-            self._is_over = True
-        for request in executed.requests:
-            party = request.sender
-            self._executed[party] = max(request.number, self._executed.get(party, 0))
-            self._payments.get(party, {}).pop(request.number, None)
+        for payment in filter(self.is_target, executed.requests):
+            self._is_over = self._split is not None
+            remember(self._executed, payment.digest, None, MAX_REMEMBERED)
+            self._payments.get(payment.sender, {}).pop(payment.number, None)
 
     # -- splitting the block ----------------------------------------------------------
 
