@@ -65,7 +65,7 @@ def configured(parameters: Parameters) -> Conduct:
         remembers_votes=options.remember_round,
         joins_early=options.early_round_change,
         adapts_timeout=options.adaptive_timeout,
-        max_timeout_us=options.max_round_timeout_us,
+        max_timeout_us=parameters.max_timeout_us,
         paces_full_blocks=options.strict_block_interval or lead_us is not None,
         empty_block_us=options.empty_block_interval_us,
         max_build_us=build_us or None,

@@ -51,7 +51,7 @@ class QbftOptions(msgspec.Struct, frozen=True, kw_only=True):
     Left out: no empty blocks."""
     max_round_timeout_us: int | None = None
     """The cap on the doubling time-out of later rounds. Validators that are in different rounds
-    at the cap meet only through ``early_round_change``. Left out: no cap."""
+    at the cap meet only through ``early_round_change``. Left out: ``max_view_timeout``."""
     execute_before_voting: Annotated[bool, OPTIONAL] = False
     """Also execute a block when building it and before voting for it, so that both count against
     the round's time-out. Left out: false."""
@@ -155,6 +155,9 @@ class Parameters(msgspec.Struct, frozen=True, kw_only=True):
     view_change_timeout_us: int = 2_000_000
     """The time a new view may take to execute a request, before validators go to the next
     one. It doubles with each view that fails."""
+    max_view_timeout_us: int | None = None
+    """The cap on the doubling of both time-outs, which shortens the wait after a long outage. If a
+    view needs longer than the cap, every view fails. Left out: no cap."""
     status_interval_us: int = 1_000_000
     """The interval at which a validator requests missing messages; more than twice the largest
     round trip."""
@@ -162,6 +165,17 @@ class Parameters(msgspec.Struct, frozen=True, kw_only=True):
     """Maximum lead of a proposal's block time over the local clock; later ones are postponed."""
     qbft: QbftOptions = QbftOptions()
     limits: Limits = DEFAULT_LIMITS
+
+    @property
+    def max_timeout_us(self) -> int | None:
+        """The cap on doubled time-outs, if there is one. Of two caps, the lower one applies."""
+        if self.max_view_timeout_us is None:
+            return self.qbft.max_round_timeout_us
+        return self.qbft.capped(self.max_view_timeout_us)
+
+    def capped(self, timeout_us: int) -> int:
+        """A doubled time-out, limited to the cap if there is one."""
+        return min(timeout_us, self.max_timeout_us or timeout_us)
 
     @property
     def answer_us(self) -> int:

@@ -94,6 +94,7 @@ class Consensus(Table, frozen=True, kw_only=True):
         window: int = 0
         request_timeout: int = 0
         view_change_timeout: int = 0
+        max_view_timeout: int | None = None
         status_interval: int = 0
     signatures: Literal["ed25519", "fast"] = "ed25519"
     """``ed25519``, or ``fast``: a keyed hash that no simulated node can forge. Runs are

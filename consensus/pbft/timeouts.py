@@ -45,12 +45,14 @@ class Timeouts:
     @property
     def request_timeout_us(self) -> int:
         """The time a request may wait in the active view, including back-off."""
-        return self.core.parameters.request_timeout_us << self.doublings
+        parameters = self.core.parameters
+        return parameters.capped(parameters.request_timeout_us << self.doublings)
 
     @property
     def view_change_timeout_us(self) -> int:
         """The time a new view has to execute a request, including back-off."""
-        return self.core.parameters.view_change_timeout_us << self.doublings
+        parameters = self.core.parameters
+        return parameters.capped(parameters.view_change_timeout_us << self.doublings)
 
     # -- request deadlines (rule 18) --------------------------------------------------
 

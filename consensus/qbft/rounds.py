@@ -44,7 +44,7 @@ class Rounds:
         parameters, view = self.core.parameters, self.core.view
         if view == 0 and parameters.qbft.adaptive_timeout:
             return self._first_us + parameters.block_interval_us
-        return parameters.qbft.capped(parameters.request_timeout_us << min(view, MAX_DOUBLINGS))
+        return parameters.capped(parameters.request_timeout_us << min(view, MAX_DOUBLINGS))
 
     def decided(self, took_us: int) -> None:
         """Adapt the round-0 time-out to a block's time from proposal to decision.

@@ -37,6 +37,7 @@ def protocol_problems(
     """Report an unknown or unimportable protocol, invalid tuning, or an invalid replica factory."""
     name = scenario.consensus.protocol
     yield from _qbft_problems(scenario)
+    yield from _cap_problems(scenario)
     if (command := command_of(name)) is not None:
         yield from _external_problems(scenario, command)
         return
@@ -71,6 +72,19 @@ def _qbft_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     if cap_us is not None and cap_us < timeout_us:
         wanted = f"expected no less than request_timeout ({timeout_us // 1000} ms)"
         yield ScenarioError("consensus.qbft.max_round_timeout", wanted)
+
+
+def _cap_problems(scenario: Scenario) -> Iterator[ScenarioError]:
+    settings, path = scenario.consensus, "consensus.max_view_timeout"
+    cap_us = settings.max_view_timeout
+    timeouts_us = settings.request_timeout, settings.view_change_timeout
+    if cap_us is None or not whole((cap_us, *timeouts_us)):
+        return
+    if declared(scenario).opaque:
+        yield ScenarioError(path, "this protocol does not use the cap; remove it")
+    elif cap_us < max(timeouts_us):
+        wanted = "expected no less than request_timeout and view_change_timeout"
+        yield ScenarioError(path, f"{wanted} ({max(timeouts_us) // 1000} ms)")
 
 
 def _external_problems(scenario: Scenario, command: str) -> Iterator[ScenarioError]:

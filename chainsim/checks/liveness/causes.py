@@ -37,6 +37,7 @@ ABSENCES: Final = {
     "wrong-clock": "too far off the right time",
     "byzantine": "Byzantine",
 }
+VIEW_CAP: Final = "consensus.max_view_timeout"
 ROUND_CAP: Final = "consensus.qbft.max_round_timeout"
 RESOURCES: Final[dict[Queue, tuple[str, str]]] = {
     "cpu": ("CPU", "[cpu]"),
@@ -238,7 +239,9 @@ class Causes:
     def _short_timeout(self, wait: Wait) -> Cause | None:
         cluster, timeout = self._cluster, self._timeout
         if cap_us := self._context.conduct.max_timeout_us:
-            timeout = LeaderTimeout(cap_us, ROUND_CAP) if wait.attempts > 1 else timeout
+            is_shared = cap_us == self._context.parameters.max_view_timeout_us
+            setting = VIEW_CAP if is_shared else ROUND_CAP
+            timeout = LeaderTimeout(cap_us, setting) if wait.attempts > 1 else timeout
         members = self._connectivity.committee.ids
         writes_us = sorted(cluster.bounds.queue_us(it, "disk", wait.since_us) for it in members)
         write_us = writes_us[self._connectivity.committee.quorum - 1]
@@ -380,6 +383,12 @@ class OpaqueCauses(Causes):
         if cause is UNKNOWN:
             return "No cause is named, because chainsim can't see inside this protocol."
         return f"{cause.clause}." if cause is NOT_A_FAULT else super().sentence(cause)
+
+
+class PbftCauses(Causes):
+    """The causes under PBFT, whose time-outs can be capped."""
+
+    GROWTH_SETTING = VIEW_CAP
 
 
 class RoundCauses(Causes):

@@ -4,7 +4,13 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
-from chainsim.checks.liveness.causes import Causes, OpaqueCauses, QbftCauses, RoundCauses
+from chainsim.checks.liveness.causes import (
+    Causes,
+    OpaqueCauses,
+    PbftCauses,
+    QbftCauses,
+    RoundCauses,
+)
 from chainsim.checks.liveness.diagnosis import Diagnosis, OpaqueDiagnosis
 from chainsim.checks.liveness.progress_bound import PbftBound, ProgressBound, RoundBound
 from chainsim.checks.liveness.round_changes import RoundChanges
@@ -36,7 +42,7 @@ VIEWS: Final = Profile(
     ProgressBound, (ClientTimers, ViewsSettle, ViewTimeouts), ViewChanges, Causes
 )
 ROUNDS: Final = Profile(RoundBound, (ClientTimers, RoundsSettle), None, RoundCauses)
-PBFT: Final = Profile(PbftBound, (*VIEWS.rules, Invariants, WayBack), ViewChanges, Causes)
+PBFT: Final = Profile(PbftBound, (*VIEWS.rules, Invariants, WayBack), ViewChanges, PbftCauses)
 QBFT: Final = Profile(
     RoundBound, (*ROUNDS.rules, RoundRules, Invariants, WayBack), RoundChanges, QbftCauses
 )

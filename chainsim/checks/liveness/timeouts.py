@@ -87,7 +87,8 @@ class TimeoutRange:
 
     def _longest_us(self) -> int:
         parameters = self._parameters
-        return max(parameters.request_timeout_us, parameters.view_change_timeout_us) << self.high
+        first_us = max(parameters.request_timeout_us, parameters.view_change_timeout_us)
+        return self._conduct.timeout_us(first_us, self.high)
 
     def _note(self, at_us: int) -> None:
         if self._longest_us() != self._history[-1][1]:

@@ -158,16 +158,14 @@ class ViewTimeouts(Rules):
         if not actual_us or not is_current or not self._cluster.has_reliable_timers(node):
             return
         base_us = self._context.parameters.request_timeout_us
+        shortest_us = self._context.conduct.timeout_us(base_us, allowed.low)
+        longest_us = self._context.conduct.timeout_us(base_us, allowed.high)
         what = f"its request time-out is {seconds(actual_us)} "
         what += f"and its last block took {seconds(allowed.block.took_us)}"
-        if actual_us < base_us << allowed.low:
+        if actual_us < shortest_us:
             what += "; its time-outs expired often enough to double to "
-            what += f"{seconds(base_us << allowed.low)} (rule 20)"
+            what += f"{seconds(shortest_us)} (rule 20)"
             yield Finding(now_us, node, state.height, what, Failure.SHORT_TIMEOUTS)
-        elif (
-            actual_us > base_us << allowed.high and allowed.has_fallen_back and not status.requests
-        ):
-            what += (
-                f"; with nothing waiting it must fall back to {seconds(base_us << allowed.high)}"
-            )
+        elif actual_us > longest_us and allowed.has_fallen_back and not status.requests:
+            what += f"; with nothing waiting it must fall back to {seconds(longest_us)}"
             yield Finding(now_us, node, state.height, f"{what} (rule 20)", Failure.LONG_TIMEOUTS)
