@@ -154,7 +154,10 @@ def _decisions(observed: Observed) -> Iterator[tuple[int | None, int | None]]:
     cheats = {node for fault in observed.summary.faults if fault.behaviour for node in fault.nodes}
     for record in read_trace(observed.folder / run_folder.TRACE):
         if isinstance(record, Executed) and record.node not in cheats:
-            yield observed.log.batches[record.batch_digest].proposed_us, record.at_us
+            proposed_us = observed.log.batches[record.batch_digest].proposed_us
+            # Empty blocks share a digest, so that proposal may belong to a later block.
+            if record.transactions or (proposed_us or 0) <= record.at_us:
+                yield proposed_us, record.at_us
     # The trace doesn't show Raft's proposals, but a request's block lies within its wait.
     for row in observed.log.rows.values():
         yield row.sent_us, row.final_us
