@@ -103,6 +103,10 @@ def progress(scene: Scene) -> str:
             return f"Service has been down for {length}: block {height + 1} waits for a quorum."
         # The period goes on after a new leader took over, until a client gets a result.
         has_new_leader = scene.model.history.leads[-1].at_us > period.from_us
+        if period.reason.timeout_us:
+            doubled = f"the time-out has doubled to {seconds(period.reason.timeout_us)}"
+            cap = f"; {period.reason.cap} would cap it" if period.reason.cap else ""
+            return f"Service has been down for {length}: a quorum is back, but {doubled}{cap}."
         if period.state == "changing-leader" and (scene.view_change or not has_new_leader):
             return f"Service has been down for {length}: block {height + 1} waits for a new leader."
         text = f"Service has been down for {length}"

@@ -37,7 +37,7 @@ MAX_EXCLUSIONS: Final = 200
 MAX_ABSENCES: Final = 2
 """The number of different outages of users whose times are given."""
 PAID_BY: Final = {"coupon": "COUPON_PAY", "redemption": "REDEEM"}
-SLOW_RETURNS: Final = ("rounds-apart", "next-round", "recovering")
+SLOW_RETURNS: Final = ("rounds-apart", "next-round", "recovering", "doubled-timeout")
 """The reasons for which service does not resume as soon as enough validators are back."""
 
 
@@ -149,6 +149,8 @@ class Causes:
             yield unreachable
         else:
             yield f"enough validators were running, but nothing was completed{self._during(origin)}"
+        if origin.state != "no-quorum" and (doubled := outage.doubled):
+            yield f"the stop outlasted that by {long_duration(doubled.length_us)}: {doubled.cause}"
 
     def _shortage(self, at_us: int, *, is_halted: bool = False) -> str:
         """Describes how many validators are unavailable, relative to the quorum. Empty if all are

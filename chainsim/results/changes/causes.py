@@ -132,7 +132,7 @@ class Causes:
             for sign, postings in ((-1, one - other), (1, other - one)):
                 for it in postings.elements():
                     own = self._delays.parts.get((pair.key, it.account), whole)
-                    key = it.account, it.asset, own.kind, own.outage
+                    key = it.account, it.asset, own.kind, own.outage and own.outage.from_us
                     is_shared = own.outage and own.kind != "absent"
                     cause = in_outage.setdefault(key, own) if is_shared else own
                     effects[it.account, it.asset][cause] += sign * it.delta

@@ -43,10 +43,7 @@ class Delays:
         self._censorship: Final = Censorship(requests, context.faults)
         self._funds: Final = Funds(pairs, context.opening)
         self._unserved: Final = requests.service.of_network.spans(*OUTAGE_STATES)
-        self._outages: Final = [
-            replace(it.origin, from_us=it.from_us, until_us=it.until_us)
-            for it in requests.service.of_network.outages()
-        ]
+        self._outages: Final = requests.service.of_network.outages()
         self._openings: Final = [it for it in requests.planned if it.type == "DAY_OPEN"]
         self._origins: Final[dict[int | None, RequestRow]] = {}
         self._late_steps: Final = defaultdict[object, list[Pair]](list)
@@ -146,11 +143,13 @@ class Delays:
             last = outages[-1] if outages and outages[-1].from_us > min(away)[0] else None
             lost_us = (~away).within(last.from_us, min(until_us, last.until_us)) if last else 0
             is_then_out = last and lost_us > max(0, until_us - last.until_us)
-            return replace(absent, outage=last if last and is_then_out else UNSET)
+            if last and is_then_out:
+                return replace(absent, outage=last.cause_between(from_us, until_us))
+            return absent
         if not outage_us or (outage_us < served_us and from_us not in self._unserved):
             return None
         longest = max(outages, key=lambda it: min(it.until_us, until_us) - max(it.from_us, from_us))
-        return Cause("outage", outage=longest)
+        return Cause("outage", outage=longest.cause_between(from_us, until_us))
 
     def _awaited(self, row: RequestRow) -> Iterator[RequestRow]:
         """Of the steps that held this one, those that the dispatcher never goes on without."""

@@ -92,13 +92,29 @@ class Outage(msgspec.Struct, frozen=True):
     @property
     def origin(self) -> Period:
         """The period that best explains the outage: the longest one of the worst state. A stall
-        whose reason alone rules out service ranks like a loss of the quorum."""
+        whose reason alone rules out service ranks like a loss of the quorum. A doubled time-out is
+        only a consequence."""
 
-        def rank(period: Period) -> tuple[int, int]:
+        def rank(period: Period) -> tuple[bool, int, int]:
             state = "no-quorum" if period.reason.kind in DECISIVE else period.state
-            return OUTAGE_STATES.index(state), period.length_us
+            return not period.reason.timeout_us, OUTAGE_STATES.index(state), period.length_us
 
         return max(self.periods, key=rank)
+
+    @property
+    def doubled(self) -> Period | None:
+        """The longest period in which validators only waited for a doubled time-out."""
+        waits = (period for period in self.periods if period.reason.timeout_us)
+        return max(waits, key=lambda period: period.length_us, default=None)
+
+    def cause_between(self, from_us: int, until_us: int) -> Period:
+        """The whole outage as one period, with the causes of the part that a wait overlaps."""
+        period, doubled = self.origin, self.doubled
+        if doubled and doubled.from_us <= from_us < doubled.until_us:
+            period = doubled
+        elif doubled and from_us < doubled.from_us < until_us:
+            period = replace(period, cause=f"{period.clause}, then {doubled.cause}")
+        return replace(period, from_us=self.from_us, until_us=self.until_us)
 
     @property
     def restored_by(self) -> Trigger | None:
@@ -117,7 +133,8 @@ class Outage(msgspec.Struct, frozen=True):
         is included if it is at most 90 % of the outage."""
         state = self.origin.state
         times_us = Counter[str]()
-        for period in self.periods:
+        before = [it for it in self.periods if not it.reason.timeout_us] or self.periods
+        for period in before:
             times_us[period.cause] += period.length_us * (period.state == state)
         length_us = times_us.total()
         main = {cause for cause, us in times_us.items() if us >= BRIEF_US or 10 * us >= length_us}
@@ -132,6 +149,8 @@ class Outage(msgspec.Struct, frozen=True):
         words = LABELS[state] + (f": {causes}" if causes else "")
         if 10 * length_us > 9 * (self.periods[-1].until_us - self.from_us):
             return words
+        if doubled := self.doubled:
+            words += f"; {long_duration(doubled.length_us)} waiting for a doubled time-out"
         return f"{long_duration(length_us)} of it {words}"
 
     @property

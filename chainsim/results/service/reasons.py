@@ -8,7 +8,7 @@ import msgspec
 
 from chainsim.results.service.triggers import Trigger
 from chainsim.text.names import names
-from chainsim.text.quantities import plural, seconds
+from chainsim.text.quantities import long_duration, plural, seconds
 from chainsim.trace.inability import Inability
 
 Kind = Literal[
@@ -16,7 +16,7 @@ Kind = Literal[
     "first-election", "elections", "recovering", "rounds-apart", "next-round", "reconnecting",
     "clients-cut-off", "messages-lost", "day-not-opened", "empty-blocks", "queue-stuck",
     "unexplained", "unanswered", "queue-full", "blocks-full", "windows-full", "untraced",
-    "unrecorded", "recorded",
+    "unrecorded", "recorded", "doubled-timeout",
 ]  # fmt: skip
 TEMPLATES: Final[dict[Kind, str]] = {
     "links-cut": "links between validators are cut",
@@ -26,6 +26,7 @@ TEMPLATES: Final[dict[Kind, str]] = {
     "recovering": "requests are sent again and validators catch up",
     "rounds-apart": "validators wait for their round timers to bring them into one round",
     "next-round": "validators wait for the next round, as lost messages are not sent again",
+    "doubled-timeout": "validators wait for a time-out that has doubled to {timeout}",
     "reconnecting": "connections recover after a fault",
     "clients-cut-off": "all clients are cut off from validators that they need",
     "messages-lost": "no {subject} message reaches a quorum",
@@ -70,18 +71,24 @@ class Reason(msgspec.Struct, frozen=True, omit_defaults=True):
     """The indexes of the faults that rule out service by stopping messages, sent or not."""
     ended_by: Trigger | None = None
     """The repair, restart or move that removed what ruled out service, if one did."""
+    timeout_us: int = 0
+    """If validators could serve again, but waited for a time-out that had doubled: its length."""
+    cap: str = ""
+    """The setting that would have limited ``timeout_us``, if it is unset and would help."""
 
     def __str__(self) -> str:
         return self.worded("; ")
 
     def worded(self, separator: str) -> str:
+        timeout = long_duration(self.timeout_us)
         groups: dict[str, list[str]] = {}
         for node, state in zip(self.nodes, self.states, strict=False):
             groups.setdefault(state, []).append(node)
         parts = [f"{names(ids)} {'are' if ids[1:] else 'is'} {how}" for how, ids in groups.items()]
         if self.kind != "links-cut" or Inability.CUT_OFF.words not in groups:
             template = TEMPLATES.get(self.kind, "")
-            parts.append(template.format(nodes=names(self.nodes), subject=self.subject))
+            nodes = names(self.nodes)
+            parts.append(template.format(nodes=nodes, subject=self.subject, timeout=timeout))
         text = separator.join(filter(None, parts))
         if self.elections:
             failed = f"{plural(self.elections, 'election')} failed"
@@ -90,6 +97,10 @@ class Reason(msgspec.Struct, frozen=True, omit_defaults=True):
         if self.outlasted_us:
             text += " because" if self.elections else " while"
             text += f" fsyncs outlast the time-out of {seconds(self.outlasted_us)}"
+        if self.timeout_us and self.kind != "doubled-timeout":
+            text += f", and the time-out has doubled to {timeout}"
+        if self.cap:
+            text += f", which {self.cap.rpartition('.')[2]} would cap"
         return text
 
 

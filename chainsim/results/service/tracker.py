@@ -19,6 +19,7 @@ from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.results.service.absences import Absences
 from chainsim.results.service.blockages import Blockages
 from chainsim.results.service.censors import Censors
+from chainsim.results.service.doubling import DEGRADING, Doubling
 from chainsim.results.service.gaps import Gaps
 from chainsim.results.service.periods import (
     Absence,
@@ -42,9 +43,6 @@ from consensus.types import NodeId
 from nodes.ledger.transactions import DayOpen, decode
 from scenarios.calendar.opening_hours import OpeningHours
 from scenarios.faults import Fault
-
-DEGRADING: Final = ("mangle", "link", "slow", "slow-fsync", "byzantine")
-"""The kinds of fault that may stop the service without a blockage to show it."""
 
 
 class ServiceTracker:
@@ -93,6 +91,7 @@ class ServiceTracker:
         self._gaps: Final = Gaps(
             cluster, log, self.voting, self._blockages, self.absences, self._saturation
         )
+        self._doubling: Final = Doubling(cluster, log.history, self.voting)
         self.untraced: Final = self.voting.untraced
         """Validators that may be running, though no trace shows it, until they next boot."""
         self.inferred: Final[list[Period]] = []
@@ -112,6 +111,7 @@ class ServiceTracker:
         subscribe(records.FaultChanged, lambda _: self.censors.on_fault())
         subscribe(Executed, self._on_block)
         subscribe(Reached, gaps.on_view_left, ("view-change-started",))
+        subscribe(Reached, self._doubling.on_view, ("view-change-started", "new-view-entered"))
         subscribe(Reached, gaps.on_election, (LEADER_ELECTED,))
 
     def read(self, now_us: int, end_us: int = 0, traffic_us: int = 0) -> Service:
@@ -127,6 +127,7 @@ class ServiceTracker:
         for layer in (self.inferred, self._blockages.unknown(until_us), saturated, unopened):
             periods = overlay(periods, layer)
         periods = append_uncovered([], overlay(periods, outages))
+        periods = append_uncovered([], overlay(periods, list(self._doubling.parts(periods))))
         service = Service(tuple(periods), hours=self.hours or UNSET, voters=self._voters.read())
         absences = self.absences.read(service)
         service = replace(service, periods=self._with_faults(periods, absences))

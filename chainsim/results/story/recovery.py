@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 import msgspec
 
 from chainsim.results.outcome import LONG_OUTAGE_US, Outcome
-from chainsim.results.service.periods import OUTAGE_STATES, Outage, State
+from chainsim.results.service.periods import OUTAGE_STATES, Outage, Period, State
 from chainsim.results.summary import RunSummary
 from chainsim.results.summary_parts.highlight_values import Completion
 from chainsim.results.verdict import while_closed
@@ -48,6 +48,8 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
     resumed. None if it has not resumed, or needed no such event."""
     restored_by: str = "repair"
     """The kind of that event."""
+    doubled: Period | None = None
+    """The part of the longest outage in which validators only waited for a doubled time-out."""
     leader_changes: int = 0
     leader_calls: int = 0
     """The changes of the leader that were called for, including those that never completed."""
@@ -141,6 +143,7 @@ def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
         state=longest.origin.state if longest else "serving",
         after_fault_us=longest.until_us - restored.at_us if longest and restored else None,
         restored_by=restored.kind if restored else "repair",
+        doubled=longest.doubled if longest else None,
         leader_changes=summary.view_changes,
         leader_calls=summary.view_changes_attempted,
         is_only_failover=is_over

@@ -126,6 +126,8 @@ def _stops(story: Story) -> Iterator[str]:
     if not recovery.is_longest_over:
         length = f"at least {length}"
     why = f", because {cut_off_by}" if cut_off_by else _STOPS.get(recovery.state, "")
+    if why and recovery.doubled:
+        why = f", at first{why.removeprefix(',')}"
     if recovery.unopened_days:
         yield f"{plural(recovery.unopened_days, 'business day')} passed without being opened"
         return
@@ -144,6 +146,13 @@ def _stops(story: Story) -> Iterator[str]:
         yield "the market was closed at the time"
     if recovery.after_fault_us is not None:
         yield recovery.after_fault
+    if doubled := recovery.doubled:
+        yield (
+            f"for {long_duration(doubled.length_us)}, enough validators were ready, but waited "
+            f"for a time-out that had doubled to {long_duration(doubled.reason.timeout_us)}"
+        )
+        if doubled.reason.cap:
+            yield f"the setting {doubled.reason.cap} would cap it"
     if not recovery.is_longest_over:
         yield "service had not resumed when the run ended"
     elif not recovery.is_over:
