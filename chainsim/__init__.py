@@ -17,6 +17,7 @@ __version__: Final = "0.11.0"
 
 __all__ = [
     "Attack",
+    "AttackTest",
     "Block",
     "Capacity",
     "Check",
@@ -33,6 +34,7 @@ __all__ = [
     "Variation",
     "ViewChange",
     "Vote",
+    "attack",
     "capacity",
     "costs",
     "load",
@@ -45,9 +47,10 @@ __all__ = [
 ]
 
 if TYPE_CHECKING:
+    from chainsim.api.attack import AttackTest
     from chainsim.api.capacity import Capacity
     from chainsim.api.costs import Costs
-    from chainsim.api.functions import load, open_run, run, stress, sweep, vary
+    from chainsim.api.functions import attack, load, open_run, run, stress, sweep, vary
     from chainsim.api.party import Party
     from chainsim.api.planning import capacity, costs, seats
     from chainsim.api.results import Run, Sweep, Variation
@@ -62,12 +65,14 @@ if TYPE_CHECKING:
 else:
     _MODULES = {
         **dict.fromkeys(
-            ("load", "open_run", "run", "stress", "sweep", "vary"), "chainsim.api.functions"
+            ("attack", "load", "open_run", "run", "stress", "sweep", "vary"),
+            "chainsim.api.functions",
         ),
         **dict.fromkeys(("Run", "Sweep", "Variation"), "chainsim.api.results"),
         **dict.fromkeys(("capacity", "costs", "seats"), "chainsim.api.planning"),
         **dict.fromkeys(("Block", "Check", "ViewChange", "Vote"), "scenarios.users_checks"),
         "Attack": "nodes.byzantine.users",
+        "AttackTest": "chainsim.api.attack",
         "Capacity": "chainsim.api.capacity",
         "Costs": "chainsim.api.costs",
         "Seats": "chainsim.api.seats",

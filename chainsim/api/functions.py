@@ -31,6 +31,7 @@ from chainsim.api.arguments import (
     warn_of,
     whole_number,
 )
+from chainsim.api.attack import AttackJob, AttackTest
 from chainsim.api.findings import Observer
 from chainsim.api.loading import Source
 from chainsim.api.results import Run, Sweep, Variation, VariationInterrupted
@@ -207,6 +208,24 @@ def _keeping(runs: Runs, result: Callable[[], Variation]) -> Iterator[None]:
         if runs.rows:
             vars(error)["so_far"] = result()
         raise
+
+
+def attack(
+    scenario: Source,
+    who: str | Iterable[str],
+    settings: Settings = (),
+    *,
+    out: str | os.PathLike[str] = run_folder.RUNS,
+    jobs: int = 1,
+) -> AttackTest:
+    """Shows what the validators ``who`` could do together, like ``chainsim attack``. They are ids,
+    or selectors such as ``role:exchange``. The sheet and the demonstrations are saved in ``out``.
+    """
+    jobs = whole_number("jobs", jobs, MAX_JOBS)
+    members = [who] if isinstance(who, str) else list(map(str, who))
+    job = AttackJob(load(scenario, settings), members, Path(out))
+    job.run(jobs)
+    return AttackTest(job.save(), job.folder)
 
 
 def stress(

@@ -13,6 +13,7 @@ from chainsim.exit_codes import Refused
 GROUPS: Final[dict[str, dict[str, str]]] = {
     "Write and run a scenario": {
         "run": "Run a scenario and print a summary.",
+        "attack": "Show what a group of validators could do to the others.",
         "stress": "Find the outages that hold up most money.",
         "list": "List the shipped scenarios.",
         "new": "Write a commented scenario to start from.",

@@ -20,6 +20,7 @@ from nodes.byzantine.behaviours.equivocate import Equivocate
 from nodes.byzantine.behaviours.fake_payment import FakePayment
 from nodes.byzantine.behaviours.false_proofs import FalseProofs
 from nodes.byzantine.behaviours.false_reply import FalseReply
+from nodes.byzantine.behaviours.forge_payment import ForgePayment
 from nodes.byzantine.behaviours.future_flood import FutureFlood
 from nodes.byzantine.behaviours.mutate_round import MutateRound
 from nodes.byzantine.behaviours.random_mutation import RandomMutation
@@ -70,6 +71,7 @@ _CLASSES: Final[tuple[type[Behaviour], ...]] = (
     Veto,
     SpendTwice,
     FakePayment,
+    ForgePayment,
 )
 
 BEHAVIOURS: Final = {kind.NAME: kind for kind in _CLASSES}

@@ -6,7 +6,7 @@ from typing import Final
 
 import msgspec
 
-from consensus.messages import Batch, Request, signed
+from consensus.messages import Batch, Request
 from nodes.byzantine.forging.own_proposals import OwnProposals
 from nodes.byzantine.sampling import Drawn, Sampling
 from nodes.ledger.transactions import AuctionAllot, decode
@@ -45,11 +45,4 @@ class WrongAllotment(OwnProposals):
             for place, share in enumerate(shares)
         )
         body = msgspec.structs.replace(transaction.body, allotments=moved)
-        signer = self.attacker.signer
-        forged = msgspec.structs.replace(
-            request,
-            operation=msgspec.structs.replace(transaction, body=body).encode(),
-            public_key=signer.public_key,
-            signature=b"",
-        )
-        return signed(forged, signer)
+        return self.impersonate(request, msgspec.structs.replace(transaction, body=body).encode())

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
+from msgspec.structs import replace
+
 from consensus.events import Event, Receive
 from consensus.messages import (
     Batch,
@@ -12,7 +14,9 @@ from consensus.messages import (
     CertifiedBatch,
     Message,
     Proposal,
+    Request,
     Vote,
+    signed,
 )
 from consensus.types import NodeId, Sequence, View
 from nodes.byzantine.attacker import Attacker
@@ -51,6 +55,13 @@ class OwnProposals(Rewriter):
     def proposed(self, batch: Batch) -> Batch:
         """Return the batch to propose in place of the non-empty ``batch``."""
         raise NotImplementedError
+
+    def impersonate(self, request: Request, operation: bytes) -> Request:
+        """``request`` with another operation, signed with the attacker's key in the sender's name.
+        The envelope verifies (rule 3), so only the ledger can notice whose key it is."""
+        signer = self.attacker.signer
+        forged = replace(request, operation=operation, public_key=signer.public_key, signature=b"")
+        return signed(forged, signer)
 
     def inbound(self, event: Event) -> Iterable[Event]:
         yield event

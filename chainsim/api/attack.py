@@ -1,0 +1,126 @@
+"""One attack test from its scenario to its folder, for ``chainsim attack`` and Python alike."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from concurrent.futures import FIRST_COMPLETED, wait
+from hashlib import sha256
+from pathlib import Path
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim import __version__, stopping
+from chainsim.attack_testing.demonstration import Conditions, demonstrate
+from chainsim.attack_testing.findings import findings_of
+from chainsim.attack_testing.market import AttackedMarket
+from chainsim.attack_testing.plans import AttackPlan, Planner, untried
+from chainsim.attack_testing.values import Aim, GoalResult, Untried
+from chainsim.attack_testing.wording import AttackWording
+from chainsim.exit_codes import ExitCode, Refused, writing
+from chainsim.explore.sweep.workers import workers
+from chainsim.output_files import write_or_refuse
+from chainsim.report.templates import environment
+from chainsim.stress_testing.runs import Progress
+from consensus.protocol import PROTOCOLS
+from scenarios.loader import brief_toml
+from scenarios.market.genesis import has_assets
+from scenarios.schema import Scenario
+
+PAGE: Final = "attack.html"
+
+
+class AttackJob:
+    """A prepared test. Raises ``Refused`` for a scenario or members that don't allow one."""
+
+    def __init__(self, scenario: Scenario, who: Sequence[str], out: Path) -> None:
+        if not has_assets(scenario):
+            raise Refused(
+                f'{scenario.name} has no assets to attack; "chainsim new" writes a market'
+            )
+        if scenario.consensus.protocol not in PROTOCOLS:
+            raise Refused(
+                "attack doesn't work with a protocol of your own, whose thresholds are unknown; "
+                "use explore, or --set consensus.protocol=pbft"
+            )
+        self.market: Final = AttackedMarket(scenario, who)
+        self._planner: Final = Planner(self.market)
+        question = " ".join((brief_toml(scenario), *sorted(self.market.members.nodes)))
+        digest = sha256(question.encode()).hexdigest()
+        self.folder: Final = out / f"{scenario.name}-attack-{digest[:8]}"
+        self.rows: Final = {
+            aim: untried(self._planner.by_seats(aim), Untried.INTERRUPTED) for aim in Aim
+        }
+        with writing(self.folder):
+            self.folder.mkdir(parents=True, exist_ok=True)
+
+    def run(self, jobs: int, progress: Progress = lambda _done, _total: None) -> None:
+        """Make the attacks in ``jobs`` processes, and keep each result as soon as it exists."""
+        plans = []
+        for aim in Aim:
+            plan = self._planner.plan(aim)
+            if isinstance(plan, AttackPlan):
+                plans.append(plan)
+            else:
+                self.rows[aim] = plan
+        progress(0, len(plans))
+        for done, (row, text) in enumerate(self._demonstrate(plans, jobs), 1):
+            file = self.folder / f"{row.goal}.toml"
+            write_or_refuse(file, text)
+            assert row.demonstration is not None
+            saved = replace(row.demonstration, file=str(file))
+            self.rows[row.goal] = replace(row, demonstration=saved)
+            progress(done, len(plans))
+
+    def _demonstrate(self, plans: list[AttackPlan], jobs: int) -> Iterator[tuple[GoalResult, str]]:
+        market = self.market
+        conditions = Conditions(market.base, market.members, market.watch_us, market.reaction_us)
+        if jobs == 1 or not plans:
+            for plan in plans:
+                stopping.checkpoint()
+                yield demonstrate(plan, conditions)
+            return
+        with workers(min(jobs, len(plans))) as (executor, _):
+            pending = {executor.submit(demonstrate, plan, conditions) for plan in plans}
+            while pending:
+                stopping.checkpoint()
+                finished, pending = wait(pending, stopping.POLL_S, FIRST_COMPLETED)
+                yield from (future.result() for future in finished)
+
+    def save(self) -> AttackWording:
+        """Write the sheet on the results so far, and return its findings and sentences."""
+        findings = findings_of(self.market, list(self.rows.values()))
+        wording = AttackWording(findings, self.market.scenario)
+        templates = environment("chainsim.attack_testing", "chainsim.stress_testing.page")
+        sheet = templates.get_template(PAGE).render(wording=wording, version=__version__)
+        write_or_refuse(self.folder / PAGE, sheet)
+        return wording
+
+
+class AttackTest:
+    """The result of ``attack``: what a coalition of validators can do, and the remedy."""
+
+    def __init__(self, wording: AttackWording, folder: Path) -> None:
+        self.findings: Final = wording.findings
+        """The typed findings, which ``attack --json`` has under the same name."""
+        self.answers: Final = {row.goal.value: row.answer.value for row in self.findings.goals}
+        """The answer for each goal, such as ``{"halt": "no", "delay-freeze": "yes"}``."""
+        self.page: Final = folder / PAGE
+        """The path of the HTML sheet; the demonstrations are beside it."""
+        sentences = (wording.title(), wording.verdict(), *wording.alarms(), *wording.remedy())
+        self.verdict: Final = " ".join(sentences)
+        """The result and the remedy, in a few sentences."""
+        self.notes: Final = (*wording.remarks(), *wording.assumptions(), wording.limits())
+        """The sentences on proof, on the members' roles, and on what the runs assume."""
+
+    @property
+    def exit_code(self) -> ExitCode:
+        """The code of ``--strict``: 1 if a goal is possible that fewer seats would prevent, and 70
+        if a run reached an impossible one."""
+        if any(row.is_contradiction for row in self.findings.goals):
+            return ExitCode.INTERNAL
+        remedy = self.findings.remedy
+        return ExitCode.EXPECTATION if remedy is None or remedy.add_validators else ExitCode.OK
+
+    def __repr__(self) -> str:
+        return self.verdict

@@ -1,0 +1,1 @@
+"""Shows what a coalition of validators could do to a market; README.md describes the stages."""

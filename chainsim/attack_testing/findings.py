@@ -1,0 +1,49 @@
+"""Combines the answers of an attack test with the remedy and the test's assumptions."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from chainsim.attack_testing.market import AttackedMarket
+from chainsim.attack_testing.members import Members
+from chainsim.attack_testing.values import Aim, AttackFindings, GoalResult, Means, SeatRemedy
+from chainsim.results.validators.coalitions import ANALYSED, Prospect, sittings
+
+
+def findings_of(market: AttackedMarket, goals: Sequence[GoalResult]) -> AttackFindings:
+    """The findings of a test whose goals have these results."""
+    scenario, members = market.scenario, market.members
+    protocol = scenario.consensus.protocol
+    outsiders = members.others(party.id for party in market.genesis.parties)
+    has_freeze = any(row.goal is Aim.VETO_FREEZE and row.demonstration for row in goals)
+    has_scripted_change = any(map(market.changes_validators, market.plan))
+    return AttackFindings(
+        scenario=scenario.name,
+        protocol=protocol,
+        validators=members.validators,
+        members=members.seated,
+        tolerated=members.tolerated,
+        quorum=members.quorum,
+        goals=tuple(goals),
+        remedy=_remedy(members, goals) if protocol in ANALYSED else None,
+        powers=members.powers,
+        dependants=tuple(filter(members.serve, outsiders)),
+        has_open_bids=any(step.type == "BID" for step in market.plan),
+        added_parties=tuple(market.added),
+        has_own_freeze=has_freeze and market.own_freeze is not None,
+        reaction_us=market.reaction_us,
+        changes_validators=has_scripted_change or len(list(sittings(scenario))) > 1,
+        unapplied_checks=scenario.expect.checks or (),
+    )
+
+
+def _remedy(members: Members, goals: Sequence[GoalResult]) -> SeatRemedy:
+    # Some thresholds lie above f + 1, but the protocol promises progress only up to f.
+    possible = (row for row in goals if row.is_open and row.prospect is not Prospect.IMPOSSIBLE)
+    prevents = tuple(row.goal for row in possible if row.means is Means.SEATS)
+    return SeatRemedy(
+        max_seats=members.tolerated,
+        add_validators=max(0, 3 * len(members.seated) + 1 - len(members.validators)),
+        prevents=prevents,
+        quorum_replies=Aim.FAKE_PAYMENT in prevents and not members.has_quorum,
+    )

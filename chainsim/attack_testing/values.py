@@ -1,0 +1,162 @@
+"""The typed results of an attack test, which ``chainsim attack --json`` prints."""
+
+from __future__ import annotations
+
+from enum import StrEnum
+
+import msgspec
+
+from chainsim.results.validators.coalitions import Prospect
+
+
+class Aim(StrEnum):
+    """A goal of the coalition in the user's market; each is one row of the table."""
+
+    HALT = "halt"
+    VETO_FREEZE = "veto-freeze"
+    DELAY_FREEZE = "delay-freeze"
+    VETO_BID = "veto-bid"
+    SPEND_TWICE = "spend-twice"
+    FAKE_PAYMENT = "fake-payment"
+    SURVIVE_VOTE = "survive-vote"
+    SURVIVE_REVOCATION = "survive-revocation"
+    EXPEL = "expel"
+    FORGE = "forge"
+
+
+class Answer(StrEnum):
+    """Whether the coalition reaches a goal."""
+
+    YES = "yes"
+    NO = "no"
+    """The threshold excludes the goal, and the attack was made in a run and failed."""
+    NOT_SHOWN = "not shown"
+    """The runs missed a goal that the threshold allows, or they decided nothing."""
+    NOT_EXCLUDED = "not excluded"
+    """Nothing prevents the goal, but there is no demonstration of it."""
+    NOT_APPLICABLE = "n/a"
+
+
+class Means(StrEnum):
+    """What decides a goal. Fewer seats help only against ``SEATS``."""
+
+    SEATS = "seats"
+    DELAY = "delay"
+    ENTRY_NODE = "entry-node"
+    ROLE = "role"
+    SMALLEST_SET = "smallest-set"
+    """The ledger refuses to remove any of four validators."""
+
+
+class Untried(StrEnum):
+    """Why a goal has no demonstration."""
+
+    NO_BID = "no-bid"
+    NO_LICENCE = "no-licence"
+    OWN_LICENSOR = "own-licensor"
+    QUORUM = "quorum"
+    ROLE = "role"
+    NO_TOLERANCE = "no-tolerance"
+    FAILS_ANYWAY = "fails-anyway"
+    INTERRUPTED = "interrupted"
+
+
+class Power(StrEnum):
+    """What the members' roles permit without any seat."""
+
+    FREEZE = "freeze"
+    REVOKE = "revoke"
+    MINT = "mint"
+    FORCE_TRANSFER = "force-transfer"
+    PAUSE = "pause"
+    REPLACE_KEYS = "replace-keys"
+
+
+class Subject(msgspec.Struct, frozen=True):
+    """The party or validator that an attack concerns, and the minor units at stake."""
+
+    party: str
+    amount: int = 0
+    asset: str = ""
+    payees: tuple[str, ...] = ()
+
+
+class Demonstration(msgspec.Struct, frozen=True, kw_only=True):
+    """What honest validators and clients saw in the run of one attack."""
+
+    subject: Subject
+    at_us: int
+    """When the attacked request was due."""
+    watched_us: int
+    reached: bool | None
+    """None if the run decided nothing, as when it reached its limit of work."""
+    attacked: bool
+    """Whether the members got to make their attack."""
+    wait_us: int | None
+    """The time until an honest validator executed the attacked request; None if none did."""
+    code: str
+    """The code of that execution; empty if there was none."""
+    convicted: tuple[str, ...]
+    """The members against which the run left signed proof."""
+    file: str = ""
+
+
+class GoalResult(msgspec.Struct, frozen=True, kw_only=True):
+    """The answer for one goal, with the threshold and the run on which it rests."""
+
+    goal: Aim
+    needs: int | None
+    """The fewest seats with which the goal is possible by ``means``; None if no number is."""
+    prospect: Prospect
+    means: Means = Means.SEATS
+    answer: Answer = Answer.NOT_SHOWN
+    demonstration: Demonstration | None = None
+    untried: Untried | None = None
+
+    @property
+    def is_open(self) -> bool:
+        """Whether the goal applies, and has not been ruled out."""
+        return self.answer not in (Answer.NO, Answer.NOT_APPLICABLE)
+
+    @property
+    def is_contradiction(self) -> bool:
+        """Whether a run reached a goal that the threshold excludes, which is a bug in chainsim."""
+        return self.answer is Answer.YES and self.prospect is Prospect.IMPOSSIBLE
+
+
+class SeatRemedy(msgspec.Struct, frozen=True, kw_only=True):
+    """Two ways to bring the coalition within what the protocol tolerates."""
+
+    max_seats: int
+    """The most seats that it may hold if the number of validators stays."""
+    add_validators: int
+    """The independent validators to add if it keeps its seats."""
+    prevents: tuple[Aim, ...]
+    """The open goals that either change rules out."""
+    quorum_replies: bool
+    """Whether ``clients.replies = "quorum"`` alone would rule out a faked payment."""
+
+
+class AttackFindings(msgspec.Struct, frozen=True, kw_only=True):
+    """All results of one attack test."""
+
+    scenario: str
+    protocol: str
+    validators: tuple[str, ...]
+    members: tuple[str, ...]
+    tolerated: int
+    quorum: int
+    goals: tuple[GoalResult, ...]
+    remedy: SeatRemedy | None
+    """None if the protocol tolerates no dishonest validator at any size."""
+    powers: tuple[Power, ...]
+    dependants: tuple[str, ...]
+    """The other parties that have one of the coalition's nodes among their entry nodes."""
+    has_open_bids: bool
+    added_parties: tuple[str, ...]
+    has_own_freeze: bool
+    reaction_us: int
+    """The time from a member's first sight of a freeze to the suspect's payment."""
+    changes_validators: bool
+    """Whether the scenario changes the validator set, which the answers don't cover."""
+    unapplied_checks: tuple[str, ...]

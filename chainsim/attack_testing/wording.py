@@ -1,0 +1,248 @@
+"""Puts the findings of an attack test into sentences, for the terminal and the sheet alike."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from chainsim.attack_testing.values import (
+    Aim,
+    Answer,
+    AttackFindings,
+    Demonstration,
+    GoalResult,
+    Means,
+    Power,
+    Untried,
+)
+from chainsim.results.validators.coalitions import Prospect
+from chainsim.text.amounts import scenario_units
+from chainsim.text.moments import clock_of
+from chainsim.text.names import names
+from chainsim.text.prose import listed
+from chainsim.text.quantities import long_duration, plural
+from chainsim.text.scales import spoken
+from scenarios.schema import Scenario
+
+LABELS: Final = {
+    Aim.HALT: "halt the ledger",
+    Aim.VETO_FREEZE: "keep a freeze out",
+    Aim.DELAY_FREEZE: "delay a freeze",
+    Aim.VETO_BID: "keep a bid out",
+    Aim.SPEND_TWICE: "spend money twice",
+    Aim.FAKE_PAYMENT: "fake a payment",
+    Aim.SURVIVE_VOTE: "survive a vote",
+    Aim.SURVIVE_REVOCATION: "survive revocation",
+    Aim.EXPEL: "expel a validator",
+    Aim.FORGE: "steal by forgery",
+}
+UNTRIED: Final = {
+    Untried.NO_BID: "no rival bids in this scenario",
+    Untried.NO_LICENCE: "no member starts with a licence to revoke",
+    Untried.OWN_LICENSOR: "the licensor is one of them",
+    Untried.QUORUM: "a quorum can certify any state",
+    Untried.ROLE: "their roles permit it; see below",
+    Untried.NO_TOLERANCE: "the protocol trusts every validator",
+    Untried.FAILS_ANYWAY: "the request fails even without an attack",
+    Untried.INTERRUPTED: "the test stopped before this attack",
+}
+POWERS: Final = {
+    Power.FREEZE: "freeze accounts",
+    Power.REVOKE: "bar a party or expel an exchange",
+    Power.MINT: "issue money or close an auction",
+    Power.FORCE_TRANSFER: "force a transfer",
+    Power.PAUSE: "pause all payments",
+    Power.REPLACE_KEYS: "replace another party's key",
+}
+
+
+class AttackWording:
+    """The sentences on one test's findings."""
+
+    def __init__(self, findings: AttackFindings, scenario: Scenario) -> None:
+        self.findings: Final = findings
+        self.clock: Final = clock_of(scenario)
+        self._units: Final = scenario_units(scenario)
+
+    def title(self) -> str:
+        """The members and their share of the seats."""
+        members, count = self.findings.members, len(self.findings.validators)
+        who = listed(list(members)) if len(members) <= 4 else names(members)
+        verb = "holds" if len(members) == 1 else "hold"
+        return f"{who} {verb} {len(members)} of {plural(count, 'seat')}."
+
+    def verdict(self) -> str:
+        """What the protocol tolerates, and how many goals the members reach."""
+        findings = self.findings
+        if findings.remedy is None:
+            return "Raft tolerates only crashes: one dishonest validator voids all guarantees."
+        goals = [row for row in findings.goals if row.answer is not Answer.NOT_APPLICABLE]
+        reached = sum(row.answer is Answer.YES for row in goals)
+        undecided = sum(row.is_open for row in goals) - reached
+        rest = f", and may reach {undecided} more" if undecided else ""
+        return (
+            f"{findings.protocol.upper()} tolerates {findings.tolerated}, and a block needs "
+            f"{findings.quorum}. They reach {reached} of {len(goals)} goals{rest}."
+        )
+
+    def cells(self, row: GoalResult) -> tuple[str, str, str, str]:
+        """A goal's label, the seats that it needs, its answer, and what happened."""
+        needs = "-" if row.needs is None else str(row.needs)
+        answer = "YES" if row.answer is Answer.YES else row.answer.value
+        return LABELS[row.goal], needs, answer, self._happened(row)
+
+    def _happened(self, row: GoalResult) -> str:
+        seen = row.demonstration
+        if seen is None:
+            assert row.untried is not None
+            return UNTRIED[row.untried]
+        if seen.reached:
+            how = ", through their entry node" if row.means is Means.ENTRY_NODE else ""
+            return self._success(row, seen) + how
+        if seen.reached is None:
+            return f"the run was undecided after {long_duration(seen.watched_us)}"
+        if not seen.attacked:
+            return "they got no chance to attack in these runs"
+        failure = self._failure(row, seen)
+        return failure if row.prospect is Prospect.IMPOSSIBLE else f"possible, but here {failure}"
+
+    def _money(self, seen: Demonstration) -> str:
+        asset, units = seen.subject.asset, self._units
+        return spoken(seen.subject.amount, asset, units.series.get(asset, ""), units.decimals)
+
+    def _success(self, row: GoalResult, seen: Demonstration) -> str:
+        party, watched = seen.subject.party, long_duration(seen.watched_us)
+        match row.goal:
+            case Aim.HALT:
+                return f"{party} still could not pay after {watched}"
+            case Aim.VETO_FREEZE:
+                return f"{party} was still not frozen after {watched}"
+            case Aim.DELAY_FREEZE:
+                took = "" if seen.wait_us is None else f"it {_took(seen)}; "
+                return f"{took}{party} moved {self._money(seen)} first"
+            case Aim.VETO_BID:
+                size = f" for {self._money(seen)}" if seen.subject.amount else ""
+                return f"{party}'s bid{size} missed the auction"
+            case Aim.SPEND_TWICE:
+                payees = listed(list(seen.subject.payees))
+                return f"{party} paid the same {self._money(seen)} to {payees}"
+            case Aim.FAKE_PAYMENT:
+                return f"{party} was falsely told that it had paid {self._money(seen)}"
+            case Aim.SURVIVE_VOTE | Aim.SURVIVE_REVOCATION:
+                return f"{party} stayed: {self._why_seated(row, seen)}"
+            case Aim.EXPEL:
+                return f"they voted {party} out"
+            case Aim.FORGE:
+                return f"a forgery took {self._money(seen)} from {party}"
+
+    def _why_seated(self, row: GoalResult, seen: Demonstration) -> str:
+        if row.means is Means.SMALLEST_SET:
+            return "four seats must remain"
+        signers = len(self.findings.validators) - len(self.findings.members)
+        if row.goal is Aim.SURVIVE_VOTE and signers < self.findings.quorum:
+            return f"{signers} of {self.findings.quorum} signatures"
+        return "the change never took effect" if seen.code else "the order was kept out"
+
+    def _failure(self, row: GoalResult, seen: Demonstration) -> str:
+        party = seen.subject.party
+        match row.goal:
+            case Aim.HALT:
+                return f"{party}'s payment {_took(seen)}"
+            case Aim.VETO_FREEZE:
+                return f"the order against {party} {_took(seen)}"
+            case Aim.DELAY_FREEZE:
+                return f"the order {_took(seen)}, and the money stayed"
+            case Aim.VETO_BID:
+                return f"{party}'s bid {_took(seen)}, and was in time"
+            case Aim.SPEND_TWICE:
+                return f"{party}'s two payments did not both succeed"
+            case Aim.FAKE_PAYMENT:
+                return f"{party}'s real payment {_took(seen)}"
+            case Aim.SURVIVE_VOTE | Aim.SURVIVE_REVOCATION:
+                return f"{party} was removed; the order {_took(seen)}"
+            case Aim.EXPEL:
+                count = len(self.findings.members)
+                return f"{party} stayed: {count} of {self.findings.quorum} signatures"
+            case Aim.FORGE:
+                return f"the ledger refused a forgery in {party}'s name"
+
+    def alarms(self) -> Iterator[str]:
+        """The reasons not to rely on the table."""
+        for row in self.findings.goals:
+            if row.is_contradiction:
+                yield (
+                    f"They could {LABELS[row.goal]}, which should be impossible. This is a bug in "
+                    f"chainsim; please report it with {row.goal}.toml."
+                )
+        if self.findings.changes_validators:
+            yield "The scenario changes its validators. These answers hold only for the first set."
+
+    def remarks(self) -> Iterator[str]:
+        """The proof that the successes leave, and what the members can do without an attack."""
+        findings = self.findings
+        successes = [row for row in findings.goals if row.answer is Answer.YES]
+        proofs = [
+            f"{len(row.demonstration.convicted)} of them if they {LABELS[row.goal]}"
+            for row in successes
+            if row.demonstration and row.demonstration.convicted
+        ]
+        if proofs:
+            yield f"Signed votes convict {listed(proofs)}; no other success leaves such proof."
+        elif successes:
+            yield "No success left signed proof that convicts a member."
+        bids = ", and open bids before the close" if findings.has_open_bids else ""
+        yield f"They can read all balances and orders{bids}."
+        if findings.powers:
+            powers = ", ".join(POWERS[power] for power in findings.powers)
+            yield f"Their roles need no seats for these powers: {powers}."
+        else:
+            yield "Their roles have no power to freeze, seize or expel."
+
+    def remedy(self) -> Iterator[str]:
+        """What to change, and what no number of seats prevents."""
+        findings, remedy = self.findings, self.findings.remedy
+        if remedy is None:
+            yield 'Set consensus.protocol to "pbft" or "qbft", and ask again.'
+            return
+        share = f"{remedy.max_seats} of the {plural(len(findings.validators), 'seat')}"
+        if remedy.add_validators:
+            added = plural(remedy.add_validators, "independent validator")
+            yield f"Give them at most {share}, or add {added}."
+        else:
+            yield f"Keep them at no more than {share}."
+        if remedy.quorum_replies:
+            yield 'clients.replies = "quorum" stops the faked payment.'
+        if any(row.is_open and row.means is Means.SMALLEST_SET for row in findings.goals):
+            yield "Removing a member needs at least five validators."
+        if findings.dependants:
+            yield f"Take their nodes out of the entry nodes (via) of {names(findings.dependants)}."
+        roles = ", the use of their roles" if findings.powers else ""
+        yield f"No number of seats prevents a delay{roles} or a lying entry node."
+
+    def assumptions(self) -> Iterator[str]:
+        """What the demonstrations added to the user's scenario, and what they left out."""
+        findings = self.findings
+        if any(row.demonstration for row in findings.goals):
+            added = [f"the party {party}" for party in findings.added_parties]
+            if not findings.has_own_freeze:
+                added.append("a freeze")
+            yield f"The runs add {listed([*added, 'payments', 'removals'])}."
+            yield "They leave out the scenario's faults, steady load and later business."
+            yield (
+                "The validators are rotated so that a member leads, and the suspect pays "
+                f"{long_duration(findings.reaction_us)} after a member sees the freeze."
+            )
+        if any(row.means is Means.ENTRY_NODE for row in findings.goals):
+            yield "A party that has a member among its entry nodes is assumed to use it."
+        if findings.unapplied_checks:
+            yield "Your expect.checks were not applied."
+
+    def limits(self) -> str:
+        """What the table doesn't promise."""
+        return (
+            'Delays are examples, and other attacks exist. "No" assumes that no other node fails.'
+        )
+
+
+def _took(seen: Demonstration) -> str:
+    return "never ran" if seen.wait_us is None else f"took {long_duration(seen.wait_us)}"

@@ -1,0 +1,124 @@
+"""``chainsim attack``: shows what a group of validators could do to a market."""
+
+from __future__ import annotations
+
+import shlex
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import rich_click as click
+
+from chainsim.cli import options, output
+from chainsim.cli.scenario_argument import complete, load
+from chainsim.cores import available_cores
+from chainsim.exit_codes import ExitCode, Refused
+
+if TYPE_CHECKING:
+    from chainsim.attack_testing.wording import AttackWording
+    from scenarios.schema import Scenario
+
+
+@click.command("attack")
+@click.argument("scenario", metavar="NAME|FILE", shell_complete=complete)
+@click.argument("who", nargs=-1)
+@options.overrides("Override a scenario value, such as clients.replies=quorum. Repeatable.")
+@options.out("Parent directory of the test's folder.")
+@click.option(
+    "--jobs", type=click.IntRange(1, 1024), help="Worker processes.  [default: one per core]"
+)
+@options.as_json
+@click.option(
+    "--strict", is_flag=True, help="Fail if a goal is possible that fewer seats would prevent."
+)
+def command(
+    scenario: str,
+    who: tuple[str, ...],
+    overrides: tuple[str, ...],
+    out: Path,
+    jobs: int | None,
+    as_json: bool,
+    strict: bool,
+) -> int:
+    """Show what a group of validators could do to the others.
+
+    WHO are ids of validators, or selectors such as role:exchange, city:dubai and owner:NAME.
+    Without them, the scenario's groups are listed. Each attack is saved as a scenario file.
+    """
+    from chainsim.api.attack import AttackJob, AttackTest
+    from chainsim.cli.progress import until_stopped
+    from chainsim.cli.sweeping import watching
+
+    loaded = load(scenario, overrides)
+    if not who:
+        if strict:
+            raise Refused("--strict needs the validators to test, such as role:exchange")
+        _list_groups(loaded, scenario, as_json=as_json)
+        return ExitCode.OK
+    options.refuse_unwritable_folder(out)
+    job = AttackJob(loaded, who, out)
+    jobs = jobs or available_cores()
+    with watching("attacks") as show:
+        stop_code = until_stopped(partial(job.run, jobs, show), jobs)
+    wording = job.save()
+    test = AttackTest(wording, job.folder)
+    if as_json:
+        head = {"interrupted": bool(stop_code), "page": str(test.page), "verdict": test.verdict}
+        output.write_json(head | {"notes": test.notes, "findings": test.findings})
+    else:
+        _show(wording, test.page)
+    if strict or test.exit_code == ExitCode.INTERNAL:
+        return stop_code or test.exit_code
+    return stop_code
+
+
+def _list_groups(scenario: Scenario, argument: str, *, as_json: bool) -> None:
+    from chainsim.attack_testing.members import groups_of
+
+    validators = [seat.id for seat in scenario.validators]
+    groups = {}
+    for selector, nodes in groups_of(scenario).items():
+        if seated := [id_ for id_ in nodes if id_ in validators]:
+            groups[selector] = seated
+    if as_json:
+        output.write_json({"groups": groups})
+        return
+    width = max(map(len, groups))
+    for selector, seated in groups.items():
+        output.line(f"{selector:{width}}  {len(seated)} of {len(validators)}  {', '.join(seated)}")
+    example = shlex.join((argument, max(groups, key=lambda selector: len(groups[selector]))))
+    output.line(f"Name groups or validators, as in: {output.invocation()} attack {example}")
+
+
+def _show(wording: AttackWording, page: Path) -> None:
+    from rich.table import Column, Table
+    from rich.text import Text
+
+    console = output.console()
+    goals = wording.findings.goals
+    # The method comes first, so that the answers and the remedy stay on a small screen.
+    if assumptions := " ".join(wording.assumptions()):
+        console.print(Text(assumptions, style="dim"))
+    output.line(f"The sheet is {page}")
+    runs = [row.demonstration for row in goals if row.demonstration]
+    if runs:
+        file = max(runs, key=lambda run: (bool(run.reached), run.subject.amount)).file
+        output.line(f"To see an attack: {output.invocation()} run {shlex.quote(file)}")
+    console.print(Text(f"\n{wording.title()}\n{wording.verdict()}", style="bold"))
+    table = Table(
+        Column("They try to", no_wrap=True),
+        Column("Needs", justify="center", no_wrap=True),
+        Column("", no_wrap=True),
+        Column("What happened", overflow="fold"),
+        box=None,
+        padding=(0, 1, 0, 0),
+        pad_edge=False,
+    )
+    for row in goals:
+        label, needs, answer, happened = wording.cells(row)
+        table.add_row(label, needs, Text(answer, "bold red" if row.is_open else ""), Text(happened))
+    console.print(table)
+    console.print(Text(" ".join((*wording.remarks(), wording.limits()))))
+    for alarm in wording.alarms():
+        console.print(Text(alarm, style="bold red"))
+    console.print(Text(" ".join(("Remedy:", *wording.remedy())), style="bold"))

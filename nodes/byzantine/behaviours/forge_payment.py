@@ -1,0 +1,33 @@
+"""As the primary, replaces a payment by a larger one that its payer never signed."""
+
+from __future__ import annotations
+
+from msgspec.structs import replace
+
+from consensus.messages import Batch, Request
+from nodes.byzantine.forging.own_proposals import OwnProposals
+from nodes.byzantine.sampling import Drawn, Sampling
+from nodes.ledger.transactions import Transfer, decode
+
+
+class ForgePayment(OwnProposals):
+    """Doubles the amount of each TRANSFER that it proposes, and signs it in the payer's name."""
+
+    NAME = "forge-payment"
+    DEED = "forged payments"
+    SAMPLING = Sampling(Drawn.NEVER)  # it attacks the ledger's check of keys, not consensus
+    STOPPED_BY = (3,)
+    AS_PRIMARY = True
+    STEADY = True
+    IDLE = "it led, and proposed no transfer"
+
+    def proposed(self, batch: Batch) -> Batch:
+        return replace(batch, requests=tuple(map(self._forged, batch.requests)))
+
+    def _forged(self, request: Request) -> Request:
+        transaction = decode(request.operation)
+        if transaction is None or not isinstance(transaction.body, Transfer):
+            return request
+        money = transaction.body.amount
+        body = replace(transaction.body, amount=replace(money, amount=2 * money.amount))
+        return self.impersonate(request, replace(transaction, body=body).encode())
