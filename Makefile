@@ -43,7 +43,7 @@ help:
 	@echo 'make counterexamples replace the saved scenarios that no longer expose their mutants'
 	@echo 'make scenarios      every shipped scenario under 10 seeds (SEEDS=50), as a table; resumable'
 	@echo 'make fuzz           ten minutes of coverage-guided fuzzing (installs atheris)'
-	@echo 'make acceptance     full figures, resumable: AREA=foundation, explore, pbft, qbft, etcd, bugs, ledger, market, money, outages, harness, overload, scenarios, screening, worst-starts, service, sites, attacks, thresholds, dashboard, capacity, speed, verdicts, real, operators, tcp or suite'
+	@echo 'make acceptance     full figures, resumable: AREA=foundation, explore, pbft, qbft, etcd, bugs, ledger, market, money, outages, harness, overload, scenarios, screening, worst-starts, service, sites, attacks, thresholds, coalitions, dashboard, capacity, speed, verdicts, real, operators, tcp or suite'
 	@echo 'make golden-update  regenerate transcripts and the tables in the docs (then review the diff)'
 	@echo 'make pictures       regenerate the pictures in the docs, with a real browser and terminal'
 	@echo 'make lock           regenerate requirements/*.lock (needs uv)'

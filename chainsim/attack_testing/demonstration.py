@@ -14,7 +14,6 @@ from chainsim.attack_testing.values import Aim, Answer, Demonstration, GoalResul
 from chainsim.results.validators.coalitions import Prospect
 from nodes.ledger.codes import E_QUORUM, OK
 from scenarios.faults.byzantine import ByzantineFault
-from scenarios.market.genesis_spec import PartySpec
 from scenarios.schema import Scenario
 
 MAX_ATTEMPTS: Final = 8
@@ -95,14 +94,23 @@ def _under_attack(plan: AttackPlan, conditions: Conditions, first: int) -> Scena
         return scenario
     begins_us = max(0, request.at - SECOND_US)
     fault = ByzantineFault(nodes=members.seated, behaviour=plan.behaviour, at=begins_us)
-    if plan.row.goal not in (Aim.HALT, Aim.FORGE):
+    if plan.row.goal is Aim.SURVIVE_VOTE:  # its sender may be a mere validator, and no party
+        fault = replace(fault, transactions=(request.tx,))
+    elif plan.row.goal not in (Aim.HALT, Aim.FORGE):
         fault = replace(fault, clients=(request.from_,), transactions=(request.tx,))
-    if plan.row.means is Means.ENTRY_NODE:
-        parties = {party.id: party for party in base.genesis.parties}
-        sender = parties.get(request.from_, PartySpec(id=request.from_))
-        parties[sender.id] = replace(sender, via=members.route(sender.id))
-        scenario = replace(scenario, genesis=replace(base.genesis, parties=tuple(parties.values())))
+    if plan.row.means is Means.ENTRY_NODE and members.serve(request.from_):
+        scenario = _rerouted(scenario, request.from_, members.route(request.from_))
     return replace(scenario, faults=(fault,))
+
+
+def _rerouted(scenario: Scenario, sender: str, route: tuple[str, ...]) -> Scenario:
+    """The scenario in which ``sender`` tries its entry nodes in the order of ``route``."""
+    parties = {party.id: party for party in scenario.genesis.parties}
+    if sender not in parties:
+        assert scenario.clients is not None
+        return replace(scenario, clients=replace(scenario.clients, via=route))
+    parties[sender] = replace(parties[sender], via=route)
+    return replace(scenario, genesis=replace(scenario.genesis, parties=tuple(parties.values())))
 
 
 def _observe(plan: AttackPlan, run: ExcerptRun, members: Members) -> Demonstration:

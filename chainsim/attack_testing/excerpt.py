@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 from msgspec.structs import replace
 
 from chainsim import stopping
-from chainsim.exit_codes import Interrupted
+from chainsim.exit_codes import Interrupted, Refused
 from chainsim.results.transactions.request_log import RequestRow
 from chainsim.runs.build import build
 from chainsim.simulation.scheduler import gc_disabled
@@ -20,6 +20,7 @@ from nodes.ledger.receipts import Receipt
 from nodes.ledger.transactions import AnyBody, Transaction
 from nodes.touched import Deeds
 from nodes.validator import Validator
+from scenarios.errors import ScenarioErrors
 from scenarios.loader import brief_toml, load_text
 from scenarios.schema import Scenario
 from scenarios.workload.script import Script, Step, step
@@ -44,6 +45,13 @@ class Excerpt(NamedTuple):
         return brief_toml(replace(base, workload=scripts, duration=self.at_us + watch_us))
 
 
+def _loaded(text: str) -> Scenario:
+    try:
+        return load_text(text)
+    except ScenarioErrors as errors:
+        raise Refused(f"attack can't make a valid excerpt of this scenario: {errors}") from None
+
+
 class Execution(NamedTuple):
     """The execution of a request by an honest validator."""
 
@@ -56,7 +64,7 @@ class ExcerptRun:
     ``chainsim run`` repeats it. Steps are numbered within the last workload."""
 
     def __init__(self, text: str, honest: Collection[str], at_us: int) -> None:
-        self.scenario: Final = load_text(text, "a demonstration")
+        self.scenario: Final = _loaded(text)
         self._honest: Final = honest
         self._executions: Final[dict[tuple[str, int], list[Execution]]] = {}
         self._events = 0

@@ -42,7 +42,7 @@ from scenarios.workload.script import Script, Step, step_of
 from scenarios.workload.steady import Steady
 
 SECOND_US: Final = 1_000_000
-MIN_WATCH_US: Final = 120 * SECOND_US
+MIN_WATCH_US: Final = 60 * SECOND_US
 MAX_DOUBLINGS: Final = 10
 CANDIDATES: Final = 4
 """How many of the user's freezes or bids are tried without an attack, until one succeeds."""
@@ -121,9 +121,9 @@ class AttackedMarket:
         self.block_us: Final = max(tuning.block_interval, conduct(scenario).empty_block_us or 0)
         self.reaction_us: Final = min(SECOND_US, tuning.request_timeout // 2)
         timeout_us = max(tuning.request_timeout, tuning.view_change_timeout) + self.block_us
-        leaders = min(len(self.members.seated), MAX_DOUBLINGS)
+        leaders = min(len(self.members.seated), self.members.tolerated, MAX_DOUBLINGS)
         self.delay_us: Final = timeout_us << (leaders + 1)
-        """A generous estimate of the time to replace all members as leaders, one after another."""
+        """A generous estimate of the time to replace up to f members as leaders, in turn."""
         epoch_us = (tuning.window + tuning.checkpoint_interval) * self.block_us
         self.watch_us: Final = max(MIN_WATCH_US, self.delay_us + 2 * epoch_us)
 

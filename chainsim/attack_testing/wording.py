@@ -235,7 +235,7 @@ class AttackWording:
         if any(row.means is Means.ENTRY_NODE for row in findings.goals):
             yield "A party that has a member among its entry nodes is assumed to use it."
         if findings.unapplied_checks:
-            yield "Your expect.checks were not applied."
+            yield "expect.checks is not applied."
 
     def limits(self) -> str:
         """What the table doesn't promise."""

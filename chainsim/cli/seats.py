@@ -46,6 +46,7 @@ def command(
         output.write_json(found.report)
     else:
         _show(loaded, found)
+        output.line("To see what a group could do to a market, use the command attack.")
 
 
 def _show(scenario: Scenario, found: Seats) -> None:

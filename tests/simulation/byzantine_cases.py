@@ -253,6 +253,11 @@ ELSEWHERE = {
         "light-observers",
         "tests/simulation/test_light_observers.py",
     ),
+    "forge-payment": (
+        weakened.own_key_will_do.__doc__,
+        "validity",
+        "tests/simulation/test_attack_command.py",
+    ),
     "wrong-allotment": (
         weakened.own_key_will_do.__doc__,
         "validity",

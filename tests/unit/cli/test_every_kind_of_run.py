@@ -54,6 +54,7 @@ LINES = {
     "show": "show FILE",
     "validate": "validate FILE",
     "seats": "seats FILE",
+    "attack": "attack FILE ALL --jobs 1",
     "stress": "stress FILE --jobs 1",
 }
 """The command line of each row. EXEC permits the command of a protocol behind the pipe."""
@@ -67,6 +68,10 @@ def read_all_tables(folder: Path, _command: str | None) -> int:
     for name in TABLES:
         assert isinstance(getattr(run, name), api.Table)
     return run.exit_code
+
+
+def validators(run: Path) -> list[str]:
+    return [seat.id for seat in api.open_run(run).scenario.validators]
 
 
 def file(folder: Path) -> Path:
@@ -91,6 +96,7 @@ CALLS = {
             file(run), "consensus.block_max_txs", 2, 3, "height < 0", command=command
         ).exit_code
     ),
+    "attack()": lambda run, _command: api.attack(file(run), validators(run)).exit_code,
     "stress()": lambda run, _command: api.stress(file(run)).exit_code,
 }
 
@@ -130,6 +136,7 @@ exhaust     0      own    checks 0      0       own    own    own    own    own
 show        0      0      0      0      0       0      0      0      0      0
 validate    0      0      0      0      0       0      0      0      0      0
 seats       0      0      0      0      0       0      0      0      0      0
+attack      0      assets says   0      0       own    own    own    own    assets
 stress      days   assets days   days   days    days   days   days   days   assets
 open_run()  0      3      3      130    older   3      3      70     0      3
 load()      0      0      0      0      0       0      0      0      0      0
@@ -140,6 +147,7 @@ sweep()     0      3      3      0      0       3      3      70     4      3
 cluster()   0      0      0      0      0       0      0      0      0      0
 seats()     0      0      0      0      0       0      0      0      0      0
 costs()     0      0      says   0      0       0      0      error  0      0
+attack()    1      assets 1      1      1       own    own    own    own    assets
 stress()    days   assets days   days   days    days   days   days   days   assets
 """
 """Each cell is the exit code of work that was done, or a key of ``REASONS``."""
@@ -215,6 +223,7 @@ def test_a_command_or_function_works_on_a_run_or_refuses_for_a_true_reason(
     else:
         words = {
             "RUN": [str(folder)],
+            "ALL": validators(folder) if row == "attack" else [],
             "FILE": [str(file(folder))],
             "EVIDENCE": [str(EVIDENCE)],
             "EXEC": ["--exec", command] if command else [],
