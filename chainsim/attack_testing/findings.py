@@ -41,9 +41,12 @@ def _remedy(members: Members, goals: Sequence[GoalResult]) -> SeatRemedy:
     # Some thresholds lie above f + 1, but the protocol promises progress only up to f.
     possible = (row for row in goals if row.is_open and row.prospect is not Prospect.IMPOSSIBLE)
     prevents = tuple(row.goal for row in possible if row.means is Means.SEATS)
+    if members.removable:
+        prevents = ()
     return SeatRemedy(
         max_seats=members.tolerated,
         add_validators=max(0, 3 * len(members.seated) + 1 - len(members.validators)),
         prevents=prevents,
+        is_reversible=members.removable > 0,
         quorum_replies=Aim.FAKE_PAYMENT in prevents and not members.has_quorum,
     )

@@ -68,10 +68,18 @@ class Members:
         """The institutions behind the nodes."""
         roles = {plain_role(party.role) for party in genesis.parties if party.id in self.parties}
         self.powers: Final = _powers(roles | {node.role for node in own})
+        exchanges = {party.id for party in genesis.parties if party.role == "vasp"}
+        exchanges |= {seat.id for seat in seats(scenario) if seat.role == "exchange"}
+        self.removable = 0
+        """The number of honest validators that the members' roles alone can remove."""
+        if Power.PAUSE in self.powers:  # two authorities can replace the keys that sign a removal
+            self.removable = len(self.honest)
+        elif Power.REVOKE in self.powers:
+            self.removable = len(exchanges.intersection(self.honest))
 
     def route(self, party: str) -> tuple[str, ...]:
         """A party's entry nodes, with the members first, as after time-outs of the others."""
-        return tuple(sorted(self._routes.of(party), key=lambda node: node not in self.nodes))
+        return tuple(sorted(self._routes.of(party), key=lambda node: node not in self.seated))
 
     def serve(self, party: str) -> bool:
         """Whether a member is among a party's entry nodes."""

@@ -34,6 +34,7 @@ UNTRIED_ANSWERS: Final = {
     Untried.OWN_LICENSOR: Answer.NOT_EXCLUDED,
     Untried.QUORUM: Answer.NOT_EXCLUDED,
     Untried.ROLE: Answer.NOT_EXCLUDED,
+    Untried.OTHER_SET: Answer.NOT_EXCLUDED,
     Untried.NO_TOLERANCE: Answer.NOT_EXCLUDED,
     Untried.FAILS_ANYWAY: Answer.NOT_SHOWN,
     Untried.INTERRUPTED: Answer.NOT_SHOWN,
@@ -109,13 +110,29 @@ class Planner:
             Aim.EXPEL: self._expel,
             Aim.FORGE: self._forge,
         }
-        return planners[aim](row)
+        plan = planners[aim](row)
+        is_excluded = isinstance(plan, AttackPlan) and plan.row.prospect is Prospect.IMPOSSIBLE
+        if is_excluded and self._is_possible_in_another_set(aim):
+            return untried(replace(row, means=Means.ROLE), Untried.OTHER_SET)
+        return plan
+
+    def _is_possible_in_another_set(self, aim: Aim) -> bool:
+        """Whether the members' roles can change the validator set until their seats suffice."""
+        members = self._members
+        if Power.PAUSE in members.powers:  # with the others' keys, they can also add validators
+            return True
+        count = len(members.validators)
+        for size in range(max(FEWEST, count - members.removable), count):
+            needed = thresholds(self._market.scenario, size)[GOALS[aim]].possible
+            if needed is not None and len(members.seated) >= needed:
+                return True
+        return False
 
     def _has_role_for(self, aim: Aim) -> bool:
         """Whether the members' roles have the same effect as an attack on this goal."""
         powers = self._members.powers
-        if aim is Aim.EXPEL and Power.REVOKE in powers and not self._is_smallest_set:
-            return not set(self._members.honest).isdisjoint(self._market.outsiders("vasp"))
+        if aim is Aim.EXPEL and self._members.removable and not self._is_smallest_set:
+            return True
         if aim is Aim.VETO_BID and self._market.rival_bids:
             # A licensor can bar the bidder, and the central bank closes the auction when it likes.
             return Power.FREEZE in powers

@@ -56,6 +56,7 @@ class Untried(StrEnum):
     OWN_LICENSOR = "own-licensor"
     QUORUM = "quorum"
     ROLE = "role"
+    OTHER_SET = "other-set"
     NO_TOLERANCE = "no-tolerance"
     FAILS_ANYWAY = "fails-anyway"
     INTERRUPTED = "interrupted"
@@ -133,6 +134,8 @@ class SeatRemedy(msgspec.Struct, frozen=True, kw_only=True):
     """The independent validators to add if it keeps its seats."""
     prevents: tuple[Aim, ...]
     """The open goals that either change rules out."""
+    is_reversible: bool
+    """Whether the members' roles can remove other validators, so that no goal is ruled out."""
     quorum_replies: bool
     """Whether ``clients.replies = "quorum"`` alone would rule out a faked payment."""
 

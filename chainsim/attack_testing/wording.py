@@ -42,6 +42,7 @@ UNTRIED: Final = {
     Untried.OWN_LICENSOR: "the licensor is one of them",
     Untried.QUORUM: "a quorum can certify any state",
     Untried.ROLE: "their roles permit it; see below",
+    Untried.OTHER_SET: "their roles can change the validators",
     Untried.NO_TOLERANCE: "the protocol trusts every validator",
     Untried.FAILS_ANYWAY: "the request fails even without an attack",
     Untried.INTERRUPTED: "the test stopped before this attack",
@@ -210,6 +211,8 @@ class AttackWording:
             yield f"Give them at most {share}, or add {added}."
         else:
             yield f"Keep them at no more than {share}."
+        if remedy.is_reversible:
+            yield "That may not last, because their roles can remove other validators."
         if remedy.quorum_replies:
             yield 'clients.replies = "quorum" stops the faked payment.'
         if any(row.is_open and row.means is Means.SMALLEST_SET for row in findings.goals):

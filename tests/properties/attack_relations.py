@@ -41,6 +41,7 @@ FORGED = {
     "bogus-view-change": ("view-change",),
     "conflicting-votes": ("prepare", "commit", "checkpoint"),
     "false-reply": ("reply",),
+    "forge-payment": ("pre-prepare", "proposal"),
     "reorder-transactions": ("pre-prepare", "proposal"),
     "usurp-view": ("new-view",),
     "wrong-allotment": ("pre-prepare", "proposal"),

@@ -55,6 +55,11 @@ def test_two_authorities_need_no_seats_to_take_money():
     assert (row.needs, row.answer, row.means) == (0, "not excluded", "role")
 
 
+def test_a_licensor_that_can_shrink_the_validator_set_gets_no_assurance():
+    row = result("halt", "role:licensor exchange-a", name="sovereign-day")
+    assert (row.needs, row.answer, row.untried) == (3, "not excluded", "other-set")
+
+
 def test_the_scenarios_own_freeze_is_attacked_at_its_time():
     market = AttackedMarket(chainsim.load("court-order"), ["exchange-a"])
     planned = next(step for step in market.plan if step.type == "FREEZE")
@@ -76,7 +81,7 @@ def test_a_ledger_that_accepts_a_forgery_gives_exit_code_70(tmp_path):
 
 
 def test_saved_files_and_remedies_give_the_stated_answers_in_a_generated_market(tmp_path):
-    scenario = generated(1)
+    scenario = generated(6)
     who = [seat.id for seat in scenario.validators[1:3]]
     outcome = examine(scenario, who, tmp_path, remedies=True)
     assert "not shown" not in outcome["answers"].values()

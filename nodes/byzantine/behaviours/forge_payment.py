@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+from typing import Final
+
 from msgspec.structs import replace
 
 from consensus.messages import Batch, Request
+from nodes.byzantine.attacker import Attacker
 from nodes.byzantine.forging.own_proposals import OwnProposals
 from nodes.byzantine.sampling import Drawn, Sampling
 from nodes.ledger.transactions import Transfer, decode
@@ -21,6 +24,11 @@ class ForgePayment(OwnProposals):
     STEADY = True
     IDLE = "it led, and proposed no transfer"
 
+    def __init__(self, attacker: Attacker) -> None:
+        super().__init__(attacker)
+        self._latest: Final[dict[str, int]] = {}
+        """Each payer's highest request number that was forged."""
+
     def proposed(self, batch: Batch) -> Batch:
         return replace(batch, requests=tuple(map(self._forged, batch.requests)))
 
@@ -28,6 +36,10 @@ class ForgePayment(OwnProposals):
         transaction = decode(request.operation)
         if transaction is None or not isinstance(transaction.body, Transfer):
             return request
+        # A refused forgery leaves the real request waiting, so repeating it would never end.
+        if request.number <= self._latest.get(request.sender, 0):
+            return request
+        self._latest[request.sender] = request.number
         money = transaction.body.amount
         body = replace(transaction.body, amount=replace(money, amount=2 * money.amount))
         return self.impersonate(request, replace(transaction, body=body).encode())

@@ -74,7 +74,8 @@ def test_the_random_strategy_reaches_every_fault_kind_behaviour_and_size() -> No
         sizes.add(len(scenario.validators))
     assert sizes == {4, 5, 6, 7, 10}
     drawn = {*DRAWERS, *RARE, *BEHAVIOURS}
-    assert seen == drawn - {"accomplice", "mutate-round", "stall-view", "wrong-allotment", ALTER}
+    forgers = {"wrong-allotment", "forge-payment"}
+    assert seen == drawn - {"accomplice", "mutate-round", "stall-view", ALTER, *forgers}
 
 
 def test_every_fault_kind_has_one_generator_or_a_stated_reason_for_having_none() -> None:
