@@ -93,6 +93,13 @@ class BackOff:
         offset_us = interval_us * core.position // (2 * core.committee.n)
         return interval_us - offset_us if begins else interval_us
 
+    @property
+    def is_confirmed(self) -> bool:
+        """Whether a quorum has recently reported this replica's own state."""
+        if self._own is None:
+            return False
+        return self._validity_us(sorted(self._confirmations(self._own).values(), reverse=True)) > 0
+
     def _confirmations(self, own: Status) -> dict[NodeId, int]:
         """When each peer last reported the same state as this replica's STATUS ``own``."""
         state = _state(own)

@@ -36,6 +36,9 @@ STATUS: Final[TimerKey] = ("status",)
 SILENCE: Final = 4
 """The number of status intervals that count as a long silence. After one, a peer's STATUS is
 accepted even if it shows less progress, and a stalled replica sends its own to every known node."""
+CLAIM_INTERVALS: Final = 8
+"""Status intervals for which an unproven lag is believed against a quorum's word. This leaves time
+to fetch the proof, even if some messages are lost."""
 QUESTIONS_PER_FOLLOWER: Final = 16
 """Maximum distinct unsigned STATUS messages answered per sender and half status interval."""
 BATCHES_AHEAD: Final = DEFAULT_LIMITS.batches_ahead
@@ -62,7 +65,11 @@ class CatchUp(ABC, Generic[C]):
         self._heard_us: dict[str, int] = {}
         self._caught: dict[Sequence, tuple[C, Batch]] = {}
         self._target: Sequence = 0
+        """The highest sequence that others have executed, by proof or by a recent claim."""
+        self._proven: Sequence = 0
         """The highest sequence that others have provably executed."""
+        self._doubts = 0
+        """The status intervals since the last claim in which a quorum has contradicted it."""
         self._progress: tuple[int, bool, int, int] = (-1, True, -1, -1)
         self._followers: Final = Answers(core.parameters.status_interval_us // 2)
         """Rate limiter for responses to unsigned STATUS messages."""
@@ -144,17 +151,32 @@ class CatchUp(ABC, Generic[C]):
             self._end_back_off(core.parameters.status_interval_us // 2)
 
     def lagging(self, sequence: Sequence) -> None:
-        """Record that peers have executed ``sequence``, which makes it the catch-up target."""
+        """Record proof that peers have executed ``sequence``, which becomes the catch-up target."""
+        self._proven = max(self._proven, sequence)
+        self._claimed(sequence)
+
+    def _claimed(self, sequence: Sequence) -> None:
+        """Try to catch up to ``sequence``, although the message may be damaged or a lie."""
         self._target = max(self._target, sequence)
+        self._doubts = 0
+
+    def _expire_claim(self) -> None:
+        """Drop an unproven target while a quorum keeps confirming this replica's state. If the
+        claim was true, these confirmations end, and the replica asks again (rule 17)."""
+        if self._target > max(self._proven, self.core.executed) and self.back_off.is_confirmed:
+            self._doubts += 1
+            if self._doubts >= CLAIM_INTERVALS:
+                self._target = self._proven
 
     def behind_epoch(self) -> None:
-        """Record that a later epoch exists, so the known committee may have been replaced."""
-        self.lagging(self.core.executed + 1)
+        """Record a claim of a later epoch, in which the known committee may have been replaced."""
+        self._claimed(self.core.executed + 1)
         self._silent = SILENCE
 
     def status_timer_fired(self) -> None:
         """Send a STATUS if something is missing, or if nothing happened since the last tick."""
         core = self.core
+        self._expire_claim()
         progress = (core.view, core.active, core.executed, core.stable)
         stalled, missing = progress == self._progress, self.is_missing_something()
         self._progress = progress
@@ -219,7 +241,7 @@ class CatchUp(ABC, Generic[C]):
 
     def state(self) -> object:
         """The state that determines this replica's STATUS and what it resends to peers."""
-        own = self.back_off.active, self._target, self.view_changes(), self.slots()
+        own = self.back_off.active, self._target, self._doubts, self.view_changes(), self.slots()
         return own, dict(self._previous)
 
     def period_us(self, now_us: int) -> int | None:
@@ -276,7 +298,7 @@ class CatchUp(ABC, Generic[C]):
         if message.epoch == core.committee.epoch:
             self._silent = 0
         if message.executed > core.executed:
-            self.lagging(min(message.executed, core.executed + core.limits.batches_ahead))
+            self._claimed(min(message.executed, core.executed + core.limits.batches_ahead))
         self._previous[asker] = message
         if back_off.active and (back_off.is_news(message) or self.shows_unknown_view(message)):
             self._end_back_off(back_off.next_allowed_us())

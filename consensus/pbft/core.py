@@ -111,6 +111,7 @@ class Core(common.Core):
     def stable_moved(self) -> None:
         for passed in [n for n in self.slots if n <= self.stable]:
             del self.slots[passed]
+        self.timeouts.stable_moved()
 
     def window_moved(self) -> None:
         if self.active:

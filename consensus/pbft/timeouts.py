@@ -30,6 +30,8 @@ class Timeouts:
     def __init__(self, core: Core) -> None:
         self.core: Final = core
         self.doublings = 0
+        self._before_full: int | None = None
+        """The doublings before the first expiry with a full window; None once the window moves."""
         self.block_us = 0
         """Time from proposal to execution of the last block that this replica decided."""
         self._left_waiting: dict[NodeId, int] = {}
@@ -140,6 +142,23 @@ class Timeouts:
             self.stop_new_view()
             self.view_entered()
         self.core.views.count_again()
+
+    def stable_moved(self) -> None:
+        """Undo the back-off of a full window, in which no primary could propose (rule 20).
+
+        Earlier doublings stay: a request may need them, and must not starve if windows fill often.
+        """
+        core, doublings = self.core, self.doublings
+        if self._before_full is None:
+            return
+        self._fall_back(keep=self._before_full)
+        self._before_full = None
+        if self.doublings == doublings:
+            return
+        if self._new_view_running:
+            core.set_timer(NEW_VIEW, self.view_change_timeout_us)
+        # The primary must get the requests before their shorter deadlines expire (rule 21).
+        core.requests.forward_waiting()
 
     def view_left(self) -> None:
         """Suspend request deadlines until the next view is entered."""
@@ -258,6 +277,8 @@ class Timeouts:
         core = self.core
         if core.transferring or core.muted or not core.votes:
             return  # it can't sign a VIEW-CHANGE, so it stays in its view
+        if core.executed >= core.high and self._before_full is None:
+            self._before_full = self.doublings
         if not core.active or self._still_waits() or self._needed_doublings() > self.doublings:
             self.doublings = min(self.doublings + 1, MAX_DOUBLINGS)
         core.views.start(core.view + 1, cause)
@@ -279,10 +300,11 @@ class Timeouts:
         needed_us = least_us(parameters, self.block_us)
         return (needed_us // max(1, shortest_us)).bit_length()
 
-    def _fall_back(self) -> None:
+    def _fall_back(self, keep: int = 0) -> None:
         """Undo the back-off once the requests that caused it are executed (rule 20): return to the
-        configured time-outs, or to the minimum for a slow network. Running deadlines shrink too."""
-        needed = self._needed_doublings()
+        configured time-outs, or to the minimum for a slow network. At least ``keep`` doublings
+        stay. Running deadlines shrink too."""
+        needed = max(keep, self._needed_doublings())
         if needed >= self.doublings:
             return
         self.doublings = needed

@@ -33,6 +33,8 @@ class ValidatorState:
         self.height = self.height_us = 0
         self.reached: list[tuple[Sequence, int]] = []
         """Each height that the current process has reached, with its time."""
+        self.stable: Sequence = 0
+        """The validator's last stable checkpoint, at which its window begins."""
         self.installed_us = -1
         """When the validator last installed a state, which drops the messages beyond its window."""
         self.catching_up: Final = CatchingUp()
@@ -114,6 +116,7 @@ class ClusterState:
         subscribe(Executed, self._on_height)
         subscribe(Installed, self._on_height)
         subscribe(Reached, self._on_pieces, (PIECES_FETCHED,))
+        subscribe(Reached, self._on_stable, ("checkpoint-stable",))
         subscribe(Reached, self._on_view, VIEW_EVENTS)
         subscribe(Reached, self._on_proposal, ("pre-prepare-accepted", "committed"))
         subscribe(records.NodeChanged, self._on_process)
@@ -304,12 +307,19 @@ class ClusterState:
         if record.node in self.context.honest:
             self.active_us = record.at_us
 
+    def _on_stable(self, record: Reached) -> None:
+        state = self.validators[record.node]
+        state.stable = record.sequence
+        state.timeouts.window_moved(record.at_us)
+
     def _on_view(self, record: Reached) -> None:
         state, now_us = self.validators[record.node], record.at_us
         if record.event == "view-change-started":
             if record.node in self.context.honest:
                 for callback in self.before_view_change:
                     callback(record)
+            if record.sequence == state.stable + self.context.parameters.window:
+                state.timeouts.window_full()
             state.timeouts.view_left(now_us, record.view, record.cause)
             state.view_us, state.left_us, state.entered_us = now_us, now_us, None
         else:

@@ -43,6 +43,8 @@ class TimeoutRange:
         self._low_floor = self._expiries = 0
         self._high_floor = self._floor(0)
         self._history = [(-1, self._longest_us())]
+        self._before_full: tuple[int, int] | None = None
+        """``high`` and the length of the history before a view was left with a full window."""
 
     def longest_at(self, at_us: int) -> int:
         """The longest time-out that the validator was allowed at that time."""
@@ -77,6 +79,23 @@ class TimeoutRange:
             self.high = min(self._expiries, self._high_floor)
             self._note(at_us)
 
+    def window_full(self) -> None:
+        """Note that the validator is about to leave a view in which no leader could propose."""
+        if self._before_full is None:
+            self._before_full = self.high, len(self._history)
+
+    def window_moved(self, at_us: int) -> None:
+        """Take back the doublings of a full window. The validator shortens its running timers too,
+        so these doublings don't excuse a wait that began earlier either."""
+        if self._before_full is None:
+            return
+        high, length = self._before_full
+        self._before_full = None
+        self.high = min(self.high, max(high, self._high_floor))
+        longest_us = self._longest_us()
+        self._history[length:] = [(at, min(us, longest_us)) for at, us in self._history[length:]]
+        self._note(at_us)
+
     def restarted(self) -> None:
         """After a boot or in a new epoch, the validator may use the configured time-outs again."""
         self.low = self._low_floor = 0
@@ -99,6 +118,9 @@ class RoundTimeoutRange(TimeoutRange):
     """The time-outs that QBFT allows one validator: doubled each round, adapted at each height."""
 
     _first_us = 0
+
+    def window_full(self) -> None:
+        """Do nothing: the time-out follows from the round alone."""
 
     def view_left(self, at_us: int, view: View, cause: str) -> None:
         self.view_entered(at_us, view)

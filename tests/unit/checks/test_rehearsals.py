@@ -19,7 +19,7 @@ LOSSY = ("network.loss=0.2",)
 LAPSES: dict[str, Edit] = {
     "would not send block": (catch_up, "_follows", "now.stable >=", "now.stable >"),
     "would not prove its stable": (catch_up, "_follows", "now.executed >=", "now.executed <"),
-    "is ahead": (catch_up.CatchUp, "lagging", "max(self._target, sequence)", "0"),
+    "is ahead": (catch_up.CatchUp, "_claimed", "max(self._target, sequence)", "0"),
     "repeated at once": (catch_up.CatchUp, "on_status", "core.now_us - soonest <", "0 >"),
     "would not forward": (Requests, "forward", "digest not in self", "digest in self"),
     "its forward timer": (Requests, "timer_fired", "self._due_us = None", "pass"),

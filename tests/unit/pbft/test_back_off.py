@@ -125,3 +125,21 @@ def test_rule_17_a_member_that_missed_its_removal_is_notified(bench: Bench) -> N
     repair(bench)
     bench.run_for(4 * SECOND)
     assert bench["r3"].replica.committee.epoch == 1
+
+
+@pytest.mark.parametrize("claim", ["later epoch", "later block"])
+def test_rule_17_an_unproven_lag_expires(bench: Bench, claim: str) -> None:
+    message = status(bench, "r3", executed=5)
+    if claim == "later epoch":
+        message = replace(message, epoch=7)  # which also breaks the signature
+    bench.queue.append(("r3", "r0", message))
+    bench.settle()
+    assert "r0" not in backed_off(bench)
+    bench.run_for(IDLE_INTERVALS * SECOND)
+    assert "r0" in backed_off(bench)
+
+
+def test_rule_17_a_proven_lag_never_expires(bench: Bench) -> None:
+    bench["r0"].replica.core.catch_up.lagging(5)
+    bench.run_for(3 * IDLE_INTERVALS * SECOND)
+    assert backed_off(bench) == ["r1", "r2", "r3"]

@@ -210,6 +210,30 @@ def test_rule_20_time_outs_keep_doubling_while_one_client_starves() -> None:
     assert bench["r2"].replica.core.timeouts.doublings >= 3
 
 
+def test_rule_20_time_outs_stop_doubling_at_the_cap() -> None:
+    bench = Bench(4, max_view_timeout_us=5 * SECOND)
+    bench.rule = lambda _from, _to, message: message.TYPE != "commit"
+    bench.submit(1, to="all")
+    bench.run_for(30 * SECOND)
+    timeouts = bench["r2"].replica.core.timeouts
+    assert timeouts.request_timeout_us == timeouts.view_change_timeout_us == 5 * SECOND
+
+
+def test_rule_20_the_wait_for_a_dead_primary_shrinks_when_a_full_window_moves() -> None:
+    bench = Bench(4, checkpoint_interval=1, window=2, block_max_txs=1)
+    bench.rule = lambda _from, _to, message: message.TYPE != "checkpoint"
+    for number in (1, 2, 3):
+        bench.submit(number, to="all")
+    bench.crash("r2")
+    while bench["r0"].replica.view < 10:  # r2's third turn
+        bench.run_for(SECOND)
+    assert bench["r0"].replica.status() == (10, False, 2, 0)
+    assert bench["r0"].replica.request_timeout_us > 30 * SECOND
+    bench.rule = lambda _from, _to, _message: True
+    bench.run_for(6 * SECOND)
+    assert bench["r0"].replica.executed == 3
+
+
 def test_rule_20_time_outs_stay_long_enough_on_a_slow_network() -> None:
     """Every message takes 3 s and a request over 9 s; view changes stop once time-outs adapt."""
     bench = SlowBench(4)
