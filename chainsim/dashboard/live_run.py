@@ -233,7 +233,8 @@ class LiveRun:
         end_us = max(self.now_us, fault.at) + 1
         faults = list(self.scenario.faults)
         faults[index] = msgspec.structs.replace(fault, until=end_us)
-        if begun:
+        # Slowed work in progress was timed without this end, so it has to be executed again.
+        if begun and fault.kind not in ("slow", "slow-fsync"):
             self._set_faults(tuple(faults))
             self.simulation.world.faults.end(index, end_us)
         else:

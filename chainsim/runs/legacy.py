@@ -1,7 +1,8 @@
 """The behaviours of earlier releases that the replay of their runs needs. No new run has them.
 
-A corrected behaviour is kept here only if a stored fork would otherwise lose its culprits. Other
-old runs may replay differently. From 0.5.0 on, the folder of a forked run stores its culprits.
+A corrected behaviour is kept here only if a stored fork would otherwise lose its culprits, or a
+stored find its result. Other old runs may replay differently. From 0.5.0 on, the folder of a forked
+run stores its culprits.
 """
 
 from __future__ import annotations
@@ -10,6 +11,7 @@ from collections.abc import Mapping
 from typing import Final
 
 import msgspec
+from msgspec.structs import replace
 
 
 class Legacy(msgspec.Struct, frozen=True, kw_only=True):
@@ -22,14 +24,20 @@ class Legacy(msgspec.Struct, frozen=True, kw_only=True):
     """Whether the digest covers an external protocol's notes."""
     replicas: Mapping[str, str] = {}
     """By protocol: the ``"package.module:Name"`` of a replica with the old behaviour."""
+    work_stays_slow: bool = False
+    """Whether work that began under a ``slow`` or ``slow-fsync`` fault kept its factor."""
 
 
 CURRENT: Final = Legacy()
 _LAPSING_QBFT: Final = {"qbft": "consensus.qbft.replica:LapsingReplica"}
+_RELEASED: Final = Legacy(work_stays_slow=True)
 
 RELEASES: Final = {
-    "0.1.0": Legacy(simulates_idle_time=True),
-    "0.2.0": Legacy(simulates_idle_time=True),
-    "0.3.0": Legacy(simulates_idle_time=True, hashes_notes=True, replicas=_LAPSING_QBFT),
-    "0.4.0": Legacy(skips_less=True, replicas=_LAPSING_QBFT),
+    "0.1.0": replace(_RELEASED, simulates_idle_time=True),
+    "0.2.0": replace(_RELEASED, simulates_idle_time=True),
+    "0.3.0": replace(
+        _RELEASED, simulates_idle_time=True, hashes_notes=True, replicas=_LAPSING_QBFT
+    ),
+    "0.4.0": replace(_RELEASED, skips_less=True, replicas=_LAPSING_QBFT),
+    **dict.fromkeys(("0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0"), _RELEASED),
 }

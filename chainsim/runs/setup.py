@@ -104,6 +104,8 @@ class Setup:
         settings = world_settings(scenario)
         if legacy.skips_less:
             settings = replace(settings, estimates_from_us=None)
+        if legacy.work_stays_slow:
+            settings = replace(settings, work_stays_slow=True)
         self.world: Final = world(settings, recorder, self.spec.declared)
         self.nodes: Final = NodeFactories(scenario, self.spec, self.keys, self._memo_of)
         if recorder.has_subscribers(Handled):

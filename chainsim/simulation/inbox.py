@@ -210,7 +210,7 @@ class Inbox:
                 return True
             if checks:
                 assert checks == 1, "several checks round otherwise"
-                end_us = start_us + (host.slowed(verify_us) if is_slow else verify_us)
+                end_us = start_us + (host.slowed(start_us, verify_us) if is_slow else verify_us)
                 host.busy_until_us = end_us
                 meter.work(start_us, start_us, end_us)
 
@@ -279,7 +279,7 @@ class Inbox:
         effects = host.handler(event)
         if not effects:
             return
-        cost_us = host.cost_us(effects)
+        cost_us = host.cost_us(start_us, effects)
         if cost_us:
             host.busy_until_us = start_us + cost_us
             host.cpu_meter.work(start_us, start_us, start_us + cost_us)

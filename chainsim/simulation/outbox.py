@@ -10,6 +10,7 @@ from collections.abc import Callable
 from typing import Any, Final
 
 import nodes.host
+from chainsim.simulation.devices.slowdown import finish_us
 from chainsim.simulation.environment import STEPPED, Environment
 from chainsim.simulation.place import HostBase
 from chainsim.simulation.scheduler import DISK
@@ -161,7 +162,7 @@ class Outbox:
                 self._waiting_us = now_us
             return
         host = self._host
-        done_us = now_us + self._world.fsync_us(host, mark)
+        done_us = finish_us(now_us + self._world.fsync_us(host, mark), host.fsync_recoveries)
         self.synced_at_us = done_us
         host.disk_meter.work(now_us, now_us, done_us)
         if self._waiting_us is not None:

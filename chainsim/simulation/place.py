@@ -10,6 +10,7 @@ from chainsim.simulation.devices.clock import Clock
 from chainsim.simulation.devices.disk import Disk
 from chainsim.simulation.devices.downlink import Downlink, ns_per_kbyte
 from chainsim.simulation.devices.key_ring import KeyRing
+from chainsim.simulation.devices.slowdown import Recoveries
 from chainsim.simulation.draws import Occurrences
 from chainsim.simulation.environment import Environment
 from chainsim.simulation.links import LinkRule, Plan, Target
@@ -72,6 +73,7 @@ class HostBase:
         "downlink",
         "entry_nodes",
         "fsync_factor_ppm",
+        "fsync_recoveries",
         "fsyncs_slowed_by",
         "heap",
         "home_city",
@@ -142,6 +144,7 @@ class HostBase:
         self.promised: Final = PromiseLog(self.disk)
         self.fsync_factor_ppm = PPM
         """The duration of an fsync, relative to normal speed."""
+        self.fsync_recoveries: Recoveries = ()
         self.fsyncs_slowed_by: tuple[Touched, ...] = ()
         """Effect counters of the faults that slow the disk."""
         self.disk_watched = False

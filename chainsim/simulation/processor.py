@@ -13,6 +13,7 @@ from msgspec.structs import replace
 
 from chainsim.simulation.devices.cores import Cores
 from chainsim.simulation.devices.cpu import CLIENTS, CONSENSUS, OWN, Ingress, Item, work_done
+from chainsim.simulation.devices.slowdown import Recoveries, finish_us
 from chainsim.simulation.environment import Environment
 from chainsim.simulation.outbox import Outbox
 from chainsim.simulation.place import HostBase, NodeSpec
@@ -49,8 +50,8 @@ class Processor(HostBase):
     # fmt: off
     __slots__ = (
         "_cpu", "_fired_us", "_firings", "_world", "busy_until_us", "cores", "count", "factor_ppm",
-        "handler", "inbox", "ingress", "node", "outbox", "released", "slowed_by", "timers",
-        "verify_us", "violations", "wake_id", "work_watched",
+        "handler", "inbox", "ingress", "node", "outbox", "recoveries", "released", "slowed_by",
+        "timers", "verify_us", "violations", "wake_id", "work_watched",
     )
     # fmt: on
 
@@ -75,6 +76,7 @@ class Processor(HostBase):
         self.busy_until_us = NEVER_US
         self.factor_ppm = PPM
         """The duration of CPU work, relative to normal speed."""
+        self.recoveries: Recoveries = ()
         self.slowed_by: tuple[Touched, ...] = ()
         """Effect counters of the faults that slow the CPU."""
         self.work_watched = False
@@ -100,7 +102,7 @@ class Processor(HostBase):
             if effects:
                 self._finish(now_us, effects)
         elif cost_us := checks * self.verify_us:  # a vote that was only verified and counted
-            end_us = now_us + (self.slowed(cost_us) if self.slowed_by else cost_us)
+            end_us = now_us + (self.slowed(now_us, cost_us) if self.slowed_by else cost_us)
             self.busy_until_us = end_us
             self.cpu_meter.work(now_us, now_us, end_us)
             if self.ingress.waiting:
@@ -216,7 +218,7 @@ class Processor(HostBase):
 
     def _finish(self, now_us: int, effects: list[do.Effect]) -> None:
         """Occupy the CPU for the cost of ``effects``, and carry them out when it is done."""
-        cost_us = self.cost_us(effects)
+        cost_us = self.cost_us(now_us, effects)
         if cost_us and self.cores is not None:
             cost_us = self._share(now_us, self.cores, effects)
         elif cost_us:
@@ -237,14 +239,14 @@ class Processor(HostBase):
     def _share(self, now_us: int, cores: Cores, effects: list[do.Effect]) -> int:
         """Spread the work of ``effects`` over the cores, and return how long it takes from now."""
         work = work_done(now_us, self.id, 0, effects)
-        end_us, from_us, load_us = cores.schedule(now_us, work, self.factor_ppm)
+        end_us, from_us, load_us = cores.schedule(now_us, work, self.factor_ppm, self.recoveries)
         self.cpu_meter.work(now_us, from_us, from_us + load_us)
         self.cpu_meter.lasts(now_us, end_us)
         if self.work_watched:
             self._world.recorder.detail(replace(work, busy_us=load_us))
         return end_us - now_us
 
-    def cost_us(self, effects: list[do.Effect]) -> int:
+    def cost_us(self, start_us: int, effects: list[do.Effect]) -> int:
         """CPU time charged by the ``Compute`` entries of ``effects``."""
         cost_us = 0
         for effect in effects:
@@ -256,14 +258,14 @@ class Processor(HostBase):
                     + effect.transactions * prices.execute
                 )
         if cost_us and self.slowed_by:
-            cost_us = self.slowed(cost_us)
+            cost_us = self.slowed(start_us, cost_us)
         return cost_us
 
-    def slowed(self, cost_us: int) -> int:
+    def slowed(self, start_us: int, cost_us: int) -> int:
         """The cost of a piece of work under the faults that slow the CPU; counts their effects."""
         for touched in self.slowed_by:
             touched.add(SLOWED)
-        return cost_us * self.factor_ppm // PPM
+        return finish_us(start_us + cost_us * self.factor_ppm // PPM, self.recoveries) - start_us
 
     def release_at(self, begun_us: int, effects: list[do.Effect], arrival: int) -> None:
         """Carry out the effects of work that began at ``begun_us`` when the CPU is done with it.

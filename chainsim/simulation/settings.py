@@ -54,6 +54,8 @@ class WorldSettings(Machine, frozen=True, kw_only=True, dict=True):
     """The time for which the network must serve others before a waiting client counts as absent."""
     client_queue: int = DEFAULT_LIMITS.client_queue
     """The number of unsigned submissions that a client can keep."""
+    work_stays_slow: bool = False
+    """Whether work keeps a fault's factor after that has ended; only to replay an older run."""
 
     def may_estimate(self, now_us: int) -> bool:
         """Whether the run is long by now; see ``estimates_from_us``."""

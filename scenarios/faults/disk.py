@@ -20,7 +20,8 @@ from scenarios.units import Factor
 
 
 class SlowFsync(NodeFault, frozen=True, kw_only=True, tag="slow-fsync"):
-    """A slow disk. Each fsync that starts during the fault takes ``factor`` times as long."""
+    """A slow disk. Each fsync that starts during the fault takes ``factor`` times as long, until
+    the fault ends."""
 
     PHRASE = "{who} stored data slowly"
     CONDITION = ("has", "a slow disk")

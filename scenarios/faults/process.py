@@ -90,7 +90,7 @@ class Pause(NodeFault, frozen=True, kw_only=True, tag="pause"):
 
 class SlowCpu(NodeFault, frozen=True, kw_only=True, tag="slow"):
     """All CPU work of a node takes longer. Work that starts during the fault takes ``factor`` times
-    as long."""
+    as long, until the fault ends."""
 
     PHRASE = "{who} worked slowly"
     CONDITION = ("is", "slow")

@@ -23,7 +23,7 @@ from consensus.types import NodeId
 from nodes.client import Client
 from nodes.effects import SubmissionRefused
 from nodes.host import Write
-from nodes.touched import SLOW_FSYNCS
+from nodes.touched import SLOW_FSYNCS, SLOWED
 from scenarios.rng import PPM
 
 
@@ -81,8 +81,10 @@ class FaultyDriver(Driver):
             return
         began_ns = wall_clock.cpu_ns()
         effects = self._handle(event)
-        took_us = (wall_clock.cpu_ns() - began_ns) // 1000
-        await trio.sleep(max(0, self._site.slowed(took_us) - took_us) / 1e6)
+        took_s = (wall_clock.cpu_ns() - began_ns) / 1e9
+        for touched in self._site.slowed_by:
+            touched.add(SLOWED)
+        await self._prolong(took_s, lambda: self._site.factor_ppm)
         self._act(effects)
 
     async def _sync(self, flush: Flush) -> None:
@@ -91,12 +93,13 @@ class FaultyDriver(Driver):
         took_s = trio.current_time() - began_s
         for touched in self._site.fsyncs_slowed_by:
             touched.add(SLOW_FSYNCS)
-        # Sleep in short steps, so that the delay ends when the fault does.
-        while (left_s := took_s * (self._site.fsync_factor_ppm / PPM - 1)) > 0:
-            until_s = began_s + took_s + left_s
-            await trio.sleep_until(min(until_s, trio.current_time() + 0.05))
-            if trio.current_time() >= until_s:
-                break
+        await self._prolong(took_s, lambda: self._site.fsync_factor_ppm)
+
+    async def _prolong(self, took_s: float, factor_ppm: Callable[[], int]) -> None:
+        """Sleep in short steps, so that the delay ends when the fault does."""
+        done_s = trio.current_time()
+        while (left_s := done_s + took_s * (factor_ppm() / PPM - 1) - trio.current_time()) > 0:
+            await trio.sleep(min(left_s, 0.05))
 
     # Faults that trigger on disk operations
 

@@ -11,6 +11,7 @@ from __future__ import annotations
 from heapq import heapreplace
 from typing import Final, NamedTuple
 
+from chainsim.simulation.devices.slowdown import Recoveries, finish_us
 from chainsim.trace.records import Worked
 from scenarios.rng import PPM
 from scenarios.schema import Cpu
@@ -47,7 +48,9 @@ class Cores:
         """Note that the event that the node handles next has been queued since ``since_us``."""
         self._taken = now_us, since_us
 
-    def schedule(self, now_us: int, work: Worked, factor_ppm: int) -> Scheduled:
+    def schedule(
+        self, now_us: int, work: Worked, factor_ppm: int, recoveries: Recoveries = ()
+    ) -> Scheduled:
         """Occupy the cores with the work of the current event, slowed by ``factor_ppm``."""
         prices, count = self._prices, len(self._free_us)
         verify_us = prices.verify * factor_ppm // PPM
@@ -63,8 +66,13 @@ class Cores:
         shared_us = work.verifications * verify_us + work.signatures * sign_us + self._remainder
         load_us, self._remainder = divmod(shared_us, count)
         from_us = max(now_us, self._loaded_us)
-        self._loaded_us = from_us + load_us + execute_us
-        return Scheduled(end_us, from_us, load_us + execute_us)
+        load_us += execute_us
+        if recoveries:
+            end_us = finish_us(end_us, recoveries)
+            load_us = finish_us(now_us + load_us, recoveries) - now_us
+            self._free_us = [finish_us(at_us, recoveries) for at_us in self._free_us]
+        self._loaded_us = from_us + load_us
+        return Scheduled(end_us, from_us, load_us)
 
     def _spread(self, from_us: int, count: int, each_us: int) -> int:
         """Give each of ``count`` tasks to the core that is free first; return when all are done."""

@@ -232,6 +232,7 @@ class Interpreter:
         for host in self._world.hosts[1:]:
             host.factor_ppm = host.fsync_factor_ppm = PPM
             host.slowed_by = host.fsyncs_slowed_by = ()
+            host.recoveries = host.fsync_recoveries = ()
         for window in self._active:
             factors = [each.factor_ppm for each in window.of(Slow)]
             if factors + [each.factor_ppm for each in window.of(SlowDisk)] == [PPM]:
@@ -245,6 +246,20 @@ class Interpreter:
                 for host in window.hit(disk.nodes):
                     host.fsync_factor_ppm = max(1, host.fsync_factor_ppm * disk.factor_ppm // PPM)
                     host.fsyncs_slowed_by += (window.touched,)
+        if not self._world.settings.work_stays_slow:
+            self._set_recoveries()
+
+    def _set_recoveries(self) -> None:
+        """Tell the hosts when each slow-down ends, since work is timed when it begins."""
+        for window in sorted(self._active, key=lambda each: each.ends_us or 0):
+            if window.ends_us is None:
+                continue
+            for slow in window.of(Slow):
+                for host in window.hit(slow.nodes):
+                    host.recoveries += ((window.ends_us, slow.factor_ppm),)
+            for disk in window.of(SlowDisk):
+                for host in window.hit(disk.nodes):
+                    host.fsync_recoveries += ((window.ends_us, disk.factor_ppm),)
 
     def _set_clocks(self, now_us: int, changed: Window) -> None:
         for host in changed.present:
