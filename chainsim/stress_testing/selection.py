@@ -146,8 +146,10 @@ def longest_halts(ranking: Ranking) -> Iterator[Row]:
 
     def length(row: Row) -> tuple[int, ...]:
         # A full run's halt differs a little from its estimate. If a confirmed halt did not win
-        # within a minute, the same halt would be confirmed again at each of its starts.
+        # within a margin, the same halt would be confirmed again at each of its starts.
         margin_us = 0 if row.is_screened else MINUTE_US
+        if row.halt_us > MINUTE_US:  # a whole minute could hide a doubled time-out
+            margin_us = min(margin_us, row.halt_us // 25)
         return row.halt_us + margin_us, *ranking.badness(row, ranking.assets[0])
 
     for rows in by_setting(ranking):

@@ -105,6 +105,8 @@ class Doubling:
         timed = Spans.merged((it.from_us, it.until_us) for it in waits)
         if 2 * timed.within(back_us, until_us) < until_us - back_us:
             return
+        if until_us in served_from:  # a validator that is ahead of the others has held nothing up
+            waits = [wait for wait in waits if wait.has_expired] or waits
         longest = max(waits, key=lambda it: min(it.until_us, until_us) - max(it.from_us, back_us))
         for period in stop:
             span = max(period.from_us, back_us), min(period.until_us, until_us)

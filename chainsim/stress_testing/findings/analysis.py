@@ -62,11 +62,14 @@ class Analysis:
         self._has_seeds: Final = has_seeds and not ranking.background.has_equal_seeds
         self._names_remedy: Final = len({ranking.outage(row).remedy for row in self.rows}) > 1
         self._scope: Final = self._scope_of(self.rows)
+        # An estimate may assume a worse leader than any run has met.
+        confirmed = [row for row in self.rows if not row.is_screened and ranking.is_complete]
+        longest_us = max(row.halt_us for row in confirmed or self.rows)
         halts_us: dict[str, int] = {}
         for row in sorted(self.rows, key=lambda row: -whole_minutes(row.halt_us)):
             if row.halt_us >= HALT_US:
                 target = self._target(row)
-                halts_us[target] = max(row.halt_us, halts_us.get(target, 0))
+                halts_us[target] = max(min(row.halt_us, longest_us), halts_us.get(target, 0))
         has_money = any(row.money.totals for row in self.rows)
         self.findings: Final = Findings(
             ranked_by=ranking.figure,
@@ -75,7 +78,7 @@ class Analysis:
             without_outage=without_outage(ranking, self.rows) if has_money else (),
             halted_by=tuple(halts_us),
             halts_us=tuple(halts_us.values()),
-            longest_halt_us=max(row.halt_us for row in self.rows),
+            longest_halt_us=longest_us,
             sections=tuple(map(self._section, ranking.assets[:MAX_ASSETS])),
             remedies=tuple(self._remedies()),
             queued_without_outage=mean_queued(
@@ -109,6 +112,7 @@ class Analysis:
         if self._scope.samples > 1:
             when = f"{when} ({self._sample(row)})"
         story = row.money.story
+        doubled = story.recovery.doubled if story else None
         return Outage(
             target=self._target(row),
             is_city=self.ranking.outage(row).is_city,
@@ -131,6 +135,7 @@ class Analysis:
             cut_off_by=story.cut_off_by if story else "",
             has_moves=bool(story and story.moves),
             move_ends_halt=bool(story and story.recovery.restored_by == "move"),
+            doubled_us=doubled.length_us if doubled else 0,
         )
 
     def _fault(self, row: Row) -> Fault | None:

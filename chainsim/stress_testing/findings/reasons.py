@@ -108,6 +108,8 @@ def stop(outage: Outage) -> str:
     if outage.cut_off_by:
         return f"for {length}, {outage.cut_off_by}"
     end = ", until a standby site takes over" if outage.move_ends_halt else ""
+    if outage.doubled_us:
+        end = f", of which a doubled time-out takes {long_duration(outage.doubled_us)}"
     return f"the ledger stops for {length}{end}"
 
 

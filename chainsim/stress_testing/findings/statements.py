@@ -148,9 +148,12 @@ def _halts(wording: Wording) -> str:
 
 
 def _has_other_halts(wording: Wording) -> bool:
-    """Whether the largest hold-up leaves a target untold whose outage stops all settlement."""
+    """Whether the largest hold-up leaves untold the longest halt, or a target that has one."""
     finding = wording.section.hold_up
     told = finding.outage.target if finding and finding.outage.halt_us >= HALT_US else None
+    longest_minutes = whole_minutes(wording.findings.longest_halt_us)
+    if finding and told and longest_minutes > whole_minutes(finding.outage.halt_us):
+        return True
     return any(name != told for name in wording.findings.halted_by)
 
 

@@ -48,6 +48,8 @@ class Outage(msgspec.Struct, frozen=True, kw_only=True):
     """Whether a server or a party resumed at a standby site; False unless confirmed."""
     move_ends_halt: bool = False
     """Whether such a move ended the longest halt."""
+    doubled_us: int = 0
+    """The part of that halt in which a quorum was back, but waited for a doubled time-out."""
     is_software: bool = False
     """Whether the target is all validators together."""
 

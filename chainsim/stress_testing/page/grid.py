@@ -103,14 +103,11 @@ class Grid:
         return -1 if outage.value is None else abs(outage.value - self._best)
 
     def _chosen(self, targets: Sequence[Outage], max_lines: int) -> list[Outage]:
-        """The worst outages of the worst targets. Half of the lines are kept for those with the
-        largest failures, since a small bank that holds up little can still make an auction fail."""
-        harmful = [outage.target for outage in targets if self._badness(outage)]
-        chosen = [*dict.fromkeys([*harmful[: max_lines // 2], *self._failures, *harmful])]
-        # The title names the worst target and the one with the largest failure, so these lead.
-        leading = {targets[0].target, *list(self._failures)[:1]}
-        shown = [outage for outage in targets if outage.target in chosen[:max_lines] or not chosen]
-        return sorted(shown[:max_lines], key=lambda outage: outage.target not in leading)
+        """The head of the ranking, without any harmless targets at its end."""
+        shown = list(targets[:max_lines])
+        while shown and not self._badness(shown[-1]) and shown[-1].target not in self._failures:
+            shown.pop()
+        return shown or list(targets[:max_lines])
 
     def _line(self, worst: Outage, columns: Sequence[Sequence[Outage]]) -> Line:
         name = worst.target

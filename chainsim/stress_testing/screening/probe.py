@@ -5,6 +5,9 @@ request, and is unserved until that is executed. In the middle of each phase, a 
 gives the pace. Phases are shortened unless the whole service stops, because a protocol may need
 longer to recover from a longer stop. Nor are they if a node may move to its standby site, which
 depends on their lengths. Each time at which it may do so begins a further phase.
+
+Where the leader changes with each block, a quorum may return in a round whose leader is still down,
+and wait for that round's doubled time-out. So each leader is tried, and the longest halt is taken.
 """
 
 from __future__ import annotations
@@ -18,7 +21,7 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from chainsim.results.service.periods import OUTAGE_STATES
+from chainsim.results.service.periods import OUTAGE_STATES, Outage
 from chainsim.results.spans import NEVER_US, Membership, Spans
 from chainsim.results.transactions.request_log import RequestRow
 from chainsim.results.transactions.requests import Requests
@@ -27,7 +30,7 @@ from chainsim.simulation.dispatch.driver import conditions_of
 from chainsim.simulation.dispatch.interface import Conditions
 from chainsim.simulation.faults.selectors import Selection
 from chainsim.stopping import checkpoint
-from chainsim.stress_testing.screening.schedule import DeadLeader, Pace, Schedule
+from chainsim.stress_testing.screening.schedule import DeadLeader, Doubled, Pace, Schedule
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Record
 from consensus.types import NodeId
@@ -94,11 +97,57 @@ class Probe:
         is_stopped = any(
             all(edge_us - 1 in spans for spans in brief.unserved.values()) for edge_us in edges_us
         )
+        duration_us = self._market.scenario.duration
+        # After a single fault without a move, all validators return together.
+        may_return_in_part = longest_us == NEVER_US or len(single) > 1
+        is_halted = is_stopped or brief.longest_halt_us(duration_us) > self._phase_us // 2
+        if is_halted and may_return_in_part and self._market.context.protocol.rounds:
+            turns = range(self._market.context.committee.n)
+            schedules = (self._schedule(single, NEVER_US, turn) for turn in turns)
+            worst = max(schedules, key=lambda it: it.longest_halt_us(NEVER_US))
+            if worst.doubled:
+                return self._timed_from_first_step(worst, worst.doubled, edges_us)
         if is_stopped:
             return self._schedule(single, NEVER_US)
         if brief.halts and len(single) == 1:
             return replace(brief, dead_leader=self._dead_leader(single[0]))
         return brief
+
+    def steps_us(self, schedule: Schedule) -> list[int]:
+        """The sorted times of the plan's steps that would start the timers of a schedule's halt."""
+        assert schedule.doubled is not None
+        market, at_us = self._market, schedule.doubled.from_us - 1
+        absent = {market.clients.get(node) for node, away in schedule.away.items() if at_us in away}
+        return sorted(step.at_us for step in market.plan if step.party not in absent)
+
+    def _timed_from_first_step(
+        self, schedule: Schedule, doubled: Doubled, edges_us: Sequence[int]
+    ) -> Schedule:
+        """Timers start only when a request waits. The probe's do at once, unlike the market's."""
+        halted_us = max(from_us for from_us, _ in schedule.halts if from_us <= doubled.from_us)
+        first_us = next((us for us in self.steps_us(schedule) if us >= halted_us), halted_us)
+        delay_us = min(first_us - halted_us, doubled.slack_us)
+        middle_us = (doubled.from_us + doubled.until_us) // 2
+        # The end of a fault brings the missing leader back, whatever its timer says.
+        limit_us = next((us for us in edges_us if us > middle_us), NEVER_US)
+
+        def delayed(at_us: int) -> int:
+            return min(at_us + delay_us, limit_us) if middle_us < at_us < limit_us else at_us
+
+        return schedule.moved(delayed)
+
+    def _doubled(self, outage: Outage | None) -> Doubled | None:
+        if outage is None or (wait := outage.doubled) is None:
+            return None
+        conduct, first_us = self._market.context.conduct, self._market.parameters.request_timeout_us
+        # The slack is the age of the round in which the quorum returns.
+        age_us, rounds = wait.from_us - outage.from_us, 0
+        while age_us >= (length_us := conduct.timeout_us(first_us, rounds)):
+            age_us -= length_us
+            rounds += 1
+        if conduct.empty_block_us is not None:  # an empty block starts the timers too
+            age_us = min(age_us, conduct.empty_block_us)
+        return Doubled(wait.from_us, wait.until_us, age_us)
 
     def _moves_us(self, faults: Sequence[Fault]) -> list[int]:
         """The sorted times at which the faults may make a node move to its standby site."""
@@ -129,18 +178,26 @@ class Probe:
         until_us = min((fault.until or NEVER_US, *self._moves_us([fault])))
         return DeadLeader(fault.at or 0, until_us, wait_us)
 
-    def _schedule(self, faults: Sequence[Fault], longest_us: int) -> Schedule:
-        """The schedule from a run in which no phase lasts longer than ``longest_us``."""
+    def _schedule(self, faults: Sequence[Fault], longest_us: int, turn: int = 0) -> Schedule:
+        """The schedule from a run in which no phase lasts longer than ``longest_us``, and ``turn``
+        more blocks precede the faults."""
+        market = self._market
+        empty_us = market.context.conduct.empty_block_us
+        if empty_us is not None and empty_us < self._phase_us:
+            block_us, requests = max(empty_us, market.parameters.block_interval_us), 0
+        else:
+            block_us, requests = market.measurement.service.late_us, turn
         real_us = _edges_us(faults)
         lengths_us = (min(later - earlier, longest_us) for earlier, later in pairwise(real_us))
-        probed_us = list(accumulate(lengths_us, initial=self._phase_us // 2))
+        probed_us = list(accumulate(lengths_us, initial=self._phase_us // 2 + turn * block_us))
         places = dict[int | None, int](zip(real_us, probed_us, strict=True))
         moved = tuple(
             replace(fault, at=places[fault.at], until=places.get(fault.until)) for fault in faults
         )
         recovery_us = min(longest_us, self._market.scenario.duration)
         if (key := (moved, recovery_us)) not in self._measured:
-            self._measured[key] = self._measure(moved, probed_us[-1] + recovery_us)
+            before_us = [(number + 1) * block_us for number in range(requests)]
+            self._measured[key] = self._measure(moved, probed_us[-1] + recovery_us, before_us)
 
         def real(at_us: int) -> int:
             phase = max(0, bisect_right(probed_us, at_us) - 1)
@@ -148,14 +205,16 @@ class Probe:
 
         return self._measured[key].moved(real)
 
-    def _measure(self, faults: tuple[Fault, ...], duration_us: int) -> Schedule:
+    def _measure(
+        self, faults: tuple[Fault, ...], duration_us: int, before_us: list[int]
+    ) -> Schedule:
         edges_us = sorted({*_edges_us(faults), *self._moves_us(faults)})
         starts_us = {(fault.at or 0) + 1 for fault in faults}
         phases = pairwise((*edges_us, NEVER_US))
         paced_us = [from_us for from_us, until_us in phases if until_us - from_us >= self._phase_us]
         times_us = [at_us for at_us in starts_us for _ in self._senders]
         times_us += (at_us for edge_us in paced_us for at_us in self._stream_us(edge_us))
-        requests, conditions = self._run(faults, sorted(times_us), duration_us)
+        requests, conditions = self._run(faults, sorted(before_us + times_us), duration_us)
         conditions = [change for change in conditions if change.at_us >= edges_us[0]]
         paces = filter(None, (self._pace(edge_us, requests.rows) for edge_us in paced_us))
         halts = Spans(
@@ -164,6 +223,7 @@ class Probe:
         )
         return Schedule(
             halts=halts.between(edges_us[0], NEVER_US),
+            doubled=self._doubled(requests.service.of_network.longest_outage()),
             changes=[*conditions, *paces],
             unserved=self._unserved(requests, conditions, starts_us),
             away={

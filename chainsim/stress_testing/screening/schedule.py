@@ -32,6 +32,15 @@ class DeadLeader(msgspec.Struct, frozen=True):
     failover_us: int
 
 
+class Doubled(msgspec.Struct, frozen=True):
+    """A part of a halt in which a quorum is back, but waits for a time-out that has doubled."""
+
+    from_us: int
+    until_us: int
+    slack_us: int
+    """The timers could have started later by this, and the quorum would meet in the same round."""
+
+
 class Schedule(msgspec.Struct, frozen=True, kw_only=True):
     """The effect of a scenario's faults on the service."""
 
@@ -43,6 +52,8 @@ class Schedule(msgspec.Struct, frozen=True, kw_only=True):
     halts: Spans = Spans()
     """The times at which the network serves no one."""
     dead_leader: DeadLeader | None = None
+    doubled: Doubled | None = None
+    """If set, this is the worst case: who leads next decides whether a run's halt is as long."""
 
     def longest_halt_us(self, duration_us: int) -> int:
         """The length of the longest halt within a run of this duration."""
@@ -76,7 +87,10 @@ class Schedule(msgspec.Struct, frozen=True, kw_only=True):
         def moved(spans: Spans) -> Spans:
             return Spans((move(from_us), move(until_us)) for from_us, until_us in spans)
 
+        if doubled := self.doubled:
+            doubled = Doubled(move(doubled.from_us), move(doubled.until_us), doubled.slack_us)
         return Schedule(
+            doubled=doubled,
             changes=[replace(change, at_us=move(change.at_us)) for change in self.changes],
             unserved={client: moved(spans) for client, spans in self.unserved.items()},
             away={node: moved(spans) for node, spans in self.away.items()},

@@ -127,8 +127,8 @@ class OutageSearch:
         for asset in ranking.assets[:MAX_ASSETS]:
             winners: list[Row | None] = []
             for own in by_target(ranking, ranking.orders[asset]):
-                if ranking.value(own[0], asset):
-                    winners.append(own[0])
+                count = found.rivals.get(ranking.outage(own[0]).target, 1)
+                winners += (row for row in own[:count] if ranking.value(row, asset))
                 winners.append(quoted(ranking, own, asset).failure)
             winners += quoted(ranking, ranking.rows, asset)
             for row in filter(None, winners):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
+from itertools import pairwise
 from typing import Final, NamedTuple
 
 import msgspec
@@ -56,6 +57,12 @@ MEASURE_OF: Final[dict[str, Measure]] = {
 }
 """The measure of a sketch that is nearest to a figure; for any other, it is the hold-up."""
 
+STARTS_PER_LEADER: Final = 4
+"""If a halt depends on who leads next, its estimate is only a bound. A target then keeps this many
+of its worst starts for each validator, so that full runs are likely to meet the worst leader."""
+ROUND_MARGIN_US: Final = 10_000_000
+"""The time by which a start lets a round begin before the quorum returns."""
+
 Pick = tuple[Target, int]
 """A target and a start."""
 
@@ -73,6 +80,8 @@ class Finalists(NamedTuple):
     """The targets with starts that neither screening nor a reliable sketch gets to try."""
     unsketched: int
     """The number of targets whose starts are all to be screened."""
+    rivals: Mapping[Target, int] = {}
+    """The number of worst starts that become rows, for targets whose estimates are bounds."""
 
 
 class _Tried(msgspec.Struct, frozen=True):
@@ -134,12 +143,22 @@ def finalists(
             to_screen.append((target, start_us))
         else:
             chosen.append((target, start_us))
+    rivals = {}
+    for target, fault in faults.items():
+        schedule = screening.probe.schedule([fault])
+        if schedule.doubled:
+            count = rivals[target] = STARTS_PER_LEADER * screening.setup.context.committee.n
+            steps_us = screening.probe.steps_us(schedule)
+            starts_us = search.early_starts(steps_us, schedule.doubled.slack_us)[:count]
+            starts_us += search.worst_starts(results[target], count)
+            chosen += ((target, start_us) for start_us in starts_us)
     return Finalists(
         to_screen,
         chosen,
         tried=sum(tried.count for tried in results.values()),
         beyond_budget=[target for target, tried in ordered.items() if tried.is_beyond_budget],
         unsketched=sum(tried.screens_all for tried in results.values()),
+        rivals=rivals,
     )
 
 
@@ -242,6 +261,21 @@ class _Search:
         trades = [start for start in starts if not start.is_payment and start.weight]
         others = [start for start in starts if not start.weight]
         return [*spread(trades, self._side_finalists), *spread(others, self._side_finalists)]
+
+    def worst_starts(self, tried: _Tried, count: int) -> Iterator[int]:
+        for key in _keys(tried.harms.values(), [self._ranked, "failed"]):
+            yield from tried.best(key, count)
+
+    def early_starts(self, steps_us: Sequence[int], slack_us: int) -> list[int]:
+        """The starts of the longest halts, the longest first. The timers run only from the first
+        step on, so the lull before that step adds to a halt, by up to ``slack_us``."""
+        lulls_us = {}
+        for previous_us, step_us in pairwise((0, *steps_us)):
+            earliest_us = max(previous_us, step_us - slack_us) + ROUND_MARGIN_US
+            start_us = self._timing.before(min(earliest_us, step_us), MINUTE_US)
+            if start_us is not None:
+                lulls_us[start_us] = step_us - start_us
+        return sorted(lulls_us, key=lambda start_us: -lulls_us[start_us])
 
     def picks(self, results: Mapping[Target, _Tried]) -> Iterator[Pick]:
         """Yield each target's best starts by the ranked measure and by failed value, and the
