@@ -87,7 +87,7 @@ def _under_attack(plan: AttackPlan, conditions: Conditions, first: int) -> Scena
     scenario = replace(
         base,
         name=plan.row.goal.value,
-        title=f"{base.name} under attack",
+        title=f"An attack on {base.name}, without its later business and settlements",
         validators=base.validators[first:] + base.validators[:first],
     )
     if not plan.behaviour:

@@ -28,6 +28,11 @@ GOALS: Final = {
     Aim.EXPEL: Goal.EXPEL,
     Aim.FORGE: Goal.FORGE,
 }
+PREREQUISITES: Final = {
+    Aim.HALT: ("DAY_OPEN",),
+    Aim.VETO_BID: ("DAY_OPEN", "FX_FIX", "SERIES_DEFINE", "AUCTION_OPEN"),
+}
+"""The transactions of the market's operators whose loss has the same effect as reaching a goal."""
 UNTRIED_ANSWERS: Final = {
     Untried.NO_BID: Answer.NOT_APPLICABLE,
     Untried.NO_LICENCE: Answer.NOT_APPLICABLE,
@@ -35,6 +40,7 @@ UNTRIED_ANSWERS: Final = {
     Untried.QUORUM: Answer.NOT_EXCLUDED,
     Untried.ROLE: Answer.NOT_EXCLUDED,
     Untried.OTHER_SET: Answer.NOT_EXCLUDED,
+    Untried.OPERATOR: Answer.NOT_EXCLUDED,
     Untried.NO_TOLERANCE: Answer.NOT_EXCLUDED,
     Untried.FAILS_ANYWAY: Answer.NOT_SHOWN,
     Untried.INTERRUPTED: Answer.NOT_SHOWN,
@@ -65,6 +71,11 @@ def _without_seats(row: GoalResult, means: Means) -> GoalResult:
     """The row of a goal that one member may reach by other ``means`` than the number of seats."""
     needs = 0 if means is Means.ROLE else 1
     return replace(row, means=means, needs=needs, prospect=Prospect.POSSIBLE)
+
+
+def _closes(step: Step, bid: Step) -> bool:
+    """Whether ``step`` closes the auction of ``bid``."""
+    return step.tx == "AUCTION_CLOSE" and step.body["auction"] == bid.body["auction"]
 
 
 class Planner:
@@ -114,7 +125,15 @@ class Planner:
         is_excluded = isinstance(plan, AttackPlan) and plan.row.prospect is Prospect.IMPOSSIBLE
         if is_excluded and self._is_possible_in_another_set(aim):
             return untried(replace(row, means=Means.ROLE), Untried.OTHER_SET)
+        if is_excluded and self._serves_operator(aim):
+            return untried(_without_seats(row, Means.ENTRY_NODE), Untried.OPERATOR)
         return plan
+
+    def _serves_operator(self, aim: Aim) -> bool:
+        """Whether a member, as an entry node, can swallow a step that the business needs."""
+        needed = PREREQUISITES.get(aim, ())
+        senders = {step.party for step in self._market.plan if step.type in needed}
+        return any(map(self._members.serve, senders))
 
     def _is_possible_in_another_set(self, aim: Aim) -> bool:
         """Whether the members' roles can change the validator set until their seats suffice."""
@@ -168,6 +187,10 @@ class Planner:
         excerpt, bid, subject, slack_us = target
         if slack_us < self._market.delay_us:
             row = _without_seats(row, Means.DELAY)
+        elif row.prospect is not Prospect.IMPOSSIBLE or self._members.serve(bid.from_):
+            # The planned close counts on this bid, so the ledger would refuse it after a veto.
+            context = tuple(step for step in excerpt.context if not _closes(step, bid))
+            excerpt = excerpt._replace(context=context)
         return self._keep_out(AttackPlan(row, subject, excerpt, (bid,), slack_us=slack_us))
 
     def _spend_twice(self, row: GoalResult) -> AttackPlan:
@@ -196,7 +219,10 @@ class Planner:
 
     def _survive_vote(self, row: GoalResult) -> AttackPlan:
         signers = sorted(self._members.honest, key=self._members.serve)
-        return self._keep_out(self._removal(row, self._members.seated[0], signers))
+        plan = self._removal(row, self._members.seated[0], signers)
+        if self._is_smallest_set or len(signers) < self._members.quorum:
+            plan = replace(plan, behaviour="")  # the ledger itself refuses this removal
+        return self._keep_out(plan)
 
     def _expel(self, row: GoalResult) -> AttackPlan:
         plan = self._removal(row, self._members.honest[0], self._members.seated)

@@ -57,6 +57,7 @@ class Untried(StrEnum):
     QUORUM = "quorum"
     ROLE = "role"
     OTHER_SET = "other-set"
+    OPERATOR = "operator"
     NO_TOLERANCE = "no-tolerance"
     FAILS_ANYWAY = "fails-anyway"
     INTERRUPTED = "interrupted"

@@ -43,6 +43,7 @@ UNTRIED: Final = {
     Untried.QUORUM: "a quorum can certify any state",
     Untried.ROLE: "their roles permit it; see below",
     Untried.OTHER_SET: "their roles can change the validators",
+    Untried.OPERATOR: "days or auctions open through their node",
     Untried.NO_TOLERANCE: "the protocol trusts every validator",
     Untried.FAILS_ANYWAY: "the request fails even without an attack",
     Untried.INTERRUPTED: "the test stopped before this attack",
@@ -208,7 +209,7 @@ class AttackWording:
         share = f"{remedy.max_seats} of the {plural(len(findings.validators), 'seat')}"
         if remedy.add_validators:
             added = plural(remedy.add_validators, "independent validator")
-            yield f"Give them at most {share}, or add {added}."
+            yield f"Reassign all but {remedy.max_seats} of their seats, or add {added}."
         else:
             yield f"Keep them at no more than {share}."
         if remedy.is_reversible:
@@ -242,9 +243,7 @@ class AttackWording:
 
     def limits(self) -> str:
         """What the table doesn't promise."""
-        return (
-            'Delays are examples, and other attacks exist. "No" assumes that no other node fails.'
-        )
+        return 'Delays are examples, and other attacks exist. "No" assumes no other fault or load.'
 
 
 def _took(seen: Demonstration) -> str:

@@ -87,3 +87,17 @@ def test_saved_files_and_remedies_give_the_stated_answers_in_a_generated_market(
     assert "not shown" not in outcome["answers"].values()
     assert set(outcome["repeats"].values()) == {True}
     assert set(outcome["promises"].values()) == {"no"}
+
+
+@pytest.mark.parametrize("goal", [Aim.HALT, Aim.VETO_BID])
+def test_the_entry_node_through_which_days_and_auctions_open_gets_no_assurance(monkeypatch, goal):
+    market = AttackedMarket(chainsim.load("sovereign-week"), ["exchange"])
+    assert isinstance(Planner(market).plan(goal), AttackPlan)
+    operator = next(step.party for step in market.plan if step.type == "DAY_OPEN")
+    monkeypatch.setattr(market.members, "serve", lambda party: party == operator)
+    row = Planner(market).plan(goal)
+    assert (row.needs, row.answer, row.means) == (1, "not excluded", "entry-node")
+
+
+def test_a_removal_without_enough_signatures_is_refused_by_the_ledger_itself():
+    assert result("survive-vote", "v1 v3").demonstration.code == "E_QUORUM"
