@@ -47,6 +47,7 @@ def demonstrate(plan: AttackPlan, conditions: Conditions) -> tuple[GoalResult, s
     # Rotating the validators gives a member the lead, as some leader change would sooner or later.
     untried = [(members.first_in_line() - shift) % count for shift in range(count)]
     first = untried[0]
+    text = ""
     for _ in range(min(count, MAX_ATTEMPTS)):
         untried.remove(first)
         text, run = _attempt(plan, conditions, first)

@@ -92,6 +92,7 @@ class ExcerptRun:
         ledgers = [node.ledger for node in nodes if isinstance(node, Validator)]
         self.ledger: Final[Ledger] = max(ledgers, key=lambda ledger: ledger.height)
         """The most advanced honest ledger at the end."""
+        simulation.discard()
 
     def _on_executed(self, record: Executed) -> None:
         # Every branch counts, even if its validators later adopt another one.

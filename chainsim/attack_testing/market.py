@@ -143,16 +143,13 @@ class AttackedMarket:
         steps = [step for step in self.plan if step.at_us < before_us and step is not without]
         if len(steps) > MAX_CONTEXT:
             steps = [step for step in steps if not self._is_bulk(step)]
-        return tuple(self._scripted(step) for step in steps if not self.changes_validators(step))
+        return tuple(
+            step_of(step, self._keys) for step in steps if not self.changes_validators(step)
+        )
 
     def _is_bulk(self, step: Submission) -> bool:
         workload = self.scenario.workload[step.workload or 0]
         return step.type.startswith(BULK) and not isinstance(workload, Script)
-
-    def _scripted(self, submission: Submission) -> Step:
-        step = step_of(submission, self._keys)
-        # An auctioneer doesn't know of a bid that is kept out, and so can't wait for it.
-        return replace(step, wait=False) if step.tx == "AUCTION_CLOSE" else step
 
     def undisturbed(self, excerpt: Excerpt, *steps: Step) -> ExcerptRun:
         """Run an excerpt without any attack."""
@@ -302,7 +299,7 @@ class AttackedMarket:
         )
         for planned, slack_us, series in timely[:CANDIDATES]:
             excerpt = Excerpt(self._context(planned.at_us + slack_us + 1, planned), planned.at_us)
-            bid = self._scripted(planned)
+            bid = step_of(planned, self._keys)
             if self.undisturbed(excerpt, bid).success(0):
                 face = getattr(_body(planned), "amount", 0)  # a sealed bid shows none
                 return TargetBid(excerpt, bid, Subject(planned.party, face, series), slack_us)

@@ -66,8 +66,9 @@ def reached_in_full_run(row: GoalResult, members: tuple[str, ...]) -> bool:
 
     simulation.world.recorder.subscribe(Executed, on_block)
     simulation.world.recorder.subscribe(Final, on_result)
-    result = simulation.run()
     last = len(simulation.scenario.workload) - 1
+    result = simulation.run()
+    simulation.discard()
     rows = result.measures.tables.requests.rows
     own = {(it.plan.party, it.number) for it in rows if it.plan and it.workload == last}
     done = [successes[key] for key in own if key in successes]
