@@ -142,7 +142,7 @@ def test_a_standby_site_as_a_remedy_is_described_in_words(stress):
     assert not set("{}[]=").intersection(sheet)
 
 
-def test_the_grid_has_the_failure_of_the_title_second_although_it_is_on_another_day(stress):
+def test_the_grid_follows_the_ranking_and_has_a_failure_of_another_day(stress):
     steps = []
     for day, bank, pesos, deadline in (
         (10, "north", 900, ""),
@@ -155,8 +155,8 @@ def test_the_grid_has_the_failure_of_the_title_second_although_it_is_on_another_
     sheet, _ = stress("duration=37h", script, targets=["north", "east", "south"])
     assert "An outage of south makes 50.00 COP fail" in text_of(sheet)
     lines = [text_of(line) for line in re.findall('<tr><th scope="row">.*?</tr>', sheet, re.DOTALL)]
-    assert [line.split()[0] for line in lines] == ["north", "south", "east"]
-    assert re.search(r"never settles 50.00 Thu 11 Mar [0-9:]+( ~?0)+$", lines[1])
+    assert [line.split()[0] for line in lines] == ["north", "east", "south"]
+    assert re.search(r"never settles 50.00 Thu 11 Mar [0-9:]+( ~?0)+$", lines[2])
 
 
 def test_a_failure_names_the_entry_node_that_kept_the_payer_from_sending(stress):
