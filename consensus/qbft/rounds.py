@@ -27,6 +27,8 @@ class Rounds:
         self.core: Final = core
         self.started_us: int | None = None
         """When the round timer was started; None while it is not running."""
+        self._entered_us = 0
+        """When this replica last entered a later round."""
         self._first_us = core.parameters.request_timeout_us
         """The time-out of round 0, excluding the block interval."""
         self.restarts_forwarding = True
@@ -76,6 +78,20 @@ class Rounds:
             or current.prepared is not None
         )
 
+    @property
+    def _is_ahead_at_cap(self) -> bool:
+        """Whether this replica must wait for a quorum to reach its round. Capped rounds are equally
+        long, so the others could never catch up with fewer than f+1 that kept going."""
+        core, current = self.core, self.core.agreement.current
+        if self.timeout_us != core.parameters.max_timeout_us:
+            return False
+        if not (core.options.early_round_change and core.options.resend):
+            return False  # Besu's timers never wait, and a lost ROUND-CHANGE may never come
+        if current.proposal is not None or current.own is None or current.own.view != core.view:
+            return False  # a proposal proves that a quorum has reached this round
+        arrived = sum(change.view >= core.view for change in current.changes.values())
+        return arrived < core.committee.quorum
+
     def watch(self) -> None:
         """Arm the round timer if there is anything to decide, else cancel it."""
         core = self.core
@@ -99,7 +115,7 @@ class Rounds:
         """Move to the next round if there is still anything to decide."""
         self.started_us = None
         self.core.pool.drop_stale()
-        if self.something_waits:
+        if self.something_waits and not self._is_ahead_at_cap:
             self.leave(self.core.view + 1, Cause.ROUND_TIMEOUT.text())
         self.watch()
 
@@ -118,6 +134,7 @@ class Rounds:
         """Enter a later round of the current height."""
         core = self.core
         core.view = view
+        self._entered_us = core.now_us
         if core.options.flow_control:
             core.pacer.restart()
         core.agreement.current.enter(view, late_commits=core.options.late_commits)
@@ -186,7 +203,11 @@ class Rounds:
             if known is not None and core.view <= known.view <= message.view:
                 return
         if round_change_is_valid(message, core.committee, core.authentic):
+            was_ahead = self._is_ahead_at_cap
             changes[message.sender] = message
+            is_late = core.now_us - self._entered_us > self.timeout_us // 2
+            if was_ahead and is_late and not self._is_ahead_at_cap:
+                self.restart()  # the rest of the round may be too short for the late quorum
             core.gossip.relay(message)
             core.preexecution.execute(message.batch, ROUND_CHANGE_EXECUTIONS)
             if message.prepares:
