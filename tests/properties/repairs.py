@@ -6,7 +6,8 @@ also crashes for good: the leader at the repair, or early on one whose turn may 
 
 from __future__ import annotations
 
-from chainsim.trace.records import Final
+from chainsim.trace.recorder import Recorder
+from chainsim.trace.records import Executed, Final
 from consensus.types import max_faulty
 from scenarios.rng import Stream
 from tests.properties.attacks import Trial
@@ -89,8 +90,17 @@ class Repair(Trial):
         market = outage(seed, protocol, length_s)
         market["consensus"] |= settings
         results: list[Final] = []
-        super().__init__(market, lambda recorder: recorder.subscribe(Final, results.append))
+        blocks: list[Executed] = []
+
+        def listen(recorder: Recorder) -> None:
+            recorder.subscribe(Final, results.append)
+            recorder.subscribe(Executed, blocks.append)
+
+        super().__init__(market, listen)
         self.repaired_us = (START_S + length_s) * SECOND
+        height = max((it.sequence for it in blocks if it.at_us < self.repaired_us), default=0)
+        self.was_full = kind_of(seed) in FULL_WINDOWS and height >= self.scenario.consensus.window
+        """Whether the window filled. An early crash may take the quorum away before that."""
         later_us = [it.at_us for it in results if it.at_us >= self.repaired_us]
         assert later_us, "no request became final after the repair"
         self.wait_s = (later_us[0] - self.repaired_us) / SECOND

@@ -5,7 +5,7 @@ import pytest
 from consensus.types import max_faulty
 from scenarios.rng import Stream
 from tests.cases import sized
-from tests.properties.repairs import FULL_WINDOWS, Repair, kind_of
+from tests.properties.repairs import Repair
 
 ORDINARY_S = 120
 """Four of the longest configured time-outs. Waits may differ by this much without having grown,
@@ -21,7 +21,7 @@ def test_only_reported_doubling_lets_the_wait_after_a_repair_grow_with_the_outag
     brief = Repair(seed, protocol, 60)
     long = Repair(seed, protocol, Stream(seed, "repairs/length").between(3600, 7200))
     assert brief.alarms == long.alarms == []
-    excused_s = 0 if kind_of(seed) in FULL_WINDOWS else long.doubled_s
+    excused_s = 0 if long.was_full else long.doubled_s
     assert long.wait_s - excused_s <= brief.wait_s + ORDINARY_S
 
 
