@@ -164,6 +164,8 @@ class CheckSuite:
         self.checks = tuple(self._create(name, context) for name in dict.fromkeys(names))
         self.chain: Final = Chain(context.honest, self.checks)
         self.audit: Audit | None = None
+        self._failed_elsewhere: Final[dict[str, CheckResult]] = {}
+        """The checks of money that had failed on a branch when the chain left that branch."""
         self._connect_to_chain()
         self._behind: Final = LeftBehind(context.honest, context.parameters, self._forget)
         self._backlog = Backlog()
@@ -183,6 +185,10 @@ class CheckSuite:
         """Makes ``branch`` the run's chain, and replaces the audit and the checks that follow the
         chain. Pass each block of the branch to ``chain.follow`` next."""
         self.catch_up()
+        # An honest validator did execute those blocks, and their flaw may have caused the fork.
+        for check in self.checks:
+            if check.kind == "money" and check.findings:
+                self._failed_elsewhere.setdefault(check.name, check.result())
         self.chain.branch.adopt(branch)
         self.checks = tuple(map(_restarted, self.checks))
         self._connect_to_chain()
@@ -271,6 +277,13 @@ class CheckSuite:
         return tuple(self._finish(check, end) for check in self.checks if check.is_listed())
 
     def _finish(self, check: Check, end: RunEnd) -> CheckResult:
+        result = self._finish_on_chain(check, end)
+        earlier = self._failed_elsewhere.get(check.name)
+        if earlier is None or not result.ok:
+            return result
+        return replace(earlier, detail=f"{earlier.detail}; that was on another branch of the fork")
+
+    def _finish_on_chain(self, check: Check, end: RunEnd) -> CheckResult:
         left_out = self.chain.left_out()
         if not left_out or not isinstance(check, ChainProperty | MoneyProperty):
             return check.finish(end)

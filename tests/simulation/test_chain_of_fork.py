@@ -51,22 +51,23 @@ def test_the_dashboard_leaves_a_dead_branch_before_the_run_ends() -> None:
     assert measurement.forks.fork().measured == ("B",)
 
 
-def test_money_that_a_bug_creates_on_the_later_branch_is_found(
-    monkeypatch: pytest.MonkeyPatch,
+@pytest.mark.parametrize(("node", "is_later"), [("v3", True), ("v2", False)])
+def test_money_that_a_bug_creates_is_found_on_each_branch_that_the_chain_has_followed(
+    monkeypatch: pytest.MonkeyPatch, node: str, is_later: bool
 ) -> None:
     post = TxContext.post
 
     def generous(
         ctx: TxContext, account: str, asset: str, partition: str, delta: int, *more: int
     ) -> None:
-        # Branch A has its second block long before, so the bug strikes only a rival block.
-        if delta > 0 and ctx.block.height == 2 and ctx.block.time_us > 2_000_000:
+        # Branch A has its second block long before, so the bug strikes only one of the branches.
+        if delta > 0 and ctx.block.height == 2 and (ctx.block.time_us > 2_000_000) == is_later:
             delta += 1
         post(ctx, account, asset, partition, delta, *more)
 
     monkeypatch.setattr(TxContext, "post", generous)
     findings = check(overtaken().run(), "conservation").findings
-    assert {(it.node, it.height) for it in findings} == {("v3", 2)}
+    assert {(it.node, it.height) for it in findings} == {(node, 2)}
 
 
 class VotedBlocks(chainsim.Check):
