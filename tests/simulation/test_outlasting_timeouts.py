@@ -112,3 +112,12 @@ def test_the_stress_test_gives_a_halt_that_is_longer_than_that_of_the_largest_ho
     text = printed("stress", "--for", "5m", "--targets", "city:porto", "--jobs", "1")
     assert "Largest hold-up: 2,000.00 EUR" in text
     assert "Longest halt: 135 s" in text
+
+
+def test_a_second_stop_blames_the_timeout_that_the_first_one_doubled(printed):
+    lost = '{kind="mangle", type="commit", drop=true, at=2027-06-08T09:00:30, for="4m"}'
+    crash = '{kind="crash", node="primary", at=2027-06-08T09:04:20, for="30m"}'
+    settings = ("consensus.protocol=pbft", "validators=5", f"faults=[{lost}, {crash}]")
+    story = printed("run", *(f"--set={setting}" for setting in settings))
+    assert "of another stop, enough validators were ready" in story
+    assert "consensus.max_view_timeout would cap it" in story

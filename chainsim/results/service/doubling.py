@@ -88,6 +88,10 @@ class Doubling:
         faults = [it for it in self._history.faults if it.from_us < until_us]
         ends_us = [it.until_us for it in faults if it.until_us and from_us < it.until_us < until_us]
         back_us = from_us if from_us in blocked_until else min(ends_us, default=NEVER_US)
+        # An earlier outage may have doubled the very first time-out of this one.
+        ordinary_end_us = from_us + self._ordinary_us
+        if any(wait.has_expired and wait.from_us <= ordinary_end_us for wait in waits):
+            back_us = min(back_us, ordinary_end_us)
         for fault in faults:
             # Views that fail under such a fault may fail because of it, unless service resumes.
             end_us = fault.until_us or NEVER_US

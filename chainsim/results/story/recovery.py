@@ -50,6 +50,8 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
     """The kind of that event."""
     doubled: Period | None = None
     """The part of the longest outage in which validators only waited for a doubled time-out."""
+    doubled_elsewhere: Period | None = None
+    """The longest such part of any other outage."""
     leader_changes: int = 0
     leader_calls: int = 0
     """The changes of the leader that were called for, including those that never completed."""
@@ -121,6 +123,7 @@ def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
     longest = max(outages, key=lambda outage: outage.length_us, default=None)
     longest_us = longest.length_us if longest else 0
     restored = longest.restored_by if longest and longest.is_over else None
+    other_waits = [outage.doubled for outage in outages if outage.doubled and outage is not longest]
     last_periods = (outage.periods[-1] for outage in outages)
     unopened_days = sum(
         period.reason.kind == "day-not-opened"
@@ -144,6 +147,7 @@ def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
         after_fault_us=longest.until_us - restored.at_us if longest and restored else None,
         restored_by=restored.kind if restored else "repair",
         doubled=longest.doubled if longest else None,
+        doubled_elsewhere=max(other_waits, key=lambda part: part.length_us, default=None),
         leader_changes=summary.view_changes,
         leader_calls=summary.view_changes_attempted,
         is_only_failover=is_over

@@ -146,9 +146,12 @@ def _stops(story: Story) -> Iterator[str]:
         yield "the market was closed at the time"
     if recovery.after_fault_us is not None:
         yield recovery.after_fault
-    if doubled := recovery.doubled:
+    if doubled := recovery.doubled or recovery.doubled_elsewhere:
+        part = long_duration(doubled.length_us)
+        if recovery.doubled is None:
+            part += " of another stop"
         yield (
-            f"for {long_duration(doubled.length_us)}, enough validators were ready, but waited "
+            f"for {part}, enough validators were ready, but waited "
             f"for a time-out that had doubled to {long_duration(doubled.reason.timeout_us)}"
         )
         if doubled.reason.cap:
