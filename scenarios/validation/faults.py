@@ -76,7 +76,7 @@ def _users_attacks(scenario: Scenario) -> Iterator[ScenarioError]:
 def _byzantine_targets(scenario: Scenario) -> Iterator[ScenarioError]:
     ids = [validator.id for validator in seats(scenario)]
     for path, fault in entries("faults", scenario.faults, ByzantineFault):
-        if not whole(fault):
+        if not whole(fault) or not fault.selectors():  # other rules report these
             continue
         first, *others = fault.selectors()
         if fault.traits.NEEDS_PARTNER and not others and selected_count(scenario, first) < 2:

@@ -5,8 +5,10 @@ from __future__ import annotations
 import csv
 import re
 import shlex
+import sys
 import tomllib
 from pathlib import Path
+from types import ModuleType
 
 import pytest
 import rich_click as click
@@ -158,7 +160,14 @@ def test_make_targets_and_commands_named_in_pages_exist(page: Path) -> None:
 
 
 def test_complete_scenarios_in_pages_load(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Their data files are those that the pages write with ``printf``."""
+    """Their data files are those that the pages write with ``printf``. One names an attack."""
+    [attack] = (
+        block.text
+        for block in blocks((ROOT / "docs/reference/adversary.md").read_text("utf-8"))
+        if block.language == "python"
+    )
+    monkeypatch.setitem(sys.modules, "mine", ModuleType("mine"))
+    exec(attack, vars(sys.modules["mine"]))
     lines = (line for page in PAGES for line in shell_lines(page))
     Session(tmp_path).shell("\n".join(line for line in lines if line.startswith("printf ")))
     monkeypatch.chdir(tmp_path)

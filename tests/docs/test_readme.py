@@ -18,8 +18,16 @@ from tests.unit.cli.conftest import SMALL
 from tests.unit.cli.stress_market import MARKET
 
 FINDS_A_BUG = "--stop-on-failure"
-RUN_ELSEWHERE = ("make run", "new bill", "bill.toml", FINDS_A_BUG, "--live", "--real")
-"""Transcripts and the test of HotStuff run the first four, and ``tests/live/`` the other two."""
+RUN_ELSEWHERE = (
+    "make run",
+    "new bill",
+    "bill.toml",
+    "role:exchange",
+    FINDS_A_BUG,
+    "--live",
+    "--real",
+)
+"""Transcripts and the test of HotStuff run the first five, and ``tests/live/`` the other two."""
 
 
 def run(command: str, session: Session) -> tuple[int, str]:

@@ -23,7 +23,7 @@ def test_gridlock_scenario_reports_liquidity_and_obligations_and_exports_entries
     summary = from_json(to_json(run_recorded(load("gridlock"), tmp_path, "off")).encode())
     queues, owed = summary.settlement.queues, summary.settlement.obligations
     assert queues
-    assert queues.liquidity == {"PKR": Liquidity(settled=24_000, used=2_000)}
+    assert queues.liquidity == {"PKR": Liquidity(settled=24_000, used=2_000, offsets=1)}
     assert [(it.kind, it.outcome, it.count) for it in owed.totals] == [
         ("payment", "failed", 1),
         ("payment", "on-time", 3),

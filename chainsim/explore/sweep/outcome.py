@@ -13,6 +13,7 @@ from chainsim.checks import SPECIFICATION, Check, CheckResult
 from chainsim.checks.base import Stall
 from chainsim.checks.safety.agreement import Agreement
 from chainsim.checks.safety.claims import Claims
+from chainsim.explore.generate.strategies.censorship import plans_authority_orders
 from chainsim.explore.sweep.coverage import Coverage, own_verdicts
 from chainsim.explore.sweep.effect import Effect, effect_of
 from chainsim.explore.sweep.reach import Reach
@@ -21,7 +22,7 @@ from chainsim.external import ChildFailure
 from chainsim.protocol_run.run import Finished, run_steps
 from chainsim.results.expectations import tolerated
 from chainsim.results.outcome import is_undecided
-from chainsim.runs.baseline import BaselineUse
+from chainsim.runs.baseline import BaselineUse, is_comparison
 from chainsim.runs.build import Simulation, build
 from chainsim.runs.digest_guard import ForeignDigest
 from chainsim.runs.patience import NoProgress, impatient
@@ -198,8 +199,10 @@ def run_scenario(
     if listen is not None:
         listen(recorder)
     simulation: Simulation | None = None
-    # A search by any figure reports the value that escapes, which needs the comparison.
-    baseline: BaselineUse = "shared" if metric else "unread"
+    # A search by any figure reports the value that escapes an order, which needs the comparison.
+    baseline: BaselineUse = "unread"
+    if metric and (is_comparison(metric.partition(":")[0]) or plans_authority_orders(scenario)):
+        baseline = "shared"
     try:
         with watchdog(lambda: simulation and simulation.world.now_us):
             simulation = build(

@@ -23,7 +23,7 @@ def test_strict_fails_only_beyond_the_tolerated_seats(chainsim):
     within = chainsim("attack", "explore-twins", "v1", "--strict", "--jobs", "1")
     beyond = chainsim("attack", "explore-twins", "v0,v1,v2,v3", "--strict")
     assert (within.returncode, beyond.returncode) == (0, 1)
-    assert "at most 1 of the 4 seats, or add 9 independent validators" in beyond.stdout
+    assert "all but 1 of their seats, or add 9 independent validators" in beyond.stdout
 
 
 def test_ctrl_c_keeps_the_finished_answer_and_rules_out_no_other_goal(chainsim, monkeypatch):

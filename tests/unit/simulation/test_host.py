@@ -291,7 +291,7 @@ def test_slow_cpu_multiplies_work_time_only_during_the_fault() -> None:
     stage.world.add_faults([SlowCpu(at=SECOND, for_=SECOND, node="a", factor=3_500_000)])
     stage.world.run(5 * SECOND)
     costs = [us - 10 * MS - at[key] for us, key in zip(stage.times("b"), at, strict=True)]
-    assert costs == [1, 3, 3, 3]  # the last waits for the one before it, then takes 1
+    assert costs == [1, 3, 1, 1]  # the third begins 1 us before the end, and then speeds up
     assert stage.times("b")[3] == stage.times("b")[2] + 1
 
 

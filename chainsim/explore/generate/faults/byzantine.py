@@ -40,8 +40,8 @@ RARE_CHANCE: Final = 50_000
 """Probability (ppm) that a behaviour that is drawn ``RARELY`` replaces the main one."""
 SOMETIMES_CHANCE: Final = 200_000
 """Probability (ppm) that a behaviour that is drawn ``SOMETIMES`` replaces the main one."""
-COALITIONS: Final = 100_000
-"""The chance (ppm) that the Byzantine validators form a coalition."""
+COALITIONS: Final = 400_000
+"""The chance (ppm) that several Byzantine validators form a coalition: a tenth for each kind."""
 
 SINGLE_CHANGE: Final = 500_000
 """Probability (ppm) that an equivocator or replayer makes only one kind of change."""
