@@ -40,8 +40,8 @@ RARE_CHANCE: Final = 50_000
 """Probability (ppm) that a behaviour that is drawn ``RARELY`` replaces the main one."""
 SOMETIMES_CHANCE: Final = 200_000
 """Probability (ppm) that a behaviour that is drawn ``SOMETIMES`` replaces the main one."""
-COALITIONS: Final = 400_000
-"""The chance (ppm) that several Byzantine validators form a coalition: a tenth for each kind."""
+COALITIONS: Final = 100_000
+"""The chance (ppm) that several Byzantine validators form a coalition, for each kind of one."""
 
 SINGLE_CHANGE: Final = 500_000
 """Probability (ppm) that an equivocator or replayer makes only one kind of change."""
@@ -84,7 +84,8 @@ def draw_hostile(draw: Draw) -> list[Fault]:
         return []
     byzantine = [_byzantine(draw) for _ in range(draw.stream.between(1, draw.budget))]
     joint = _coalition_behaviours(draw)
-    if joint and len(byzantine) > 1 and draw.later is not None and draw.later.chance(COALITIONS):
+    chance = COALITIONS * len(joint)
+    if joint and len(byzantine) > 1 and draw.later is not None and draw.later.chance(chance):
         members = draw.ordered([id_ for fault in byzantine for id_ in fault.selectors()])
         return [ByzantineFault(nodes=members, behaviour=draw.later.pick(joint))]
     return byzantine
@@ -93,9 +94,10 @@ def draw_hostile(draw: Draw) -> list[Fault]:
 def _coalition_behaviours(draw: Draw) -> tuple[str, ...]:
     """The behaviours that all Byzantine validators may have together, with shared keys."""
     allowed = behaviours_of(draw.model)
+    fitting = possible(allowed, draw.cast.protocol)
     if drawn_as(Drawn.SOMETIMES, allowed):  # otherwise the user has asked for particular others
-        allowed += drawn_as(Drawn.IN_COALITION, BEHAVIOURS)
-    return tuple(name for name in allowed if traits_of(name).SHARES_KEYS)
+        fitting += drawn_as(Drawn.IN_COALITION, BEHAVIOURS)
+    return tuple(name for name in fitting if traits_of(name).SHARES_KEYS)
 
 
 def _byzantine(draw: Draw) -> Fault:
