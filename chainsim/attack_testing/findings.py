@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from chainsim.attack_testing.market import AttackedMarket
-from chainsim.attack_testing.members import Members
+from chainsim.attack_testing.plans import serves_operator
 from chainsim.attack_testing.values import Aim, AttackFindings, GoalResult, Means, SeatRemedy
 from chainsim.results.validators.coalitions import ANALYSED, Prospect, sittings
 
@@ -25,7 +25,7 @@ def findings_of(market: AttackedMarket, goals: Sequence[GoalResult]) -> AttackFi
         tolerated=members.tolerated,
         quorum=members.quorum,
         goals=tuple(goals),
-        remedy=_remedy(members, goals) if protocol in ANALYSED else None,
+        remedy=_remedy(market, goals) if protocol in ANALYSED else None,
         powers=members.powers,
         dependants=tuple(filter(members.serve, outsiders)),
         has_open_bids=any(step.type == "BID" for step in market.plan),
@@ -37,10 +37,12 @@ def findings_of(market: AttackedMarket, goals: Sequence[GoalResult]) -> AttackFi
     )
 
 
-def _remedy(members: Members, goals: Sequence[GoalResult]) -> SeatRemedy:
+def _remedy(market: AttackedMarket, goals: Sequence[GoalResult]) -> SeatRemedy:
+    members = market.members
     # Some thresholds lie above f + 1, but the protocol promises progress only up to f.
     possible = (row for row in goals if row.is_open and row.prospect is not Prospect.IMPOSSIBLE)
-    prevents = tuple(row.goal for row in possible if row.means is Means.SEATS)
+    by_seats = (row.goal for row in possible if row.means is Means.SEATS)
+    prevents = tuple(goal for goal in by_seats if not serves_operator(market, goal))
     if members.removable:
         prevents = ()
     return SeatRemedy(

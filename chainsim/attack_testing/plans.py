@@ -73,6 +73,13 @@ def _without_seats(row: GoalResult, means: Means) -> GoalResult:
     return replace(row, means=means, needs=needs, prospect=Prospect.POSSIBLE)
 
 
+def serves_operator(market: AttackedMarket, aim: Aim) -> bool:
+    """Whether a member, as an entry node, can swallow one of the goal's ``PREREQUISITES``."""
+    needed = PREREQUISITES.get(aim, ())
+    senders = {step.party for step in market.plan if step.type in needed}
+    return any(map(market.members.serve, senders))
+
+
 def _closes(step: Step, bid: Step) -> bool:
     """Whether ``step`` closes the auction of ``bid``."""
     return step.tx == "AUCTION_CLOSE" and step.body["auction"] == bid.body["auction"]
@@ -125,15 +132,9 @@ class Planner:
         is_excluded = isinstance(plan, AttackPlan) and plan.row.prospect is Prospect.IMPOSSIBLE
         if is_excluded and self._is_possible_in_another_set(aim):
             return untried(replace(row, means=Means.ROLE), Untried.OTHER_SET)
-        if is_excluded and self._serves_operator(aim):
+        if is_excluded and serves_operator(self._market, aim):
             return untried(_without_seats(row, Means.ENTRY_NODE), Untried.OPERATOR)
         return plan
-
-    def _serves_operator(self, aim: Aim) -> bool:
-        """Whether a member, as an entry node, can swallow a step that the business needs."""
-        needed = PREREQUISITES.get(aim, ())
-        senders = {step.party for step in self._market.plan if step.type in needed}
-        return any(map(self._members.serve, senders))
 
     def _is_possible_in_another_set(self, aim: Aim) -> bool:
         """Whether the members' roles can change the validator set until their seats suffice."""

@@ -4,9 +4,11 @@ import pytest
 
 import chainsim
 from chainsim.attack_testing.demonstration import Conditions, demonstrate
+from chainsim.attack_testing.findings import findings_of
 from chainsim.attack_testing.market import AttackedMarket
 from chainsim.attack_testing.plans import AttackPlan, Planner
-from chainsim.attack_testing.values import Aim
+from chainsim.attack_testing.values import Aim, Answer, GoalResult
+from chainsim.results.validators.coalitions import Prospect
 from nodes.byzantine.behaviours.veto import Veto
 from tests.simulation import weakened
 from tests.simulation.attacked_markets import examine, generated
@@ -97,6 +99,8 @@ def test_the_entry_node_through_which_days_and_auctions_open_gets_no_assurance(m
     monkeypatch.setattr(market.members, "serve", lambda party: party == operator)
     row = Planner(market).plan(goal)
     assert (row.needs, row.answer, row.means) == (1, "not excluded", "entry-node")
+    by_seats = GoalResult(goal=goal, needs=2, prospect=Prospect.CERTAIN, answer=Answer.YES)
+    assert findings_of(market, [by_seats]).remedy.prevents == ()
 
 
 def test_a_removal_without_enough_signatures_is_refused_by_the_ledger_itself():
