@@ -19,11 +19,12 @@ from scenarios.schema import Scenario
 MAX_ATTEMPTS: Final = 8
 """The number of leader orders in which an attack is made before its goal counts as not shown."""
 OVERTIME: Final = 16
-"""How much longer a run is watched if a request that can't be kept out is still waiting."""
+"""The factor by which a run is lengthened if it seems to reach an impossible goal. The attacked
+request may only be delayed, which a short run can't tell from a veto."""
 
 
 class Conditions(NamedTuple):
-    """What all demonstrations of a test share."""
+    """The scenario, coalition and timing that are the same in every run of one attack test."""
 
     base: Scenario
     members: Members

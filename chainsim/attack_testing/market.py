@@ -45,7 +45,8 @@ SECOND_US: Final = 1_000_000
 MIN_WATCH_US: Final = 60 * SECOND_US
 MAX_DOUBLINGS: Final = 10
 CANDIDATES: Final = 4
-"""How many of the user's freezes or bids are tried without an attack, until one succeeds."""
+"""Maximum number of the scenario's freezes, or of its bids, that are considered as the target.
+The first one that the ledger accepts in a run without an attack is chosen."""
 MAX_CONTEXT: Final = 500
 """An excerpt with more steps leaves out the payments and trades that no script has."""
 BULK: Final = ("TRANSFER", "PAYMENT_", "DVP_", "CREDIT_")

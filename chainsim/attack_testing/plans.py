@@ -95,7 +95,7 @@ class Planner:
         self._is_smallest_set: Final = len(market.members.validators) <= FEWEST
 
     def by_seats(self, aim: Aim) -> GoalResult:
-        """What the number of seats alone says about a goal."""
+        """A goal's threshold and prospect for this many members, ignoring roles and entry nodes."""
         threshold = self._thresholds[GOALS[aim]]
         prospect = threshold.prospect(len(self._members.seated))
         means = Means.DELAY if aim is Aim.DELAY_FREEZE else Means.SEATS

@@ -38,7 +38,8 @@ class Answer(StrEnum):
 
 
 class Means(StrEnum):
-    """What decides a goal. Fewer seats help only against ``SEATS``."""
+    """The way in which a coalition may reach a goal. Giving the coalition fewer validators prevents
+    only the goals that it reaches by ``SEATS``."""
 
     SEATS = "seats"
     DELAY = "delay"
@@ -64,7 +65,7 @@ class Untried(StrEnum):
 
 
 class Power(StrEnum):
-    """What the members' roles permit without any seat."""
+    """An action that the ledger permits a member because of its role, even without a validator."""
 
     FREEZE = "freeze"
     REVOKE = "revoke"
@@ -84,7 +85,7 @@ class Subject(msgspec.Struct, frozen=True):
 
 
 class Demonstration(msgspec.Struct, frozen=True, kw_only=True):
-    """What honest validators and clients saw in the run of one attack."""
+    """The outcome of one simulated attack, read from honest ledgers and from clients' results."""
 
     subject: Subject
     at_us: int

@@ -74,7 +74,7 @@ class AttackWording:
         return f"{who} {verb} {len(members)} of {plural(count, 'seat')}."
 
     def verdict(self) -> str:
-        """What the protocol tolerates, and how many goals the members reach."""
+        """The headline: the tolerated number of faults, the quorum, and the goals reached."""
         findings = self.findings
         if findings.remedy is None:
             return "Raft tolerates only crashes: one dishonest validator voids all guarantees."
@@ -201,7 +201,7 @@ class AttackWording:
             yield "Their roles have no power to freeze, seize or expel."
 
     def remedy(self) -> Iterator[str]:
-        """What to change, and what no number of seats prevents."""
+        """Yield the recommended changes, and then the attacks that fewer seats can't prevent."""
         findings, remedy = self.findings, self.findings.remedy
         if remedy is None:
             yield 'Set consensus.protocol to "pbft" or "qbft", and ask again.'
@@ -224,7 +224,7 @@ class AttackWording:
         yield f"No number of seats prevents a delay{roles} or a lying entry node."
 
     def assumptions(self) -> Iterator[str]:
-        """What the demonstrations added to the user's scenario, and what they left out."""
+        """Yield sentences on the differences between the attacks' runs and the user's scenario."""
         findings = self.findings
         if any(row.demonstration for row in findings.goals):
             added = [f"the party {party}" for party in findings.added_parties]
@@ -242,7 +242,7 @@ class AttackWording:
             yield "expect.checks is not applied."
 
     def limits(self) -> str:
-        """What the table doesn't promise."""
+        """The caveat that is printed with the table of answers."""
         return 'Delays are examples, and other attacks exist. "No" assumes no other fault or load.'
 
 
