@@ -132,6 +132,9 @@ class Fault(
     """Whether the fault damages durable data in a way that the node notices at its next boot."""
     DRIFTS: ClassVar[bool] = False
     """Whether the fault changes the speed of clocks and timers."""
+    STEADY: ClassVar[bool] = False
+    """Whether the fault treats each period of an idle network alike, so that idle time may be
+    skipped. A fault that counts or collects messages, or draws what to send, is not steady."""
     ALWAYS_BY_DEFAULT: ClassVar[bool] = False
     """Whether the fault begins at time 0 if it has neither ``at`` nor ``when``."""
     ENDS_THEN: ClassVar[bool] = False
@@ -198,6 +201,10 @@ class Fault(
     def is_outage(self) -> bool:
         """Whether the fault stops nodes, or blocks messages and all their retransmissions."""
         return self.OUTAGE
+
+    def is_steady(self) -> bool:
+        """Whether idle time may be skipped during the fault. Its fields can overrule ``STEADY``."""
+        return self.STEADY
 
     def inability(self) -> str:
         """The value of an ``Inability`` if the fault keeps validators from voting; else ""."""

@@ -18,6 +18,7 @@ from scenarios.faults.base import NodeFault, Selector, Whole
 from scenarios.faults.primitives import Hostile, HostileInRound, Primitive
 from scenarios.market.genesis_spec import PartyId
 from scenarios.units import Duration, Probability
+from scenarios.users_classes import find_attack
 
 ALTER: Final = AlterMessages.NAME
 STALL: Final = StallView.NAME
@@ -138,6 +139,11 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
 
     def makes_hostile(self) -> bool:
         return True
+
+    def is_steady(self) -> bool:
+        if is_users(self.behaviour):
+            return find_attack(self.behaviour).STEADY
+        return self.traits.STEADY
 
     def inability(self) -> str:
         return "silent" if self.traits.MUTES and not self.types else ""

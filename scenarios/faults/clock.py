@@ -30,6 +30,7 @@ class Skew(ClockFault, frozen=True, kw_only=True, tag="skew"):
     """
 
     PHRASE = "{who} had a wrong clock"
+    STEADY = True
     CONDITION = ("has", "a wrong clock")
     ALWAYS_BY_DEFAULT = True
 
@@ -84,6 +85,7 @@ class Jump(ClockFault, frozen=True, kw_only=True, tag="jump"):
     """
 
     PHRASE = "{who} had a clock that jumped"
+    STEADY = True
     SUDDEN = True
     CONDITION = ("has", "a clock that jumped")
 

@@ -24,6 +24,7 @@ class SlowFsync(NodeFault, frozen=True, kw_only=True, tag="slow-fsync"):
     the fault ends."""
 
     PHRASE = "{who} stored data slowly"
+    STEADY = True
     CONDITION = ("has", "a slow disk")
 
     factor: Factor
@@ -43,6 +44,7 @@ class LostFsync(NodeFault, frozen=True, kw_only=True, tag="lost-fsync"):
     because its durable mark is in the same cache, so it counts as Byzantine."""
 
     PHRASE = "{who} lost data that counted as stored"
+    STEADY = True
 
     def makes_hostile(self) -> bool:
         return True
@@ -57,6 +59,7 @@ class TornWrite(NodeFault, frozen=True, kw_only=True, tag="torn-write"):
     so the next boot truncates it and loses nothing that was acknowledged (rule 25)."""
 
     PHRASE = "{who} stored only a part of some data"
+    STEADY = True
     SUDDEN = True
 
     def primitives(self) -> tuple[Primitive, ...]:
@@ -74,6 +77,7 @@ class BitRot(NodeFault, frozen=True, kw_only=True, tag="bit-rot"):
     """
 
     PHRASE = "{who} had damaged data on disk"
+    STEADY = True
     SUDDEN = True
     DAMAGES_DATA = True
 
@@ -98,6 +102,7 @@ class Full(NodeFault, frozen=True, kw_only=True, tag="full"):
     it had written."""
 
     PHRASE = "{who} had no disk space left"
+    STEADY = True
     OUTAGE = True
     REBOOTS = True
 
@@ -114,6 +119,7 @@ class PowerLoss(NodeFault, frozen=True, kw_only=True, tag="power-loss"):
     everything that wasn't synced. They boot when the fault ends."""
 
     PHRASE = "{who} lost power"
+    STEADY = True
     SUDDEN = True
     OUTAGE = True
     REBOOTS = True

@@ -59,6 +59,7 @@ class AddValidator(MembershipFault, frozen=True, kw_only=True, tag="add-validato
     """
 
     PHRASE = "{who} joined the validators"
+    STEADY = True
     CHANGE = "add"
 
 
@@ -66,6 +67,7 @@ class RemoveValidator(MembershipFault, frozen=True, kw_only=True, tag="remove-va
     """A validator leaves the validator set and becomes an observer; its voting key is erased."""
 
     PHRASE = "{who} left the validators"
+    STEADY = True
     CHANGE = "remove"
 
 
@@ -78,6 +80,7 @@ class RotateKey(MembershipFault, frozen=True, kw_only=True, tag="rotate-key"):
     """
 
     PHRASE = "{who} changed a secret key"
+    STEADY = True
     CHANGE = "rotate"
 
     def primitives(self) -> tuple[Primitive, ...]:
@@ -95,6 +98,7 @@ class ProactiveRecovery(Fault, frozen=True, kw_only=True, tag="proactive-recover
     """
 
     PHRASE = "validators were restarted in turn with new keys"
+    STEADY = True
     WHY_NO_SITES = "follows the validators to any site"
     SUDDEN = True
     REBOOTS = True
@@ -124,6 +128,7 @@ class RevokeLicence(CommitteeChange, frozen=True, kw_only=True, tag="revoke-lice
     """
 
     PHRASE = "{who} lost a licence"
+    STEADY = True
     CHANGE = "remove"
     CALLED = "revoke-licence"
 

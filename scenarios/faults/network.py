@@ -27,6 +27,7 @@ class Partition(Fault, frozen=True, kw_only=True, tag="partition"):
     """
 
     PHRASE = "{who} {was} cut off from the others"
+    STEADY = True
     WHY_NO_SITES = "places standby sites by their cities (isolate can cut off both sites)"
     OUTAGE = True
     CUTS_LINKS = True
@@ -60,6 +61,7 @@ class Isolate(NodeFault, frozen=True, kw_only=True, tag="isolate"):
     even among the named nodes."""
 
     PHRASE = "{who} {was} cut off"
+    STEADY = True
     CONDITION = ("is", "isolated")
     OUTAGE = True
     CUTS_LINKS = True
@@ -77,6 +79,7 @@ class Link(LineFault, frozen=True, kw_only=True, tag="link"):
     affected."""
 
     PHRASE = "some connections were bad"
+    STEADY = True
     CUTS_LINKS = True
 
     loss: Probability | None = None
@@ -101,6 +104,9 @@ class Link(LineFault, frozen=True, kw_only=True, tag="link"):
 
     def is_outage(self) -> bool:
         return PPM in (self.loss, self.corrupt)
+
+    def is_steady(self) -> bool:
+        return self.STEADY and self.corrupt is None  # the damaged field is drawn for each message
 
     def primitives(self) -> tuple[Primitive, ...]:
         link = primitives.Link(

@@ -21,6 +21,7 @@ class Crash(NodeFault, frozen=True, kw_only=True, tag="crash"):
     """
 
     PHRASE = "{who} {was} down"
+    STEADY = True
     OUTAGE = True
     REBOOTS = True
 
@@ -54,6 +55,7 @@ class Restart(NodeFault, frozen=True, kw_only=True, tag="restart"):
     """
 
     PHRASE = "{who} restarted"
+    STEADY = True
     SUDDEN = True
     REBOOTS = True
 
@@ -93,6 +95,7 @@ class SlowCpu(NodeFault, frozen=True, kw_only=True, tag="slow"):
     as long, until the fault ends."""
 
     PHRASE = "{who} worked slowly"
+    STEADY = True
     CONDITION = ("is", "slow")
 
     factor: Factor
@@ -111,6 +114,7 @@ class LateStart(NodeFault, frozen=True, kw_only=True, tag="late-start"):
     ``when`` something happens."""
 
     PHRASE = "{who} had not started yet"
+    STEADY = True
     OUTAGE = True
     ENDS_THEN = True
 
@@ -131,6 +135,7 @@ class Diverge(NodeFault, frozen=True, kw_only=True, tag="diverge"):
     """
 
     PHRASE = "{who} {was} hit by a software bug"
+    STEADY = True
     SUDDEN = True
 
     def check(self) -> None:

@@ -16,7 +16,7 @@ from chainsim.simulation.links import LinkRule, chance
 from chainsim.simulation.mangling import Clogged, Flapping, Holding, Mangler, Ranks
 from chainsim.trace.records import FaultTouched
 from consensus.types import NodeId
-from nodes.byzantine import Disguise, HostileNode, is_users, traits_of
+from nodes.byzantine import Disguise, HostileNode
 from nodes.touched import STOPPED, Deeds, Touched
 from scenarios.faults import Fault
 from scenarios.faults.primitives import (
@@ -26,19 +26,16 @@ from scenarios.faults.primitives import (
     Cut,
     Down,
     Flap,
-    Freeze,
     Gate,
     Hold,
     Hostile,
     Link,
     Mangle,
-    Pace,
     Partition,
     Primitive,
     Priorities,
 )
 from scenarios.rng import Stream
-from scenarios.users_classes import find_attack
 
 P = TypeVar("P", bound=Primitive)
 
@@ -116,7 +113,7 @@ class Window:
         self.links: list[tuple[int, int, LinkRule]] | None = None
         """The affected links as (sender, receiver, rule); None until computed."""
         self.processes_at_end: dict[NodeId, idle.Processes] | None = None
-        self._has_steady_behaviour: Final = any(map(_is_steady, self.of(Hostile)))
+        self.is_steady: Final = planned.fault.is_steady()
         self.struck = False
         """Whether this ``power-loss`` fault has already cut the power."""
         self.disguises: Final[dict[int, Disguise]] = {}
@@ -132,15 +129,6 @@ class Window:
     def of(self, kind: type[P]) -> Iterator[P]:
         """The fault's basic actions (such as cutting a link) of type ``kind``."""
         return (each for each in self.planned.primitives if isinstance(each, kind))
-
-    @property
-    def is_steady(self) -> bool:
-        """Whether the fault acts the same way at every moment, apart from ``is_random``."""
-        if any(self.of(Freeze)) or any(self.of(Pace)):
-            return False
-        if self.disguises and not self._has_steady_behaviour:
-            return False
-        return all(rule.cut or type(action) is Link for action, rule in self.rules)
 
     @property
     def is_random(self) -> bool:
@@ -284,11 +272,6 @@ class Window:
         """Reseed the fault's random streams after ``World.reseed``."""
         for name, stream in self._streams:
             stream.reseed(self._world.settings.seed, name + self._world.reseeded)
-
-
-def _is_steady(hostile: Hostile) -> bool:
-    name = hostile.behaviour
-    return find_attack(name).STEADY if is_users(name) else traits_of(name).STEADY
 
 
 def _virtual_us(host: Host, local_us: int) -> int:
