@@ -45,7 +45,7 @@ SKIPPED: Final = frozenset(
         # Left over from the last event.
         "out", "_signatures", "_verifications", "_delivery", "_kinds",
         # Evidence, statistics and rate limits.
-        "_reported", "_peak", "_early_peak", "_answers", "_followers", "_forwarded",
+        "_reported", "offered", "_peak", "_early_peak", "_answers", "_followers", "_forwarded",
         # Keys.
         "_verify", "_own_keys", "_signer", "_keys", "_acceptable",
     }

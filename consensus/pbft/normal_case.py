@@ -57,6 +57,7 @@ class NormalCase:
             return
         if not core.authentic(message):
             return
+        self._compare_with_first(slot, message)
         if slot.decision is not None and slot.decision.digest != message.digest:
             return
         if self._is_ahead_of_clock(batch):
@@ -67,6 +68,13 @@ class NormalCase:
         core.persist(AcceptedRecord(message))
         core.pool.mark_selected(batch.requests)
         self.accept(slot, message)
+
+    def _compare_with_first(self, slot: Slot, proposal: PrePrepare) -> None:
+        """Report a primary that follows a refused or postponed proposal with another (rule 33)."""
+        if slot.offered is None:
+            slot.offered = proposal
+        elif slot.offered.digest != proposal.digest:
+            self.core.report("conflicting-pre-prepare", slot.offered.header, proposal.header)
 
     def _is_ahead_of_clock(self, batch: Batch) -> bool:
         return batch.time_us > self.core.clock_us + self.core.parameters.clock_drift_us

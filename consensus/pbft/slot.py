@@ -54,6 +54,7 @@ class Slot:
         "decided_batch",
         "decision",
         "load",
+        "offered",
         "phase",
         "pre_prepare",
         "prepares",
@@ -74,6 +75,8 @@ class Slot:
         self.view = view
         self.phase: Phase = EMPTY
         self.pre_prepare: PrePrepare | None = None
+        self.offered: PrePrepare | None = None
+        """The first signed proposal, even if it was refused; kept only as evidence (rule 33)."""
         self.committed_us = 0
         self.load = 0
         """The requests in flight after this replica proposed the slot; 0 if another did."""

@@ -71,7 +71,11 @@ class Agreement:
             return  # a relay stripped or replaced the block
         if len(batch.requests) > core.parameters.block_max_txs:
             return
-        if not core.authentic(message) or not is_justified(message, core.committee, core.authentic):
+        if not core.authentic(message):
+            return
+        if message.view == core.view:
+            self._compare_with_first(message)
+        if not is_justified(message, core.committee, core.authentic):
             return
         if core.schedule.rejects(batch):
             return
@@ -87,6 +91,14 @@ class Agreement:
         if message.view > core.view:
             core.rounds.enter(message.view)
         self.accept(message)
+
+    def _compare_with_first(self, proposal: Proposal) -> None:
+        """Report a proposer that follows a refused or postponed proposal with another (rule 15)."""
+        current = self.current
+        if current.offered is None:
+            current.offered = proposal
+        elif current.offered.digest != proposal.digest:
+            self.core.report("conflicting-proposal", current.offered.header, proposal.header)
 
     def _hold(self, message: Proposal, batch: Batch) -> None:
         """Buffer the latest round's proposal until the local clock nears its block time."""

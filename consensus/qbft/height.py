@@ -45,6 +45,8 @@ class Height:
         """Start round ``view`` without a proposal or votes."""
         self.view = view
         self.proposal: Proposal | None = None
+        self.offered: Proposal | None = None
+        """The first signed proposal, even if it was refused; kept only as evidence (rule 15)."""
         self.accepted_us: int | None = None
         """Local time at which ``proposal`` was accepted; None after a restart."""
         self.prepares: Ballot[Prepare] = Ballot()

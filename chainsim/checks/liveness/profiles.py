@@ -12,6 +12,7 @@ from chainsim.checks.liveness.causes import (
     RoundCauses,
 )
 from chainsim.checks.liveness.diagnosis import Diagnosis, OpaqueDiagnosis
+from chainsim.checks.liveness.lost_evidence import LostEvidence, LostRoundEvidence
 from chainsim.checks.liveness.progress_bound import PbftBound, ProgressBound, RoundBound
 from chainsim.checks.liveness.round_changes import RoundChanges
 from chainsim.checks.liveness.round_rules import RoundRules
@@ -42,9 +43,14 @@ VIEWS: Final = Profile(
     ProgressBound, (ClientTimers, ViewsSettle, ViewTimeouts), ViewChanges, Causes
 )
 ROUNDS: Final = Profile(RoundBound, (ClientTimers, RoundsSettle), None, RoundCauses)
-PBFT: Final = Profile(PbftBound, (*VIEWS.rules, Invariants, WayBack), ViewChanges, PbftCauses)
+PBFT: Final = Profile(
+    PbftBound, (*VIEWS.rules, Invariants, WayBack, LostEvidence), ViewChanges, PbftCauses
+)
 QBFT: Final = Profile(
-    RoundBound, (*ROUNDS.rules, RoundRules, Invariants, WayBack), RoundChanges, QbftCauses
+    RoundBound,
+    (*ROUNDS.rules, RoundRules, Invariants, WayBack, LostRoundEvidence),
+    RoundChanges,
+    QbftCauses,
 )
 
 

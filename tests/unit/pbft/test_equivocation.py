@@ -213,3 +213,12 @@ def test_rule_33_conflicting_messages_are_reported_only_with_valid_signatures() 
         "conflicting-prepare",
         "conflicting-view-change",
     ]
+
+
+def test_rule_33_a_refused_proposal_and_a_valid_one_convict_the_primary() -> None:
+    bench = quiet()
+    host = bench["r3"]
+    forged = msgspec.structs.replace(bench.request(1), signature=b"forged")
+    host.receive(proposal(bench, Batch(0, (forged,))))
+    host.receive(proposal(bench, batch_of(bench, 2)))
+    assert proven(host) == [("r0", "conflicting-pre-prepare")]

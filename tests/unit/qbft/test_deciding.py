@@ -259,3 +259,11 @@ def test_rule_04_second_proposal_from_the_future_does_not_replace_the_postponed_
         assert not said(bench["r1"], bench.proposal(block), Prepare)
     bench.run_for(5 * SECOND)
     assert [each.digest for each in bench["r1"].reached("pre-prepare-accepted")] == [first.digest]
+
+
+def test_rule_15_a_postponed_proposal_and_a_valid_one_convict_the_proposer(bench: Bench) -> None:
+    host = bench["r2"]
+    postdated = msgspec.structs.replace(bench.block(1), time_us=10**12)
+    assert not said(host, bench.proposal(postdated))
+    assert said(host, bench.proposal(bench.block(2)), Prepare)
+    assert [report.kind for report in host.reports] == ["conflicting-proposal"]

@@ -1,0 +1,146 @@
+"""Finds honest validators that hold proof of equivocation and don't report it (PBFT rule 33, QBFT
+rule 15).
+
+A validator needs no evidence to decide a block, so no other check notices if evidence is lost.
+These rules keep their own list of the proposals and votes that each validator has processed. They
+ask the replica only for its position: a message of another view, or outside the window, creates no
+duty, because a replica with bounded memory may drop it.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from dataclasses import dataclass, field
+from typing import Any, Final, NamedTuple
+
+from chainsim.checks.base import Finding
+from chainsim.checks.liveness.cluster import ClusterState
+from chainsim.checks.liveness.diagnosis import Failure
+from chainsim.checks.liveness.progress_bound import ProgressBound
+from chainsim.checks.liveness.rules import Rules
+from chainsim.trace.recorder import Recorder
+from chainsim.trace.records import Accused, Arrived, NodeChanged
+from consensus.certificates import signed_by_member
+from consensus.common.core import REPORTS_KEPT
+from consensus.messages import Checkpoint, Message, Prepare, Proposal, Vote
+from consensus.types import Digest, NodeId, Sequence, View
+
+
+class VoteKey(NamedTuple):
+    """An honest validator signs only one digest under each such key (rule 24)."""
+
+    signer: NodeId
+    type: str
+    epoch: int
+    view: View
+    sequence: Sequence
+
+    @classmethod
+    def of(cls, message: Message) -> VoteKey:
+        return cls(message.sender, message.TYPE, message.epoch, *message.slot())
+
+
+@dataclass
+class _Receiver:
+    """The messages of Byzantine signers that one validator has processed since its boot."""
+
+    digests: dict[VoteKey, Digest] = field(default_factory=dict)
+    """The first digest under each key above the checkpoint ``stable``."""
+    stable: Sequence = 0
+    conflicts: dict[VoteKey, int | None] = field(default_factory=dict)
+    """The conflicts that it must report, each with the number of disk writes that must be durable
+    before the trace shows the report. That number is None until the next message arrives."""
+
+
+class LostEvidence(Rules):
+    """Requires a report of two conflicting proposals, votes or CHECKPOINTs under PBFT."""
+
+    def __init__(self, cluster: ClusterState, bound: ProgressBound) -> None:
+        super().__init__(cluster, bound)
+        self._receivers: Final[dict[NodeId, _Receiver]] = defaultdict(_Receiver)
+        self._reported: Final[dict[tuple[NodeId, NodeId], set[VoteKey]]] = defaultdict(set)
+        """The keys that have been reported, by reporter and culprit."""
+
+    def listen(self, recorder: Recorder) -> None:
+        # Following each message has a cost, and only a Byzantine validator signs two digests.
+        if not self._context.honest.issuperset(self._context.committee.ids):
+            recorder.subscribe(Arrived, self._on_arrived)
+            recorder.subscribe(Accused, self._on_accused)
+            recorder.subscribe(NodeChanged, self._on_process)
+
+    def _on_process(self, record: NodeChanged) -> None:
+        if record.state == "down":  # the votes of others are not written to disk
+            self._receivers.pop(record.node, None)
+
+    def _on_accused(self, record: Accused) -> None:
+        if record.evidence is not None:
+            self._reported[record.node, record.culprit].add(VoteKey.of(record.evidence.first))
+
+    def _on_arrived(self, record: Arrived) -> None:
+        honest, message = self._context.honest, record.message
+        if record.node not in honest:
+            return
+        receiver = self._receivers[record.node]
+        if receiver.conflicts:
+            self._require_reports(receiver, record)
+        if message.sender in honest or not isinstance(message, (Proposal, Vote, Checkpoint)):
+            return
+        validator: Any = self._context.node_of(record.node)
+        core = getattr(validator.replica, "core", None)  # a user's protocol may have none
+        if core is None or not self._must_examine(core, message):
+            return
+        if core.stable != receiver.stable:
+            receiver.stable = core.stable
+            digests = receiver.digests
+            receiver.digests = {key: digests[key] for key in digests if key.sequence > core.stable}
+        key = VoteKey.of(message)
+        if receiver.digests.setdefault(key, message.digest) != message.digest:
+            receiver.conflicts.setdefault(key, None)
+
+    def _must_examine(self, core: Any, message: Proposal | Vote | Checkpoint) -> bool:
+        """Whether ``message`` is well-formed, signed, and for the replica's view and window."""
+        context = self._context
+        if core.halted or core.muted or not core.stable < message.sequence <= core.high:
+            return False
+        if isinstance(message, Checkpoint):
+            if message.sequence % context.parameters.checkpoint_interval:
+                return False
+        elif message.view != core.view or not self._is_deciding(core, message):
+            return False
+        if isinstance(message, Proposal):
+            # No signature covers the batch, so a replica drops a proposal with a wrong one unread.
+            batch = message.batch
+            if message.sender != core.leader or batch is None or batch.digest != message.digest:
+                return False
+            if len(batch.requests) > context.parameters.block_max_txs:
+                return False
+        return signed_by_member(context.chain, core.committee, context.verifier.verify, message)
+
+    def _is_deciding(self, core: Any, message: Proposal | Vote) -> bool:
+        """Whether the replica takes part in the agreement to which ``message`` belongs."""
+        if isinstance(message, Prepare) and message.sender == core.leader:
+            return False  # the primary's proposal is its vote (rule 4)
+        return bool(core.active)
+
+    def _require_reports(self, receiver: _Receiver, record: Arrived) -> None:
+        """Judge the conflicts whose reports no longer wait for the disk (rule 23)."""
+        for key, written in list(receiver.conflicts.items()):
+            if written is None:
+                receiver.conflicts[key] = record.written
+            elif record.durable >= written:
+                del receiver.conflicts[key]
+                reported = self._reported[record.node, key.signer]
+                if key not in reported and len(reported) < REPORTS_KEPT:
+                    what = (
+                        f"received two conflicting {key.type.upper()} messages that {key.signer} "
+                        "had signed, and did not report them"
+                    )
+                    finding = Finding(record.at_us, record.node, key.sequence, what, Failure.LAPSE)
+                    self._first.setdefault(record.node, finding)
+
+
+class LostRoundEvidence(LostEvidence):
+    """Requires the same reports under QBFT, which decides one height at a time."""
+
+    def _is_deciding(self, core: Any, message: Proposal | Vote) -> bool:
+        return bool(message.sequence == core.height and core.agreement.is_undecided)
