@@ -26,11 +26,15 @@ class Legacy(msgspec.Struct, frozen=True, kw_only=True):
     """By protocol: the ``"package.module:Name"`` of a replica with the old behaviour."""
     work_stays_slow: bool = False
     """Whether work that began under a ``slow`` or ``slow-fsync`` fault kept its factor."""
+    unsteady_faults: tuple[str, ...] = ()
+    """The kinds of fault that are steady now, but under which it simulated all idle time."""
 
 
 CURRENT: Final = Legacy()
 _LAPSING_QBFT: Final = {"qbft": "consensus.qbft.replica:LapsingReplica"}
-_RELEASED: Final = Legacy(work_stays_slow=True)
+_RELEASED: Final = Legacy(
+    work_stays_slow=True, unsteady_faults=("pause", "drift", "mangle", "priorities")
+)
 
 RELEASES: Final = {
     "0.1.0": replace(_RELEASED, simulates_idle_time=True),

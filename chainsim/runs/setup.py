@@ -101,7 +101,7 @@ class Setup:
         require_memory(scenario)
         self.plan: Final = tuple(plan or submissions(scenario, self.genesis, self.keys))
         """Every submission of the workloads and faults, by planned time."""
-        settings = world_settings(scenario)
+        settings = replace(world_settings(scenario), unsteady_faults=legacy.unsteady_faults)
         if legacy.skips_less:
             settings = replace(settings, estimates_from_us=None)
         if legacy.work_stays_slow:

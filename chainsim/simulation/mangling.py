@@ -8,6 +8,7 @@ import msgspec
 
 from consensus.messages import Batch, Message
 from scenarios.faults.primitives import Mangle, Priorities
+from scenarios.rng import PPM
 
 Arrival = tuple[int, int, Any, Message]
 """A buffered message: (undelayed arrival time, event id, ``links.Target``, message)."""
@@ -76,6 +77,11 @@ class Ranks:
         """The extra delay of the lowest-ranked receiver."""
         return (len(self.order) - 1) * self._step_us
 
+    @property
+    def counted(self) -> int:
+        """The number of messages so far that brought a change point closer."""
+        return min(self._seen, max(self._changes, default=0))
+
     def wait_us(self, receiver: int) -> int:
         """Count a message to ``receiver`` and return its extra delay. If the fault's ``changes``
         lists this count, the receiver first drops to the lowest rank."""
@@ -96,6 +102,13 @@ class Mangler:
         self.chance: Final = chance
         """The probability, in units of ``2**-CHANCE_BITS``."""
         self.seen = 0
+
+    @property
+    def counted(self) -> int:
+        """The number of matches so far whose fate depended on their number, or on a draw."""
+        if self.action.nth is not None:
+            return min(self.seen, self.action.nth)
+        return self.seen if self.action.ppm < PPM else 0
 
     def matches(self, message: Message) -> bool:
         """Whether the message matches the filter, ignoring the probability; counts matches."""

@@ -21,8 +21,12 @@ from heapq import heapify
 from math import lcm
 from typing import Any, Final, NamedTuple
 
+from msgspec.structs import replace
+
 from chainsim.simulation import status
+from chainsim.simulation.backlog import Backlog
 from chainsim.simulation.cluster import Cluster
+from chainsim.simulation.devices.clock import RIGHT, Clock
 from chainsim.simulation.empty_blocks import EmptyBlocks
 from chainsim.simulation.faults.scheduler import FaultScheduler
 from chainsim.simulation.host import Host
@@ -39,6 +43,8 @@ LOOK_INTERVALS: Final = 4
 RETRY_SHARE_PPM: Final = 618_034
 """The part of a status interval after which the check for idleness is repeated if messages were in
 flight. It is irregular, so that checks can't stay in step with traffic."""
+MILD_DRIFT_PPM: Final = 100_000
+"""The largest error of clock rates at which a follower still tolerates one missing heartbeat."""
 
 
 class Sample(NamedTuple):
@@ -46,6 +52,7 @@ class Sample(NamedTuple):
 
     at_us: int
     declared: dict[Host, Idle]
+    """The nodes' declarations, with ``timers`` and ``until_us`` converted to virtual time."""
     due_us: dict[tuple[Host, TimerKey], int]
     """The expiry times of all running timers."""
     totals: Totals
@@ -54,8 +61,22 @@ class Sample(NamedTuple):
     def period_us(self) -> int:
         """The shortest skippable period that suits every node, and in which each timer fires."""
         unit_us = lcm(*(idle.period_us for idle in self.declared.values()))
-        periods_us = (it for idle in self.declared.values() for it in idle.timers.values())
-        return -(-max(periods_us, default=1) // unit_us) * unit_us
+        periods_us = [it for idle in self.declared.values() for it in idle.timers.values()]
+        periods_us += [_clock(host).delay(idle.period_us) for host, idle in self.declared.items()]
+        return -(-max(periods_us) // unit_us) * unit_us
+
+    @property
+    def drift_ppm(self) -> int:
+        """The largest error of a node's clock rate."""
+        return max(abs(_clock(host).rate_ppm - PPM) for host in self.declared)
+
+    def moves_us(self, host: Host, length_us: int) -> dict[TimerKey, int]:
+        """The distance by which each repeating timer of a host moves in a skip of ``length_us``."""
+        timers = self.declared[host].timers
+        # Rounding up to whole periods keeps a timer's phase, but it can leave out one heartbeat.
+        if getattr(host.node, "leader", "") == host.id and self.drift_ppm > MILD_DRIFT_PPM:
+            return dict.fromkeys(timers, length_us)
+        return {key: -(-length_us // period_us) * period_us for key, period_us in timers.items()}
 
 
 class Suspension(NamedTuple):
@@ -64,6 +85,7 @@ class Suspension(NamedTuple):
     first: Sample
     last: Sample
     entries: list[Entry]
+    backlogs: list[Backlog]
 
 
 class Skipper:
@@ -122,7 +144,13 @@ class Skipper:
         before = self._activity
         faults, writes = self._faults, sum(it.disk.appended for it in world.validators)
         changes = faults.changes + self.retransmissions.changes
-        self._activity = changes, writes, world.network.lost, faults.irregularities()
+        # A paused node's full queue overflows in every period alike, so that is no random loss.
+        self._activity = (
+            changes,
+            writes,
+            world.network.lost - world.network.overflows,
+            faults.irregularities(),
+        )
         declared = self._declarations(now_us) if self._activity == before else None
         self._repetition.end_sample()
         if declared is None:
@@ -144,11 +172,13 @@ class Skipper:
             return None
         declared = {}
         for host in self._world.hosts[1:]:
+            if host.paused:
+                continue
             if host.timers.ids or (host.kind == "validator" and host.up):
                 declare = getattr(host.node, "idle", None)
-                idle = declare(now_us + _ahead_us(host, now_us)) if declare else None
+                idle = declare(_clock(host).peek(now_us)) if declare else None
                 if idle is not None:
-                    declared[host] = idle
+                    declared[host] = _in_virtual_time(idle, _clock(host), now_us)
                 elif not self._has_stopped(now_us, host):
                     return None
         return declared or None
@@ -165,13 +195,13 @@ class Skipper:
 
     def _repeats(self, first: Sample, last: Sample) -> bool:
         """Whether two samples of an idle simulation show the same state, one period apart. If
-        latencies are fixed, the timers must have kept their periods and phases too."""
+        latencies are fixed and no clock drifts, the timers must have kept periods and phases."""
         if _essence(first) != _essence(last):
             return False
         settings, length_us = self._world.settings, last.at_us - first.at_us
         if any(length_us % idle.period_us for idle in last.declared.values()):
             return False
-        if not settings.has_fixed_latencies:
+        if not settings.has_fixed_latencies or last.drift_ppm:
             return last.period_us <= 2 * length_us
         return first.declared == last.declared and all(
             last.due_us.get((host, key)) == due_us + length_us
@@ -188,13 +218,17 @@ class Skipper:
         taken: list[Entry] = []
         for entry in heap:
             host = hosts[entry[2] >> INSTANCE_SHIFT]
-            if entry[1] != TIMER:
+            if entry[1] != TIMER or host.paused:
                 kept.append(entry)
             elif host.timers.runs(entry[4], entry[2]):
                 (taken if entry[4] in last.declared[host].timers else kept).append(entry)
         heap[:] = kept
         heapify(heap)
-        self._suspension, self._periods = Suspension(first, last, taken), 0
+        network, period_us = self._world.network, last.at_us - first.at_us
+        backlogs = [
+            Backlog(network, host, first.at_us, period_us) for host in hosts[1:] if host.paused
+        ]
+        self._suspension, self._periods = Suspension(first, last, taken, backlogs), 0
         self.arm()
 
     @property
@@ -206,9 +240,9 @@ class Skipper:
         assert self._suspension is not None
         last = self._suspension.last
         times_us = [entry[0] for entry in self._world.scheduler.heap if is_activity(entry)]
-        for host, idle in last.declared.items():
+        for idle in last.declared.values():
             if idle.until_us is not None:
-                times_us.append(max(last.at_us, idle.until_us - _ahead_us(host, last.at_us)))
+                times_us.append(max(last.at_us, idle.until_us))
         return min(times_us, default=None)
 
     def arm(self) -> None:
@@ -228,16 +262,13 @@ class Skipper:
         suspension, self._suspension = self._suspension, None
         if suspension is None:
             return
-        first, last, entries = suspension
+        first, last, entries, _ = suspension
         world, length_us = self._world, self._periods * (last.at_us - first.at_us)
         periods = {
             host.id: {key: -(-length_us // period_us) for key, period_us in idle.timers.items()}
             for host, idle in last.declared.items()
         }
-        moved_us = {
-            host: {key: periods[host.id][key] * period_us for key, period_us in idle.timers.items()}
-            for host, idle in last.declared.items()
-        }
+        moved_us = {host: last.moves_us(host, length_us) for host in last.declared}
         for due_us, _, event_id, action, key in entries:
             host = world.hosts[event_id >> INSTANCE_SHIFT]
             moved = host.timers.due_us[key] = due_us + moved_us[host][key]
@@ -246,7 +277,9 @@ class Skipper:
             world.recorder.note(Skipped(last.at_us + length_us, "", last.at_us))
             for host, own_us in moved_us.items():
                 node: Any = host.node
-                node.skip(Skip(length_us=length_us, moved_us=own_us, periods=periods))
+                local = _clock(host).elapses
+                local_us = {key: local(us) for key, us in own_us.items()}
+                node.skip(Skip(length_us=local(length_us), moved_us=local_us, periods=periods))
         self._look_at(at_us + LOOK_INTERVALS * self._interval_us)
         world.scheduler.run_overdue(at_us)
 
@@ -254,7 +287,7 @@ class Skipper:
         """Add the messages and CPU work of the idle periods skipped so far to the counters."""
         if self._suspension is None:
             return
-        first, last, _ = self._suspension
+        first, last, _, backlogs = self._suspension
         period_us = last.at_us - first.at_us
         # Timers with other periods move further than the skipped time, so they need a spare period.
         spare = any(set(idle.timers.values()) - {period_us} for idle in last.declared.values())
@@ -262,13 +295,24 @@ class Skipper:
         if times <= 0:
             return
         since_us = last.at_us + self._periods * period_us
+        for backlog in backlogs:
+            backlog.repeat(self._periods, times)
         self._periods += times
         self._repetition.repeat(first.totals, last.totals, since_us, times)
 
 
-def _ahead_us(host: Host, now_us: int) -> int:
-    """How far the host's clock is ahead of virtual time."""
-    return 0 if host.clock is None else host.clock.peek(now_us) - now_us
+def _clock(host: Host) -> Clock:
+    return host.clock or RIGHT
+
+
+def _in_virtual_time(idle: Idle, clock: Clock, now_us: int) -> Idle:
+    """Convert a declaration's timers and end from its node's clock. Its period stays, because
+    clocks of different rates have no short common one."""
+    if clock is RIGHT:
+        return idle
+    if idle.until_us is not None:
+        idle = replace(idle, until_us=now_us + clock.delay(idle.until_us - clock.peek(now_us)))
+    return replace(idle, timers={key: clock.delay(us) for key, us in idle.timers.items()})
 
 
 def _essence(sample: Sample) -> object:

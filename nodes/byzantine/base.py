@@ -91,6 +91,8 @@ class Behaviour:
         self.attacker = attacker
         self.is_leader = False
         """With ``AS_PRIMARY``: whether the node leads, after the event that it has just handled."""
+        self.irregularities = 0
+        """The number of exceptions to ``STEADY`` so far. No time is skipped while it grows."""
         self._signed: Final[dict[object, bytes]] = {}
         """With ``CONFLICTS``: the first content that was sent for each signer and step."""
 

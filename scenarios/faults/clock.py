@@ -56,6 +56,7 @@ class Drift(ClockFault, frozen=True, kw_only=True, tag="drift"):
     """
 
     PHRASE = "{who} had a wrong clock"
+    STEADY = True
     CONDITION = ("has", "a clock that drifts")
     DRIFTS = True
     ALWAYS_BY_DEFAULT = True

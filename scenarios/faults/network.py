@@ -169,6 +169,7 @@ class Mangle(LineFault, frozen=True, kw_only=True, tag="mangle"):
     given fields. If several such faults match a message, all of them act on it."""
 
     PHRASE = "some messages were lost, late or damaged"
+    STEADY = True
     PICKS_MESSAGES = True
 
     type: Ends = ()
@@ -216,6 +217,10 @@ class Mangle(LineFault, frozen=True, kw_only=True, tag="mangle"):
     def is_outage(self) -> bool:
         always = self.probability == PPM and self.nth is None and self.view is None
         return always and bool(self.drop or self.corrupt or self.hold_until)
+
+    def is_steady(self) -> bool:
+        draws_for_all = self.probability < PPM and not self.type
+        return self.STEADY and self.hold_until is None and not draws_for_all
 
     def meant_for(self, protocol: Declaration) -> Mangle:
         def translated(types: Ends) -> Ends:
@@ -266,6 +271,7 @@ class Priorities(Fault, frozen=True, kw_only=True, tag="priorities"):
     """
 
     PHRASE = "some messages were held back"
+    STEADY = True
 
     order: tuple[Selector, ...]
     """The nodes, from the highest priority to the lowest."""

@@ -83,6 +83,7 @@ class Pause(NodeFault, frozen=True, kw_only=True, tag="pause"):
     continues, and a running fsync of its disk completes."""
 
     PHRASE = "{who} {was} paused"
+    STEADY = True
     CONDITION = ("is", "frozen")
     OUTAGE = True
 

@@ -60,12 +60,12 @@ SKIPPED = {
     "outage": fault("crash", 'node = "city:islamabad"'),
     "split": fault("partition", 'groups = [["v0", "v1"], ["v2", "v3"]]'),
     "skew": fault("skew", 'node = "v1", by = "300ms"'),
+    "drift": fault("drift", 'node = "v1", rate = 1.001'),
+    "pause": fault("pause", 'node = "v1"'),
 }
 NOT_SKIPPED = {
     "off": "skip_idle = false",
     "loss": "network.loss = 0.001",
-    "drift": fault("drift", 'node = "v1", rate = 1.001'),
-    "pause": fault("pause", 'node = "v1"'),
     "byzantine": fault("byzantine", 'node = "v1", behaviour = "silent"'),
     "flapping": fault("flapping", 'from = "v1", down = "3s", up = "4s"'),
     "triggered": 'faults = [{ kind = "crash", node = "v1", '

@@ -88,7 +88,11 @@ class Ingress:
 
     def items(self) -> list[Item]:
         """All waiting items."""
-        return [item for queues in self._queues for queue in queues.values() for _, item in queue]
+        return [item for _, item in self.timed_items()]
+
+    def timed_items(self) -> list[tuple[int, Item]]:
+        """All waiting items, each after its arrival time."""
+        return [entry for queues in self._queues for queue in queues.values() for entry in queue]
 
     def clear(self) -> list[Item]:
         """Empty the queues, and return what was in them."""

@@ -26,7 +26,7 @@ from consensus.cycles import break_cycles
 from consensus.encoding import encode
 from consensus.messages import Message
 from consensus.types import NodeId
-from nodes.touched import LOST, Deeds
+from nodes.touched import Deeds
 from scenarios.faults import Fault
 from scenarios.faults.base import SENT, STAGE_ENDED
 from scenarios.faults.primitives import EVERYBODY, Gate, Hold, Miscalculate
@@ -229,6 +229,8 @@ class FaultScheduler:
         """Whether no fault acts on the messages and timers of running nodes, or counts them."""
         if self.watcher is not None or self._world.network.gates or self._awaiting_idle_events():
             return False
+        if any(host.paused for host in self._world.hosts[1:]):  # it collects its messages
+            return False
         return all(each.is_steady and not (each.rules or each.disguises) for each in self.active)
 
     def is_dormant(self) -> bool:
@@ -237,10 +239,10 @@ class FaultScheduler:
         return not (self.watcher or self.active or any(it.is_waiting for it in waiting))
 
     def irregularities(self) -> int:
-        """Count the active faults' random losses, and the messages and timers that triggers have
+        """Count the active faults' irregular acts, and the messages and timers that triggers have
         counted. A period with any of these is not a sample of idle time."""
-        lost = sum(it.touched.counts.get(LOST, 0) for it in self.active if it.is_random)
-        return lost + sum(planned.matches for planned in self._awaiting_idle_events())
+        acts = sum(window.irregularities() for window in self.active)
+        return acts + sum(planned.matches for planned in self._awaiting_idle_events())
 
     def _awaiting_idle_events(self) -> list[Planned]:
         return [*self.awaited.get(SENT, ()), *self.awaited.get("timer-fired", ())]

@@ -16,8 +16,8 @@ from chainsim.simulation.links import LinkRule, chance
 from chainsim.simulation.mangling import Clogged, Flapping, Holding, Mangler, Ranks
 from chainsim.trace.records import FaultTouched
 from consensus.types import NodeId
-from nodes.byzantine import Disguise, HostileNode
-from nodes.touched import STOPPED, Deeds, Touched
+from nodes.byzantine import Byzantine, Disguise, HostileNode
+from nodes.touched import LOST, STOPPED, Deeds, Touched
 from scenarios.faults import Fault
 from scenarios.faults.primitives import (
     EVERYBODY,
@@ -113,7 +113,9 @@ class Window:
         self.links: list[tuple[int, int, LinkRule]] | None = None
         """The affected links as (sender, receiver, rule); None until computed."""
         self.processes_at_end: dict[NodeId, idle.Processes] | None = None
-        self.is_steady: Final = planned.fault.is_steady()
+        self.is_steady: Final = (
+            planned.fault.is_steady() and planned.kind not in world.settings.unsteady_faults
+        )
         self.struck = False
         """Whether this ``power-loss`` fault has already cut the power."""
         self.disguises: Final[dict[int, Disguise]] = {}
@@ -134,6 +136,17 @@ class Window:
     def is_random(self) -> bool:
         """Whether the fault loses, copies or reorders messages at random."""
         return any(rule.loss or rule.duplicate or rule.reorder for _, rule in self.rules)
+
+    def irregularities(self) -> int:
+        """Count the fault's acts so far that a later period of idle time would not repeat."""
+        count = self.touched.counts.get(LOST, 0) if self.is_random else 0
+        for _, rule in self.rules:
+            if counter := rule.mangler or rule.ranks:
+                count += counter.counted
+        for _, wrapper in self.wrappers.values():
+            if isinstance(wrapper, Byzantine):
+                count += wrapper.behaviour.irregularities
+        return count
 
     def hit(self, selectors: Iterable[str]) -> tuple[Host, ...]:
         """The hosts that are at a site which ``selectors`` matched when the fault began."""

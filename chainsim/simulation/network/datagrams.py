@@ -77,6 +77,8 @@ class Network:
         self.dropped: dict[tuple[type[Message], str], int] = defaultdict(int)
         self.lost = 0
         """The number of losses that no fault explains."""
+        self.overflows = 0
+        """The part of ``lost`` that found a full queue."""
         self.skipped = 0
         """The number of sent messages that belong to skipped idle time, and so can't be lost."""
         self._least_us: dict[str, int] = {}
@@ -419,6 +421,8 @@ class Network:
         self.dropped[type(message), cause] += 1
         if cause in ("loss", "overflow"):
             self.count_loss(now_us)
+        if cause == "overflow":
+            self.overflows += 1
         if self._recorder.messages:
             self.moved(now_us, sender, "dropped", to, message, event_id, cause)
 

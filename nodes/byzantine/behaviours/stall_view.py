@@ -29,6 +29,7 @@ class StallView(Behaviour):
     READS_MESSAGES = False
     STOPPED_BY = (18,)
     AS_PRIMARY = True
+    STEADY = True  # while it stalls, its alarm keeps the node from being idle
     IDLE = "it led, but stopped at none of its messages"
 
     def __init__(self, attacker: Attacker) -> None:
@@ -77,5 +78,7 @@ class StallView(Behaviour):
         options = self.attacker.options
         if options.types:
             return message.is_of(options.types)
-        is_step = message.fault_type not in self._follower_types
-        return is_step and self.attacker.draws.chance(options.chance_ppm)
+        if message.fault_type in self._follower_types:
+            return False
+        self.irregularities += 1
+        return self.attacker.draws.chance(options.chance_ppm)
