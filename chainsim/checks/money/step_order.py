@@ -1,9 +1,9 @@
 """No planned step executes before the steps that it depends on.
 
 For example, a step waits for its day's opening, and for earlier steps on its trade or accounts. It
-need not wait for an absent party's step, for one that a client lost, or for one that a Byzantine
-entry node has confirmed or another branch of a fork has executed. Unordered cash transfers, and the
-steps of a script with `wait = false`, are exempt.
+need not wait for an earlier step whose party is absent or whose client lost it. An earlier step
+also counts as done if a Byzantine entry node has confirmed it, or if another branch of a fork has
+executed it. Unordered cash transfers, and the steps of a script with `wait = false`, are exempt.
 """
 
 from __future__ import annotations

@@ -4,7 +4,8 @@ Each confirmed result is the receipt at its position in the chain. A request tha
 after another one was confirmed comes after it in the chain. A client refuses a transaction only if
 its queue is full. The client never reuses a sent request's number, and abandons a sent request only
 after losing its disk. A false result from a client's own Byzantine entry node is only a warning,
-because the client has chosen to trust that node. So is one that the fault ``diverge`` explains.
+because the client has chosen to trust that node. A false result that the fault ``diverge``
+explains is also only a warning.
 
 More than f Byzantine validators can confirm a true result before any honest one has its block. Such
 a result is judged when that block arrives.

@@ -2,11 +2,11 @@
 
 Honest validators sync a block before they reply (rule 23). Every later execution of that height
 must give the same receipt. At the end, f+1 validators must still have the block, less one for each
-validator that is Byzantine or has a damaged disk. An honest entry node confirms on its own, so it
-must keep the block itself.
+validator that is Byzantine or has a damaged disk. A client accepts the single reply of its entry
+node, so an honest entry node must keep the block itself.
 
-More than f Byzantine validators can confirm a request by themselves. It is durable if they have
-executed it, and they or an honest validator have its block at the end.
+More than f Byzantine validators can confirm a request by themselves. Such a request counts as
+durable if they have executed it, and they or an honest validator have its block at the end.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Honest validators at the same height hold the same state and the same replies.
 
-A difference that the fault ``diverge`` explains is no violation. But that validator must stop
-voting once a stable checkpoint contradicts it (PBFT rule 11).
+A validator's state may differ if the fault ``diverge`` made it miscalculate. That validator must
+then stop voting once a stable checkpoint contradicts its state (PBFT rule 11).
 """
 
 from __future__ import annotations
