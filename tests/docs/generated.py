@@ -13,7 +13,6 @@ import msgspec
 from chainsim.checks import CHECKS, ELECTIONS
 from chainsim.selftest.bench import runner
 from chainsim.selftest.bench.measure import Row
-from consensus.declaration import Declaration
 from consensus.encoding import encode
 from consensus.pbft.evidence import KINDS
 from consensus.records import HaltedRecord
@@ -22,7 +21,6 @@ from nodes.byzantine import BEHAVIOURS, Attacker
 from nodes.hostile_clients import ClientAttacker
 from scenarios.faults import FAULTS
 from scenarios.metrics import METRICS
-from scenarios.syntax.descriptions import descriptions
 from scenarios.workload.market.features import _SKIPPED_WITHOUT, FEATURES
 from tests.docs import (
     byzantine,
@@ -220,10 +218,6 @@ GENERATED: dict[str, Callable[[], str]] = {
         ("figure", "unit", "definition"),
         [(f"`{n}`", it.unit, it.meaning) for n, it in METRICS.items()],
     ),
-    "declaration": lambda: table(
-        ("field", "meaning"),
-        [(f"`{name}`", text) for name, text in descriptions(Declaration).items()],
-    ),
     "settings-network": lambda: described("network"),
     "settings-cpu": lambda: described("cpu"),
     "settings-disk": lambda: described("disk"),
@@ -231,8 +225,8 @@ GENERATED: dict[str, Callable[[], str]] = {
     "protocols": lambda: table(*consensus.compared()),
     "faults": lambda: registry_table(FAULTS, "fault"),
     "transaction-reference": lambda: "".join(
-        f"\n## {name}\n\n{summary}\n\n"
-        + (table(("field", "type", "default", "remark"), rows) if rows else "No fields.\n")
+        f"\n## {name}\n\n{summary}\n"
+        + ("\n" + table(("field", "type", "default", "remark"), rows) if rows else "")
         for name, summary, rows in transaction_reference.sections()
     ),
     "workload-reference": lambda: "".join(

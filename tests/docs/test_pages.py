@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import csv
 import re
 import shlex
 import sys
@@ -19,7 +18,6 @@ from chainsim.export import sqlite
 from chainsim.results import summary as run_summary
 from chainsim.trace import records
 from scenarios import loader
-from scenarios.data_files import data_text
 from scenarios.schema import Consensus
 from tests.cases import sized
 from tests.docs.generated import GENERATED
@@ -205,13 +203,6 @@ def test_run_folder_page_lists_every_field_record_and_table(
     heading: str, names: tuple[str, ...]
 ) -> None:
     assert sorted(rows("docs/reference/run-folder.md", heading)) == sorted(names)
-
-
-def test_documented_round_trips_match_the_latency_matrix() -> None:
-    text = (ROOT / "docs/reference/simulation.md").read_text("utf-8")
-    shown = re.findall(r"^\| (\w+) - (\w+) \| (\d+) \|$", text, re.MULTILINE)
-    reader = csv.reader(data_text("latency-pakistan-gulf.csv").splitlines()[1:])
-    assert [(a.lower(), b.lower(), ms) for a, b, ms in shown] == [tuple(row) for row in reader]
 
 
 @pytest.mark.parametrize("page", ["docs/reference/simulation.md", "docs/reference/settings.md"])

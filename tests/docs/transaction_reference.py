@@ -32,12 +32,24 @@ E4_UNITS = {
 
 
 def sections() -> Iterator[tuple[str, str, list[tuple[str, ...]]]]:
-    """Each transaction's name, description and rows of (field, type, default, remark)."""
+    """Each transaction's name, description and rows of (field, type, default, remark).
+
+    A transaction with the same rows as an earlier one links to that one instead.
+    """
+    first_with: dict[tuple[tuple[str, ...], ...], str] = {}
     for name, body in BODIES.items():
         summary = _remark(as_text((body.__doc__ or "").split("\n\n")[0]))
         since = f" Needs rules version {body.SINCE}." if body.SINCE > 1 else ""
         senders = ", or by ".join(_senders(row) for row in access.ROWS if row.transaction == name)
-        yield name, f"{summary}{since} Sent by {senders}.", list(_rows(name, body, ""))
+        description = f"{summary}{since} Sent by {senders}."
+        rows = list(_rows(name, body, ""))
+        first = first_with.setdefault(tuple(rows), name)
+        if not rows:
+            yield name, f"{description} It has no fields.", []
+        elif first != name:
+            yield name, f"{description} Its fields are those of [{first}](#{first.lower()}).", []
+        else:
+            yield name, description, rows
 
 
 def _senders(row: access.Row) -> str:
