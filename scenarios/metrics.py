@@ -355,7 +355,8 @@ METRICS: Final[dict[str, Metric]] = {
     ),
     "mean_delay": Metric(
         "duration",
-        "the time from planned to settled, weighted by value, including waits for cash",
+        "the mean time from a settlement's planned time until it settled, weighted by value, "
+        "including waits for cash",
         label="mean delay",
         heading="mean delay",
         per_asset=True,
@@ -437,8 +438,8 @@ METRICS: Final[dict[str, Metric]] = {
     ),
     "overnight_credit": Metric(
         "money",
-        "the credit that banks had not repaid by midnight or the run's end, in the night when it "
-        "is highest",
+        "the credit that banks had not repaid by midnight or the run's end. If there are several "
+        "nights, the highest total counts",
         label="overnight credit",
         heading="overnight",
         shows_zero=False,

@@ -44,7 +44,7 @@ class ClientFault(NodeFault, frozen=True, kw_only=True):
 
 
 class DoubleSpend(ClientFault, frozen=True, kw_only=True, tag="double-spend"):
-    """A client spends the same money twice, both under one request number and under two.
+    """A client spends the same money twice, with equal and with different request numbers.
 
     Each step sends three payments of the account's whole opening balance. At most one payment of
     all steps can succeed.

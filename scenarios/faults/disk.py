@@ -54,7 +54,7 @@ class LostFsync(NodeFault, frozen=True, kw_only=True, tag="lost-fsync"):
 
 
 class TornWrite(NodeFault, frozen=True, kw_only=True, tag="torn-write"):
-    """A crash in the middle of writing leaves a part of the data. It keeps a random prefix of each
+    """A crash during a write leaves only part of the data stored. It keeps a random prefix of each
     file's unsynced data, possibly ending in a partial record. That data is beyond the durable mark,
     so the next boot truncates it and loses nothing that was acknowledged (rule 25)."""
 

@@ -47,7 +47,7 @@ class Crash(NodeFault, frozen=True, kw_only=True, tag="crash"):
 
 
 class Restart(NodeFault, frozen=True, kw_only=True, tag="restart"):
-    """A process ends and boots again; a process that is down boots. It is gone for ``downtime`` and
+    """A process stops, unless it is already down, and boots again. It is gone for ``downtime`` and
     boots from its disk.
 
     Memory is lost as in a crash, but the operating system keeps running, so everything written is

@@ -1,4 +1,4 @@
-"""``stage``: one part of a sequence that follows the protocol's steps instead of the clock."""
+"""``stage``: links are cut at a protocol event, such as an election, not at a fixed time."""
 
 from __future__ import annotations
 

@@ -11,6 +11,7 @@ from pathlib import Path
 import msgspec
 
 from chainsim.checks import CHECKS, ELECTIONS
+from chainsim.cli.list import _grouped
 from chainsim.selftest.bench import runner
 from chainsim.selftest.bench.measure import Row
 from consensus.encoding import encode
@@ -19,6 +20,7 @@ from consensus.records import HaltedRecord
 from nodes import durable, wal
 from nodes.byzantine import BEHAVIOURS, Attacker
 from nodes.hostile_clients import ClientAttacker
+from scenarios import loader
 from scenarios.faults import FAULTS
 from scenarios.metrics import METRICS
 from scenarios.workload.market.features import _SKIPPED_WITHOUT, FEATURES
@@ -72,6 +74,16 @@ def market_features() -> str:
         kinds = ", ".join(f"`{kind}`" for kind in feature.kinds.split())
         rows.append((f"`{name}`", ", ".join(needs) or "nothing", kinds))
     return table(("feature", "needs in genesis", "main transactions"), rows)
+
+
+def shipped_scenarios() -> str:
+    """Lists the names of the shipped scenarios under the headings of ``chainsim list``."""
+    scenarios = [loader.load(name) for name in sorted(loader.shipped())]
+    lines = []
+    for heading, group in _grouped(scenarios).items():
+        names = ", ".join(f"`{name}`" for name in group)
+        lines.append(f"- **{heading}.** {names}\n")
+    return "".join(lines)
 
 
 def properties() -> str:
@@ -136,7 +148,7 @@ GIVEN = {
     "committee": "the validator set, as known to its node",
     "validators": "the validator set",
     "signer": "its own key",
-    "keys": "its own keys, after rotations too",
+    "keys": "its own keys, including those from key rotations",
     "draws": "a private random stream",
     "options": "its settings in the scenario",
     "tactics": "its settings in the scenario",
@@ -234,6 +246,7 @@ GENERATED: dict[str, Callable[[], str]] = {
         for name, summary, rows in workload_reference.sections()
     ),
     "market-features": market_features,
+    "shipped-scenarios": shipped_scenarios,
     "behaviours": behaviours,
     "fault-examples": faults.examples,
     "given-to-validators": lambda: given(Attacker),

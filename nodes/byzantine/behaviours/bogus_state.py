@@ -1,4 +1,4 @@
-"""Serves false pieces to validators that fetch a state."""
+"""Sends false ledger state to validators that are catching up."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Votes twice: for the proposal, and for something else."""
+"""Votes both for the proposed batch and for another one."""
 
 from __future__ import annotations
 

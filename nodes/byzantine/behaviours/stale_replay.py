@@ -1,4 +1,4 @@
-"""Sends old messages again, its own and others', long after their time."""
+"""Resends its own and other nodes' messages when they are long outdated."""
 
 from __future__ import annotations
 
