@@ -4,10 +4,9 @@ import pytest
 
 import chainsim
 import consensus.types
-from chainsim.results.validators.coalitions import Goal, prospect
+from chainsim.results.validators.coalitions import Goal, thresholds
 from nodes.chain_spec import Clients
 from tests.simulation.thresholds import (
-    THRESHOLDS,
     Attempt,
     attempts,
     document_of,
@@ -22,7 +21,6 @@ GOALS = {
     "spend-twice": Goal.SPEND_TWICE,
     "fake": Goal.FAKE_PAYMENT,
     "fake-quorum": Goal.FAKE_PAYMENT,
-    "fake-entry": Goal.FAKE_PAYMENT,
     "stay": Goal.SURVIVE_VOTE,
 }
 
@@ -40,13 +38,12 @@ def test_what_is_certain_succeeds_and_what_is_impossible_fails(attempt):
     assert succeeds(attempt) == (attempt.expected == "certain")
 
 
-@pytest.mark.parametrize("goal", THRESHOLDS)
+@pytest.mark.parametrize("goal", GOALS)
 def test_chainsims_arithmetic_gives_the_literal_thresholds(goal):
     for attempt in attempts(1):
         if attempt.goal == goal and attempt.protocol == "pbft" and is_hard(attempt):
             scenario = chainsim.load(document_of(attempt))
-            entry_nodes = attempt.members if goal == "fake-entry" else ()
-            answer = prospect(scenario, GOALS[goal], attempt.members, entry_nodes)
+            answer = thresholds(scenario, attempt.n)[GOALS[goal]].prospect(attempt.count)
             assert answer.value == attempt.expected, attempt
 
 

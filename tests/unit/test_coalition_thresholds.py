@@ -3,7 +3,7 @@
 import pytest
 
 import chainsim
-from chainsim.results.validators.coalitions import Goal, Prospect, prospect, thresholds
+from chainsim.results.validators.coalitions import Goal, Prospect, thresholds
 
 SIZES = (4, 5, 6, 7, 10)
 NEVER = (None,) * len(SIZES)
@@ -56,24 +56,8 @@ def test_each_goal_has_its_thresholds(goal):
 def test_prospects_of_zero_to_six_members_of_six_follow_the_settings(goal, fields, expected):
     signs = {Prospect.IMPOSSIBLE: "-", Prospect.POSSIBLE: "?", Prospect.CERTAIN: "+"}
     scenario = network(6, **fields)
-    ids = [validator.id for validator in scenario.validators]
-    assert "".join(signs[prospect(scenario, goal, ids[:size])] for size in range(7)) == expected
-
-
-@pytest.mark.parametrize(
-    ("goal", "members", "expected"),
-    [
-        (Goal.FAKE_PAYMENT, ["v0"], Prospect.CERTAIN),
-        (Goal.FAKE_PAYMENT, ["v1"], Prospect.POSSIBLE),
-        (Goal.FAKE_PAYMENT, ["v2", "v3", "v4"], Prospect.IMPOSSIBLE),
-        (Goal.VETO, ["v0", "v1"], Prospect.CERTAIN),
-        (Goal.VETO, ["v0"], Prospect.POSSIBLE),
-        (Goal.VETO, ["v2"], Prospect.IMPOSSIBLE),
-        (Goal.SPEND_TWICE, ["v0", "v1"], Prospect.IMPOSSIBLE),
-    ],
-)
-def test_a_client_depends_on_its_entry_nodes(goal, members, expected):
-    assert prospect(network(7), goal, members, entry_nodes=["v0", "v1"]) is expected
+    threshold = thresholds(scenario, 6)[goal]
+    assert "".join(signs[threshold.prospect(size)] for size in range(7)) == expected
 
 
 def test_seats_reports_that_two_of_six_may_hold_the_lead():

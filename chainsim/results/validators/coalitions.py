@@ -11,7 +11,7 @@ leads, and honest validators must join, since they take one of the callers to be
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator
 from enum import Enum
 from itertools import combinations
 from typing import Final
@@ -147,7 +147,7 @@ def to_hold_lead(scenario: Scenario, n: int) -> int:
 
 def thresholds(scenario: Scenario, n: int) -> dict[Goal, Threshold]:
     """The threshold of each goal among ``n`` validators with the scenario's settings. That of a
-    faked payment holds for clients without entry nodes; ``prospect`` covers the others."""
+    faked payment holds only for clients without entry nodes."""
     bound = declared(scenario).fault_bound
     silence = to_halt(n, bound)
     fork = to_fork(n, bound)
@@ -185,31 +185,6 @@ def thresholds(scenario: Scenario, n: int) -> dict[Goal, Threshold]:
         for goal in (Goal.SPEND_TWICE, Goal.FAKE_PAYMENT, Goal.EXPEL, Goal.FORGE):
             needed[goal] = Threshold(committee.weak_quorum, None, needed[goal].max_members)
     return needed
-
-
-def prospect(
-    scenario: Scenario, goal: Goal, members: Collection[str], entry_nodes: Sequence[str] = ()
-) -> Prospect:
-    """Whether the nodes ``members`` reach ``goal`` in the scenario's initial validator set.
-    ``entry_nodes`` are those of the client whose request they attack, in the order of its use."""
-    validators = [seat.id for seat in seats(scenario)]
-    count = sum(id_ in members for id_ in validators)
-    by_number = thresholds(scenario, len(validators))[goal].prospect(count)
-    if not entry_nodes:
-        return by_number
-    has_entry_node = any(node in members for node in entry_nodes)
-    if goal is Goal.FAKE_PAYMENT:
-        # The client believes any entry node that it has sent the request through, and no other
-        # node. It turns to a later one only after a time-out.
-        if entry_nodes[0] in members:
-            return Prospect.CERTAIN
-        return Prospect.POSSIBLE if has_entry_node else Prospect.IMPOSSIBLE
-    if has_entry_node and goal in (Goal.VETO, Goal.DELAY, Goal.SURVIVE_REVOCATION):
-        if all(node in members for node in entry_nodes):
-            return Prospect.CERTAIN  # no honest node ever sees the request
-        if by_number is Prospect.IMPOSSIBLE:
-            return Prospect.POSSIBLE  # after a faked confirmation, the client tries no other node
-    return by_number
 
 
 def cities_needed(n: int, fault_model: Bound = "byzantine") -> int | None:
