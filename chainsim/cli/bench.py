@@ -90,6 +90,7 @@ def command(
     if as_json:
         output.write_file(runner.encoded(tuple(found)).decode())
         return ExitCode.OK
-    for text in table.differences(tuple(found), before) if before else ():
-        output.write(text + "\n")
+    if before:
+        for text in (*table.differences(tuple(found), before), table.NOISE):
+            output.write(text + "\n")
     return ExitCode.OK

@@ -16,6 +16,7 @@ from chainsim.selftest.bench.ledger import Alone
 from chainsim.selftest.bench.measure import BenchmarkFailed, Row, empty_heap_loop, row
 from nodes.ledger.state import State
 from tools.acceptance.speed import TARGETS
+from tools.bench_medians import medians
 
 
 def test_explore_benchmark_derives_its_rates_from_cpu_time() -> None:
@@ -99,11 +100,16 @@ def _saved(**changes: object) -> Row:
     return msgspec.structs.replace(plain, **changes)
 
 
-def test_comparison_normalises_cost_for_machine_speed() -> None:
-    slower_machine = _saved(ms_each=2000.0, heap_events_per_s=500_000)
-    assert table.change(slower_machine, _saved()) == 0
-    assert table.line(_saved(heap_events_each=1500.0), _saved()).endswith("+50%")
-    assert table.line(_saved(heap_events_each=500.0), _saved()).endswith("-50%")
+def test_comparison_is_of_cpu_time_whatever_the_speed_of_the_reference_loop() -> None:
+    assert table.change(_saved(heap_events_each=1430.0), _saved()) == 0
+    assert table.line(_saved(ms_each=1500.0), _saved()).endswith("+50%")
+    assert table.line(_saved(ms_each=500.0), _saved()).endswith("-50%")
+
+
+def test_a_slow_spell_of_two_runs_changes_no_published_median() -> None:
+    times = iter([90.0, 95.0, 10.0, 21.0, 11.0, 20.0])
+    rows = medians(["a", "b"], lambda name: _saved(name=name, ms_each=next(times)))
+    assert [(row.name, row.ms_each) for row in rows] == [("a", 11.0), ("b", 21.0)]
 
 
 def test_comparison_warns_of_changed_digests_and_missing_rows() -> None:

@@ -1,0 +1,32 @@
+"""Renews the published benchmarks: ``python -m tools.bench_medians``.
+
+A shared machine is slower for minutes at a time. So the rows take turns in several rounds, and a
+slow spell spoils one run of many rows instead of all runs of one row.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import Final
+
+from chainsim.selftest import ROOT
+from chainsim.selftest.bench import runner
+from chainsim.selftest.bench.measure import Row
+
+SAVED: Final = ROOT / "tests/measured/bench.json"
+ROUNDS: Final = 3
+"""An odd number, so that the median is one of the runs."""
+
+
+def medians(names: Sequence[str], measure: Callable[[str], Row]) -> tuple[Row, ...]:
+    """Measure all rows in each of ``ROUNDS`` rounds, and return each row's median run."""
+    runs: dict[str, list[Row]] = {name: [] for name in names}
+    for _ in range(ROUNDS):
+        for name in names:
+            runs[name].append(measure(name))
+    return tuple(sorted(rows, key=lambda row: row.ms_each)[ROUNDS // 2] for rows in runs.values())
+
+
+if __name__ == "__main__":
+    published = [row.name for row in runner.read(SAVED).rows]
+    SAVED.write_bytes(runner.encoded(medians(published, runner.measured)))
