@@ -26,7 +26,7 @@ class Explore(Table, frozen=True, kw_only=True):
 
     sizes: tuple[Size, ...] = ()
     """Validator counts to draw from; repeat one to make it more likely. Default: the scenario's.
-    A scenario without assets skips those at which its protocol tolerates no fault."""
+    A scenario without assets skips the counts at which its protocol's fault budget f is 0."""
     kinds: tuple[str, ...] = ()
     """Fault kinds to draw. Default: all."""
     behaviours: tuple[str, ...] = ()

@@ -13,7 +13,7 @@ from chainsim.text.quantities import long_duration, seconds
 from consensus.common.back_off import IDLE_INTERVALS
 from consensus.leader_timeout import leader_timeout
 from consensus.protocol import is_external
-from consensus.types import max_faulty
+from consensus.types import quorum_size
 from scenarios.faults.base import Fault, NodeFault
 from scenarios.faults.windows import windows
 from scenarios.market.genesis import make_genesis
@@ -120,7 +120,8 @@ def _end_us(scenario: Scenario) -> int:
 def _halted_us(scenario: Scenario, end_us: int) -> int:
     """An upper bound on the time up to ``end_us`` in which timed faults leave no quorum."""
     outages = [fault for fault in scenario.faults if fault.is_outage() and not fault.when]
-    tolerated = max_faulty(len(scenario.validators), declared(scenario).fault_bound)
+    n = len(scenario.validators)
+    tolerated = n - quorum_size(n, declared(scenario).fault_bound)
     if len({node for fault in outages for node in _targets(scenario, fault)}) <= tolerated:
         return 0
     spans = (window for fault in outages for window in windows(fault, end_us))

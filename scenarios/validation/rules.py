@@ -366,7 +366,7 @@ def _selector_problem(selector: str, scenario: Scenario, names: list[str]) -> st
 
 def _random_problem(count: str, n: int, fault_model: Bound) -> str:
     if count == "f":
-        problem = f"{n} validators tolerate no fault, so random:f selects no node"
+        problem = f"f is 0 with {n} validators, so random:f selects no node"
         return "" if max_faulty(n, fault_model) else problem
     if int(count) > n:
         return f"random:{count} selects more validators than the scenario has; it has {n}"

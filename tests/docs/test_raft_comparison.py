@@ -10,15 +10,17 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
+import chainsim
 from chainsim.external import commands, setting
 from chainsim.runs.build import build
 from chainsim.text.quantities import seconds
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Reached
 from consensus.declaration import LEADER_ELECTED
-from consensus.types import max_byzantine, max_faulty, quorum_size
+from consensus.types import Tolerance, max_byzantine, quorum_size
 from scenarios.loader import load
 from scenarios.schema import Scenario
+from tests.cases import sized
 from tests.docs.consensus import PAGE, TOTALS
 from tests.docs.generated import table
 from tests.docs.pages import ROOT, Session, blocks, listed
@@ -89,6 +91,40 @@ def test_median_finality_is_within_15_per_cent_of_etcd_with_the_same_leader(
     expect_table(PAGE, table(heading, rows), request)
 
 
+def max_crashed(n: int, model: Tolerance) -> int:
+    """The number of crashes that leave a quorum. It can exceed f, as with 3 PBFT validators."""
+    return n - quorum_size(n, model)
+
+
+@pytest.mark.parametrize("n", sized((3, 4), (3, 4, 6, 7, 16)))
+@pytest.mark.parametrize(
+    ("protocol", "model"), [("pbft", "byzantine"), ("qbft", "byzantine"), ("raft", "crash")]
+)
+def test_network_serves_with_the_documented_crashes_but_not_with_one_more(
+    protocol: str, model: Tolerance, n: int
+) -> None:
+    def final_requests(crashes: int) -> int:
+        first_leaders = [f"v{index}" for index in range(crashes)]
+        scenario = {
+            "name": "crashes",
+            "duration": f"{10 + 2**crashes}s",  # each crashed leader doubles the time-out
+            "validators": n,
+            "consensus": {
+                "protocol": protocol,
+                "signatures": "fast",
+                "request_timeout": "500ms",
+                "view_change_timeout": "500ms",
+            },
+            "workload": [{"kind": "requests", "rate": "1/s", "start": "1s", "stop": "2s"}],
+            "faults": [{"kind": "crash", "nodes": first_leaders, "at": "500ms"}],
+        }
+        return chainsim.run(scenario).summary.transactions.final
+
+    tolerated = max_crashed(n, model)
+    assert final_requests(tolerated) == 1
+    assert final_requests(tolerated + 1) == 0
+
+
 def test_documented_quorums_and_tolerances_match_the_code() -> None:
     def cell(count: Callable[..., int], model: str) -> str:
         counts = [count(n, model) for n in (3, 4, 7, 16)]
@@ -96,7 +132,7 @@ def test_documented_quorums_and_tolerances_match_the_code() -> None:
 
     for label, count in (
         ("quorum", quorum_size),
-        ("crashes tolerated", max_faulty),
+        ("crashes tolerated: all but a quorum", max_crashed),
         ("Byzantine validators tolerated", max_byzantine),
     ):
         row = f"| {label} | {cell(count, 'byzantine')} | {cell(count, 'crash')} |"

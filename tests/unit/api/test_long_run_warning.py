@@ -40,6 +40,7 @@ def crash(nodes: str, timing: str = 'at="1m", for="8h50m"') -> str:
         ((*HOURLY, "validators=16"), "36,100 empty blocks"),
         ((*EARLY, crash('["v1"]', 'at="9h", for="1s"')), "324,000 empty blocks"),
         ((crash('["primary"]'),), "324,000 empty blocks"),
+        (("validators=6", crash('["v0", "v3"]')), "324,000 empty blocks"),  # four are a quorum
         (('workload=[{kind="days", start="0s"}]', "calendar.day=24h"), "empty blocks"),
         ((*LATE, "consensus.protocol=raft", "skip_idle=false"), "remove skip_idle = false"),
     ],
