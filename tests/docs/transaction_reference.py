@@ -29,6 +29,8 @@ E4_UNITS = {
     "PRICE_FIX.price": "home currency per fine ounce",
 }
 """The unit of each field with four decimals. A new such field needs an entry."""
+LONG_TABLE = 6
+"""A table with this many rows is not repeated for the sake of one further field."""
 
 
 def sections() -> Iterator[tuple[str, str, list[tuple[str, ...]]]]:
@@ -48,6 +50,9 @@ def sections() -> Iterator[tuple[str, str, list[tuple[str, ...]]]]:
             yield name, f"{description} It has no fields.", []
         elif first != name:
             yield name, f"{description} Its fields are those of [{first}](#{first.lower()}).", []
+        elif len(rows) >= LONG_TABLE and (base := first_with.get(tuple(rows[:-1]))):
+            shared = f"It has the fields of [{base}](#{base.lower()}), and one more:"
+            yield name, f"{description} {shared}", rows[-1:]
         else:
             yield name, description, rows
 

@@ -51,7 +51,7 @@ def commit(ctx: TxContext, body: BidCommit) -> None:
 
 
 class BidReveal(BidTerms, frozen=True, kw_only=True, tag="BID_REVEAL"):
-    """Reveals a sealed bid; its fields are those of BID."""
+    """Reveals a bid that BID_COMMIT sealed."""
 
     salt: Annotated[bytes, msgspec.Meta(min_length=16, max_length=32)]
     """At least 128 secret bits, so that the bid cannot be guessed from its hash."""
