@@ -29,7 +29,8 @@ from chainsim.explore.sweep.workers import require_importable, workers
 from chainsim.results.run_folder import require_room
 from chainsim.runs.baseline import SHARED
 from chainsim.stopping import Abandoned, is_interrupted, left_s, shorten_limit, time_limit
-from scenarios.schema import Scenario
+from chainsim.text.quantities import plural
+from scenarios.schema import Scenario, is_long
 from scenarios.users_code import users_code
 
 SAVED: Final = 10
@@ -113,9 +114,12 @@ def _search(
 ) -> tuple[SweepReport, Sweep]:
     """Sweeps for the worst attacks, then shrinks and saves them."""
     SHARED.forget()
+    if is_long(job.base):  # the first line of progress may be minutes away
+        attacks = plural(plan.last - plan.first, "attack")
+        observer.note(f"Running {job.base.name} as it is, and then under up to {attacks}.")
     search = Search(job)
     with time_limit(left_s() * (SEARCH_SHARE if plan.shrink else 1)):
-        _, found = _sweep(job, row, plan, executor, jobs, observer, search)
+        _, found = _sweep(search.job, row, plan, executor, jobs, observer, search)
     shrink_s = left_s() if plan.shrink else 0
     worst = worst_of(search, found, folder_of(plan.out, job), shrink_s, observer)
     found.findings.add(search.failures)

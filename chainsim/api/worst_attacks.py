@@ -20,7 +20,7 @@ from chainsim.explore.shrink.shrinker import LIMIT_S, Shrinker
 from chainsim.explore.sweep.outcome import Outcome
 from chainsim.explore.sweep.runner import Sweep
 from chainsim.explore.sweep.search import Search, Trial
-from chainsim.explore.sweep.worst import Worst, WorstAttack
+from chainsim.explore.sweep.worst import SHOWN, Worst, WorstAttack
 from chainsim.output_files import write_or_refuse
 from chainsim.results.run_folder import as_argument
 from chainsim.text.quantities import seconds
@@ -30,8 +30,7 @@ from scenarios.faults.byzantine import ByzantineFault
 from scenarios.loader import brief_toml
 from scenarios.schema import Scenario
 
-SHOWN: Final = 3
-"""Maximum number of attacks that are reported."""
+RESTS: Final = "This lasted only around the business; the file has the times."
 FAULT_PASSES: Final = ("fewer faults", "simpler faults", "fewer nodes", "narrower windows")
 """The shrinking passes that change nothing but faults."""
 
@@ -57,6 +56,7 @@ def worst_of(
     escape = search.escape
     if escape and any(trial.effect.escaped == escape.effect.escaped for trial, _ in chosen):
         escape = None
+    unfinished = [_saved(search, it, folder, shrunk=False) for it in search.over_budget]
     return Worst(
         metric=search.goal.metric,
         lowest=search.goal.lowest,
@@ -68,6 +68,9 @@ def worst_of(
         unknown=search.unknown,
         named=search.attacks.named,
         escape=_saved(search, escape, folder, shrunk=False) if escape else None,
+        max_events=search.job.max_events,
+        over_budget=len(search.over_budget),
+        over_budget_files=tuple(it.file for it in unfinished),
     )
 
 
@@ -110,6 +113,12 @@ def _saved(search: Search, trial: Trial, folder: Path, *, shrunk: bool) -> Worst
     attackers = tuple(dict.fromkeys(id_ for each in actors for id_ in each))
     sentences = tuple(map(_sentence, attack.faults, actors))
     scenario = search.attacks.scenario(attack)
+    if business := search.attacks.business:
+        scenario = business.confined(scenario, trial.effect.bridged_us)
+        sentences = tuple(
+            sentence if fault in scenario.faults else f"{sentence} {RESTS}"
+            for sentence, fault in zip(sentences, attack.faults, strict=True)
+        )
     title = f"An attack on {scenario.name}: {metric} is {trial.effect.text}"
     text = brief_toml(replace(scenario, title=title, description="\n".join(sentences)))
     file = folder / f"attack-{sha256(text.encode()).hexdigest()[:8]}.toml"

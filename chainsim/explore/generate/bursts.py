@@ -99,13 +99,13 @@ def _with_burst(scenario: Scenario, model: FaultModel) -> tuple[Scenario, Burst]
     """Pick one of a scenario's moments. Return the scenario, usually cut short after that moment,
     and the period around the moment, with a margin of a quarter time-out."""
     plan, timeout_us = _plan(scenario), cast_of(scenario).timeout_us
-    moments_us = _moments_us(scenario, plan, model)
+    moments_us = moments_of(scenario, plan, model)
     chosen_us = Stream(scenario.seed, "explore/burst").pick(moments_us)
     earliest_us = Budget(scenario).earliest_us  # earlier faults are postponed by this time
     calm_us = chosen_us + HORIZON * timeout_us + (earliest_us if chosen_us < earliest_us else 0)
     short = ended_early(scenario, plan, calm_us, AFTERMATH * timeout_us)
     if short is not scenario:  # its random arrivals have other times
-        moments_us = _moments_us(short, _plan(short), model)
+        moments_us = moments_of(short, _plan(short), model)
         chosen_us = max((it for it in moments_us if it <= chosen_us), default=moments_us[0])
     near_us = [it for it in moments_us if abs(it - chosen_us) <= RADIUS * timeout_us]
     start_us = max(0, near_us[0] - timeout_us // 4)
@@ -117,7 +117,7 @@ def _plan(scenario: Scenario) -> list[Submission]:
     return list(submissions(scenario, make_genesis(scenario, keys), keys))
 
 
-def _moments_us(scenario: Scenario, plan: list[Submission], model: FaultModel) -> list[int]:
+def moments_of(scenario: Scenario, plan: list[Submission], model: FaultModel) -> list[int]:
     """The times at which a transaction is planned, or one of the scenario's own faults begins or
     ends, as far as the model allows faults then."""
     times_us = {it.at_us for it in plan}

@@ -28,6 +28,12 @@ class Effect(msgspec.Struct, frozen=True, kw_only=True):
     escaped: dict[str, int] = {}
     """``value_escaped`` by asset, the home currency first; empty if nothing is known to escape."""
     escaped_text: str = ""
+    over_budget: bool = False
+    """Whether a run exceeded its budget of events. A ``value`` is then that of a shorter attack."""
+    bridged_us: tuple[int, ...] = ()
+    """The starts of the gaps in the business in which a request waited, so the attack went on."""
+    unbridged_us: tuple[int, ...] = ()
+    """The starts of further such gaps, for which the budget did not suffice."""
 
 
 class Goal(msgspec.Struct, frozen=True):

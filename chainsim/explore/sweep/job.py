@@ -32,6 +32,8 @@ class Job(msgspec.Struct, frozen=True, kw_only=True):
     """Whether a miss of ``expect.within`` counts as a failure."""
     goal: Goal | None = None
     """The figure to make worst, in a search for the worst attack."""
+    max_events: int | None = None
+    """The budget of each run in such a search, which derives it from the run without an attack."""
 
     def counted(self, outcome: Outcome) -> Outcome:
         """Drop missed ``expect.within`` deadlines from an outcome, unless ``fail_late`` is set."""

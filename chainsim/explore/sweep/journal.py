@@ -20,7 +20,7 @@ from chainsim.explore.sweep.journal_file import NAME, JournalFile
 from chainsim.explore.sweep.protocol_code import UNKNOWN, joint_digest, program_digest
 from chainsim.explore.sweep.strategies import STRATEGIES
 from scenarios.loader import resolved_toml
-from scenarios.schema import Scenario
+from scenarios.schema import Scenario, is_long
 from scenarios.users_code import users_code
 
 FORMAT: Final = 2
@@ -85,6 +85,8 @@ def job_digest(job: Job) -> str:
         parts.append("fail-late")
     if job.goal:
         parts += (job.goal, job.origin)
+        if is_long(job.base):  # the figures in journals up to 0.10.0 are those of other attacks
+            parts.append("around the business")
     return sha256(msgspec.json.encode(parts)).hexdigest()
 
 

@@ -349,6 +349,12 @@ def caveats(one: SweepReport) -> Iterator[str]:
         yield f"not judged in any run: {', '.join(idle)}"
     if one.own_checks:
         yield from _gaps_of_own_checks(one)
+    if one.worst and one.worst.over_budget:
+        yield (
+            f"not finished: {plural(one.worst.over_budget, 'seed')} exceeded the budget of "
+            f"{one.worst.max_events:,} events for a run; the worst {one.worst.metric}, or a "
+            "violation, may be among them"
+        )
     if one.worst and one.worst.unknown:
         runs = plural(one.worst.unknown, "seed")
         yield f"not ranked: {runs} whose {one.worst.metric} is unknown, and may be worse"
@@ -429,6 +435,8 @@ def _verdict(one: SweepReport) -> Text:
         return Text(
             f"{head}, but {undecided:,} ended with open requests and no verdict", "bold yellow"
         )
+    if one.worst and one.worst.over_budget:
+        return Text(f"{head}, but {one.worst.over_budget:,} did not finish", "bold yellow")
     return Text(head, style="bold green")
 
 

@@ -12,11 +12,14 @@ from contextlib import suppress
 from itertools import combinations
 from typing import Final, NamedTuple
 
+from msgspec.structs import replace
+
 from chainsim.explore.generate.strategies.attacks import Attack, Attacks
 from chainsim.explore.generate.strategies.censorship import CENSOR, Censorship
+from chainsim.explore.sweep.attack_run import MeteredRun, run_attack
 from chainsim.explore.sweep.effect import Effect
 from chainsim.explore.sweep.job import Job
-from chainsim.explore.sweep.outcome import Outcome, in_sweep, run_scenario
+from chainsim.explore.sweep.outcome import Outcome
 from chainsim.stopping import Abandoned
 from scenarios.rng import PPM, Stream
 from scenarios.schema import Scenario
@@ -33,6 +36,9 @@ KEPT_PERCENT: Final = 99
 """A simpler attack replaces another if it does this much of its harm."""
 TRIES: Final = 8
 """The draws that a seed makes to find an attack that is valid and hasn't been run."""
+MAX_GROWTH: Final = 10
+SPARE_EVENTS: Final = 20_000
+"""In a long scenario, a run may take ``MAX_GROWTH`` times the events of the baseline, and these."""
 
 
 class Trial(NamedTuple):
@@ -65,12 +71,18 @@ class Search:
         assert job.goal is not None
         self.goal: Final = job.goal
         self.attacks: Final = Attacks(job.base, job.model, job.goal.attackers)
-        self._job: Final = job
+        self.job = job
+        """The job for the seeds, with its budget of events."""
         self.failures: Final[list[Outcome]] = []
         """The failing runs besides those of seeds: the base, and steps of shrinking."""
         self.baseline = Effect()
         with suppress(Abandoned):  # then no time is left for any attack
-            self.baseline = self.run(job.base).effect or Effect()
+            usual = MeteredRun(job, job.base.seed, job.base)
+            self.baseline = self._noted(usual.outcome).effect or Effect()
+            if self.attacks.business:
+                self.job = replace(job, max_events=MAX_GROWTH * usual.events + SPARE_EVENTS)
+        self.over_budget: Final[list[Trial]] = []
+        """The seeds' runs that exceeded the budget."""
         self.tried: Final[set[str]] = set()
         """The methods of all finished runs."""
         self.unknown = 0
@@ -102,10 +114,11 @@ class Search:
 
     def run(self, scenario: Scenario) -> Outcome:
         """Run a scenario in this process, with the same checks as the sweep's seeds."""
-        job = self._job
-        outcome = run_scenario(scenario, memoise=True, further=job.further, metric=self.goal.metric)
-        if (failure := job.counted(outcome)).found:
-            self.failures.append(in_sweep(failure, scenario.seed, scenario))
+        return self._noted(run_attack(self.job, scenario.seed, scenario))
+
+    def _noted(self, outcome: Outcome) -> Outcome:
+        if (failure := self.job.counted(outcome)).found:
+            self.failures.append(failure)
         return outcome
 
     def may_begin(self, seed: int) -> bool:
@@ -149,7 +162,11 @@ class Search:
         """Add a seed's result, in seed order; None for a run that failed."""
         attack, self._next = self._proposed.pop(seed), seed + 1
         self.tried.update(attack.methods)
-        self.unknown += effect is not None and self.goal.badness(effect) is None
+        if effect and effect.over_budget:
+            unfinished = Effect(bridged_us=effect.bridged_us + effect.unbridged_us)
+            self.over_budget.append(Trial(attack, unfinished, harm=0))
+        elif effect and self.goal.badness(effect) is None:
+            self.unknown += 1
         if trial := self.trial(attack, effect):
             self._recent.append((seed, trial))
         if effect and not self._is_exposed(attack, effect):

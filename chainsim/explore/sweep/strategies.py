@@ -29,6 +29,7 @@ from chainsim.explore.generate.strategies.schedules import schedule, schedule_ki
 from chainsim.explore.generate.strategies.stale import Holder, run_to_hold, stale_kinds
 from chainsim.explore.generate.strategies.twin_rounds import twins
 from chainsim.explore.sweep.aimed_run import run_aimed
+from chainsim.explore.sweep.attack_run import run_attack
 from chainsim.explore.sweep.feedback import Feedback
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.ledger_run import MARKET_RUNS, run_on_ledger
@@ -158,12 +159,6 @@ def _run_with_states(job: Job, seed: int, scenario: Scenario) -> Outcome:
     return replace(in_sweep(outcome, seed, scenario), states=tuple(reached.seen))
 
 
-def _run_attack(job: Job, seed: int, scenario: Scenario) -> Outcome:
-    assert job.goal is not None
-    outcome = run_scenario(scenario, memoise=True, further=job.further, metric=job.goal.metric)
-    return in_sweep(outcome, seed, scenario)
-
-
 STRATEGIES: Final[dict[str, Strategy]] = {
     "random": Strategy(timed.random, hits_all_nodes=True),
     DEFAULT: Strategy(timed.swarm, _run_swarm, hits_all_nodes=True, mixes=True),
@@ -191,7 +186,7 @@ STRATEGIES: Final[dict[str, Strategy]] = {
         has_network=False,
     ),
     PROTOCOL: Strategy(protocol_base, run_schedules, has_network=False, has_ledger=False),
-    WORST: Strategy(lambda base, _model, _seed: base, _run_attack, is_long=True, feedback=Search),
+    WORST: Strategy(lambda base, _model, _seed: base, run_attack, is_long=True, feedback=Search),
 }
 """The strategies by name."""
 OFFERED: Final = tuple(name for name in STRATEGIES if name != WORST)

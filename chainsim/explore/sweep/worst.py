@@ -14,6 +14,8 @@ from rich.text import Text
 from chainsim.explore.sweep.effect import Effect
 from chainsim.text.quantities import plural
 
+SHOWN: Final = 3
+"""Maximum number of attacks that are reported."""
 SHORT_LOAD: Final = (
     "These figures hold for this scenario's load. An attack with a view change may end with it, so "
     "under a longer load it can do less harm, and a lasting attack more. Search with one too."
@@ -56,6 +58,12 @@ class Worst(msgspec.Struct, frozen=True, kw_only=True):
     """The ids of the attackers, if the user chose them."""
     escape: WorstAttack | None = None
     """The attack that lets the most value escape an order, unless one of ``attacks`` does."""
+    max_events: int | None = None
+    """The budget of events of each run; None in a short scenario, which has none."""
+    over_budget: int = 0
+    """The number of seeds that exceeded the budget. The worst attack may be among them."""
+    over_budget_files: tuple[str, ...] = ()
+    """The scenarios with their attacks, which ``chainsim run`` runs without a budget."""
 
 
 def worst_lines(worst: Worst, program: str, flag: str) -> Iterator[RenderableType]:
@@ -73,6 +81,7 @@ def worst_lines(worst: Worst, program: str, flag: str) -> Iterator[RenderableTyp
         guilty = ", ".join(id_ for id_ in attack.attackers if id_ in attack.effect.culprits)
         signs = f"evidence against {guilty}" if guilty else "no evidence"
         signs += f", {_view_changes(attack.effect)}{'' if attack.shrunk else '; not fully shrunk'}"
+        signs += "; cut short while a request waited" if attack.effect.over_budget else ""
         yield Text.assemble(f"\n  {place}. ", (attack.effect.text, "bold"), f": {signs}")
         yield from _attack_lines(attack, program, flag)
     if not worst.attacks:
@@ -83,6 +92,9 @@ def worst_lines(worst: Worst, program: str, flag: str) -> Iterator[RenderableTyp
     if worst.escape:
         yield Text("\nHighest value_escaped found", "bold")
         yield from _attack_lines(worst.escape, program, flag)
+    if worst.over_budget_files:
+        yield Text("\nTo finish the first attacks that exceeded the budget, which may take long:")
+        yield from (_command(file, program, flag) for file in worst.over_budget_files[:SHOWN])
     yield Text()
 
 
@@ -92,8 +104,11 @@ def _attack_lines(attack: WorstAttack, program: str, flag: str) -> Iterator[Rend
     for sentence, fault in zip(attack.description, attack.faults, strict=True):
         yield Padding(Text(sentence), (0, 0, 0, 5), expand=False)
         yield Padding(Text(fault, "dim"), (0, 0, 0, 7), expand=False)
-    command = f"     {program} run {shlex.quote(attack.file)}{flag}"
-    yield Text(command, no_wrap=True, overflow="ignore")
+    yield _command(attack.file, program, flag)
+
+
+def _command(file: str, program: str, flag: str) -> Text:
+    return Text(f"     {program} run {shlex.quote(file)}{flag}", no_wrap=True, overflow="ignore")
 
 
 def _view_changes(effect: Effect) -> str:

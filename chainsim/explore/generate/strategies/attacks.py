@@ -21,6 +21,7 @@ from chainsim.explore.generate.faults.drawing import draw_faults, drawn_kinds
 from chainsim.explore.generate.faults.fault_changes import changed_fault
 from chainsim.explore.generate.faults.rare_faults import CLOCKS, DIVERGE, draw_clock, rare_kinds
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, behaviours_of, cast_of, possible
+from chainsim.explore.generate.strategies.business import business_of
 from chainsim.text.quantities import plural
 from nodes.hostile_clients import ATTACKS
 from scenarios.faults import Fault
@@ -77,8 +78,9 @@ class Attacks:
         self._model: Final = admitted(model, self._cast.protocol)
         self.named: Final = () if isinstance(attackers, int) else attackers
         self.count: Final = attackers if isinstance(attackers, int) else len(attackers)
-        overrun_us = OVERRUN * self._cast.timeout_us
-        self._end_us: Final = min(base.duration, self._cast.busy_us + overrun_us)
+        self.business: Final = business_of(base)
+        end_us = min(base.duration, self._cast.busy_us + OVERRUN * self._cast.timeout_us)
+        self._end_us: Final = self.business.end_us if self.business else end_us
         kinds = [*drawn_kinds(self._model), *rare_kinds(self._model)]
         if "partition" not in model.kinds:  # like isolate, but it cuts off the attacker's clients
             kinds = [kind for kind in kinds if kind != "partition"]
@@ -125,8 +127,12 @@ class Attacks:
                 else draw_behaviour(draw, method, id_)
                 for id_ in actors
             ]
+            # A leader that cheats from the start may be replaced before the step that matters.
+            if self.business and not plain and stream.chance(PPM // 2):
+                faults = [*self.business.aimed(list(filter(None, faults)), stream)]
         else:
             drawn = [draw_clock(draw, method)] if method in CLOCKS else draw_faults(draw, method)
+            drawn = self.business.aimed(drawn, stream) if self.business else drawn
             faults = [_aimed(fault, actors, stream, plain=plain) for fault in drawn]
             if faults[0] and (plain or stream.chance(PPM // 2)):
                 faults[0] = self._sustained(faults[0])
@@ -149,6 +155,8 @@ class Attacks:
                 new = self.fresh(method_of(fault), team, stream, plain=False).faults
             case 5:
                 new = (self._sustained(fault) if stream.below(2) else self._pulsed(fault, stream),)
+            case 6 | 7 if self.business:
+                new = (*self.business.aimed([fault], stream),)
             case _:
                 new = (self._tuned(fault, stream),)
         faults[index:index] = filter(None, new)
@@ -180,6 +188,8 @@ class Attacks:
         """Scale one number of a fault, usually upwards, or set it to just below a time-out."""
         sustained = {"at": START_US, "for_": self._end_us - START_US, "until": self._end_us}
         quantities = [it for it in _quantities(fault) if (it[0], it[2]) not in sustained.items()]
+        if self.business:  # a scaled time of day would miss the business
+            quantities = [it for it in quantities if it[0] != "at"]
         if not quantities:
             return fault
         name, unit, value = stream.pick(quantities)

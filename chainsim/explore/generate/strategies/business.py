@@ -1,0 +1,93 @@
+"""Keeps the attacks of ``explore --worst`` around the business of a long scenario.
+
+Such a scenario is idle nearly all the time. A brief fault at a random time would hit nothing, so it
+is aimed at a step. A lasting fault that prevents skipping would cost every idle hour, so it rests
+in the gaps between the steps.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left, bisect_right
+from collections.abc import Collection, Iterable, Iterator
+from itertools import pairwise
+from operator import itemgetter
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.explore.generate.bursts import moments_of
+from chainsim.explore.generate.model import FaultModel, cast_of
+from scenarios.faults import Fault
+from scenarios.faults.network import Link
+from scenarios.plan.submissions import plan_of
+from scenarios.rng import Stream
+from scenarios.schema import Scenario, is_long
+
+AFTERMATH: Final = 8
+"""The time-outs for which an attack outlasts a step, even if no request waits any more."""
+
+
+class Business:
+    """The moments at which a step is planned, or a fault of the scenario begins or ends."""
+
+    def __init__(self, base: Scenario) -> None:
+        timeout_us = cast_of(base).timeout_us
+        self._lead_us: Final = timeout_us // 4
+        self._moments_us: Final = moments_of(base, plan_of(base), FaultModel())
+        aftermath_us, last_us = AFTERMATH * timeout_us, self._moments_us[-1]
+        self.end_us: Final = min(base.duration, last_us + aftermath_us)
+        between = pairwise((-aftermath_us, *self._moments_us, base.duration + self._lead_us))
+        gaps = ((before + aftermath_us, after - self._lead_us) for before, after in between)
+        self._gaps: Final = [(from_us, to_us) for from_us, to_us in gaps if from_us < to_us]
+        self._base: Final = base
+
+    def aimed(self, faults: list[Fault], stream: Stream) -> list[Fault]:
+        """Move faults together, so that the first one is active at a random moment of business."""
+        if not faults or faults[0].when or faults[0].every:
+            return faults
+        first = faults[0]
+        lead_us = stream.below(min(self._lead_us, first.length_us() or self._lead_us) + 1)
+        shift_us = max(1, stream.pick(self._moments_us) - lead_us) - (first.at or 0)
+        return [replace(it, at=(it.at or 0) + shift_us) for it in faults]
+
+    def gaps_during(self, waits: Iterable[tuple[int, int]]) -> set[int]:
+        """The starts of the gaps that overlap any of the intervals ``waits``."""
+        found: set[int] = set()
+        for from_us, to_us in waits:
+            first = bisect_right(self._gaps, from_us, key=itemgetter(1))
+            last = bisect_left(self._gaps, to_us, key=itemgetter(0))
+            found.update(start_us for start_us, _ in self._gaps[first:last])
+        return found
+
+    def confined(self, attacked: Scenario, bridged_us: Collection[int]) -> Scenario:
+        """Split each added fault that prevents skipping into one for each period of business. It
+        doesn't rest in the gaps that start at ``bridged_us``."""
+        own = self._base.faults
+        parts = (part for it in attacked.faults[len(own) :] for part in self._parts(it, bridged_us))
+        return replace(attacked, faults=(*own, *parts))
+
+    def _parts(self, fault: Fault, bridged_us: Collection[int]) -> Iterator[Fault]:
+        start_us = fault.at or 0
+        length_us = fault.length_us() or self._base.duration
+        end_us = min(fault.until or start_us + length_us, self._base.duration)
+        gaps = [it for it in self._gaps if start_us < it[1] and it[0] < end_us]
+        gaps = [it for it in gaps if it[0] not in bridged_us]
+        if fault.when or not gaps or _allows_skipping(fault):
+            yield fault
+            return
+        for (_, from_us), (to_us, _) in pairwise(((0, start_us), *gaps, (end_us, 0))):
+            if from_us < to_us and fault.every:
+                yield replace(fault, at=from_us, until=to_us)
+            elif from_us < to_us:
+                yield replace(fault, at=from_us, for_=to_us - from_us, until=None)
+
+
+def business_of(base: Scenario) -> Business | None:
+    """The business of a long scenario; None for a short one, whose attacks never rest."""
+    return Business(base) if is_long(base) else None
+
+
+def _allows_skipping(fault: Fault) -> bool:
+    """Skipping needs a steady fault, and a period in which it neither recurs nor draws a loss."""
+    is_lossy = isinstance(fault, Link) and bool(fault.loss)
+    return fault.is_steady() and not (fault.every or is_lossy)
