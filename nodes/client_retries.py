@@ -72,6 +72,9 @@ class RetrySchedule:
         self.timeout_us: Final = parameters.request_timeout_us
         assert self.timeout_us > 0, "a client that never waits floods"
         self._max_retry_us: Final = max_retry_us(parameters)
+        grows = self._max_retry_us > self.timeout_us << MAX_DOUBLINGS
+        self._growth_us: Final = self._max_retry_us * (SILENCE_SHARE if grows else 1)
+        """The silence after which the interval stops growing. By default, one doubling ends it."""
         self._outstanding: Final = outstanding
         self.timer_due_us: int | None = None
         self._highest_final = 0
@@ -177,7 +180,8 @@ class RetrySchedule:
 
     def idle(self, now_us: int) -> Idle | None:
         """The state and the period of the retransmissions; None while the period still grows."""
-        if self._silent_us(now_us) <= (SILENCE_SHARE + 2) * self._max_retry_us:
+        # It takes two more intervals until each request has waited the longest one in full.
+        if self._silent_us(now_us) <= self._growth_us + 2 * self._max_retry_us:
             return None
         state = [(number, len(open_.answers)) for number, open_ in self._outstanding.items()]
         return Idle(state=state, timers={RETRANSMIT: self._max_retry_us + self._late_us})
@@ -196,8 +200,7 @@ class RetrySchedule:
         """Whether all requests have reached the longest interval."""
         if not all(open_.sent > 2 or open_.skipped for open_ in self._outstanding.values()):
             return False
-        grows = self._max_retry_us > self.timeout_us << MAX_DOUBLINGS
-        return self._silent_us(now_us) > self._max_retry_us * (SILENCE_SHARE if grows else 1)
+        return self._silent_us(now_us) > self._growth_us
 
     def repeat_until(self, now_us: int) -> tuple[list[tuple[Request, int]], int]:
         """Count a steady schedule's retransmissions before ``now_us`` as done. Return each request
