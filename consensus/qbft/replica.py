@@ -5,12 +5,16 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from typing import ClassVar, Final
 
+from msgspec.structs import replace
+
 from consensus.causes import Cause
 from consensus.common import replica
 from consensus.common.containers import Bound, LedgerFacts
+from consensus.common.requests import FORWARD
 from consensus.declaration import Declaration
 from consensus.effects import TimerKey
 from consensus.events import Boot, Executed
+from consensus.idle import Idle
 from consensus.messages import Checkpoint
 from consensus.promises import Promises
 from consensus.protocol import Environment
@@ -31,6 +35,10 @@ from consensus.qbft.rounds import ROUND, Rounds
 from consensus.qbft.schedule import EMPTY, Schedule
 from consensus.qbft.waits import waits_for
 from consensus.types import View
+
+MAX_SAMPLED_INTERVALS: Final = 128
+"""The longest capped round, in status intervals, whose expiries are skipped. A skip costs about
+three simulated rounds, so it is cheaper to skip between the expiries of longer ones."""
 
 
 class Replica(replica.Replica):
@@ -89,6 +97,15 @@ class Replica(replica.Replica):
 
     def leave_view(self, view: View) -> None:
         self.core.rounds.leave(view, Cause.REQUESTED.text())
+
+    def idle(self, now_us: int) -> Idle | None:
+        """Describe the periodic activity, which includes a capped round that awaits a quorum."""
+        core, idle = self.core, super().idle(now_us)
+        round_us = core.rounds.timeout_us
+        is_long = round_us > MAX_SAMPLED_INTERVALS * core.parameters.status_interval_us
+        if idle is None or is_long or not core.rounds.repeats:
+            return idle
+        return replace(idle, timers={**idle.timers, ROUND: round_us, FORWARD: round_us // 2})
 
     def held(self) -> dict[str, int]:
         core = self.core

@@ -92,6 +92,11 @@ class Rounds:
         arrived = sum(change.view >= core.view for change in current.changes.values())
         return arrived < core.committee.quorum
 
+    @property
+    def repeats(self) -> bool:
+        """Whether the round timer only restarts itself, until more ROUND-CHANGEs arrive."""
+        return self.started_us is not None and self._is_ahead_at_cap
+
     def watch(self) -> None:
         """Arm the round timer if there is anything to decide, else cancel it."""
         core = self.core
