@@ -8,13 +8,19 @@ the simulator may leave out whole periods, and then calls ``skip``. The node's c
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any, Protocol
+from math import lcm, remainder
+from typing import Any, Final, Protocol, TypeVar
 
 import msgspec
+from msgspec.structs import replace
 
 from consensus.effects import Effect, TimerKey
 from consensus.messages import Batch, Certificate, Vote
 from consensus.types import NodeId
+
+Key = TypeVar("Key")
+MAX_MISFIT: Final = 1 / 32
+"""The share by which a short period may differ from a multiple of a timer's period."""
 
 
 class Idle(msgspec.Struct, frozen=True, kw_only=True):
@@ -29,6 +35,8 @@ class Idle(msgspec.Struct, frozen=True, kw_only=True):
     """The period of the node's repetitions; skipped time must be a multiple of it."""
     until_us: int | None = None
     """When the node stops being idle even if nothing arrives; None: never."""
+    short_period_us: int | None = None
+    """A shorter period that also shows every repetition, if the node's present state has one."""
 
 
 class Skip(msgspec.Struct, frozen=True, kw_only=True):
@@ -41,6 +49,20 @@ class Skip(msgspec.Struct, frozen=True, kw_only=True):
     periods of the timer."""
     periods: Mapping[NodeId, Mapping[TimerKey, int]]
     """The number of periods skipped for each timer of each node."""
+    sampled_us: int | None = None
+    """The length of the period that the skipped time repeats; None if unknown."""
+
+
+def shorten(declared: Mapping[Key, Idle]) -> dict[Key, Idle]:
+    """The declarations of all nodes, with a common short period if one suits them all."""
+    idles = declared.values()
+    unit_us = lcm(*(idle.short_period_us or idle.period_us for idle in idles))
+    timers_us = {timer_us for idle in idles for timer_us in idle.timers.values()}
+    for period_us in range(unit_us, lcm(*(idle.period_us for idle in idles)), unit_us):
+        # One period's traffic counts for all, so each timer must fit a whole number of times.
+        if all(abs(remainder(period_us, us)) <= MAX_MISFIT * period_us for us in timers_us):
+            return {node: replace(idle, period_us=period_us) for node, idle in declared.items()}
+    return dict(declared)
 
 
 class EmptyRounds(Protocol):

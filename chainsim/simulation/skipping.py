@@ -35,7 +35,7 @@ from chainsim.simulation.retransmissions import Retransmissions
 from chainsim.simulation.scheduler import HALT, INSTANCE_SHIFT, KERNEL, TIMER, Entry, is_activity
 from chainsim.trace.records import Persisted, Skipped
 from consensus.effects import TimerKey
-from consensus.idle import Idle, Skip
+from consensus.idle import Idle, Skip, shorten
 from scenarios.rng import PPM
 
 LOOK_INTERVALS: Final = 4
@@ -191,6 +191,8 @@ class Skipper:
 
     def _sample(self, now_us: int, declared: dict[Host, Idle]) -> Sample:
         due_us = {(host, key): at for host in declared for key, at in host.timers.due_us.items()}
+        if self._world.settings.may_estimate(now_us):  # short runs keep their digests
+            declared = shorten(declared)
         return Sample(now_us, declared, due_us, self._repetition.totals(now_us))
 
     def _repeats(self, first: Sample, last: Sample) -> bool:
@@ -263,7 +265,8 @@ class Skipper:
         if suspension is None:
             return
         first, last, entries, _ = suspension
-        world, length_us = self._world, self._periods * (last.at_us - first.at_us)
+        sampled_us = last.at_us - first.at_us
+        world, length_us = self._world, self._periods * sampled_us
         periods = {
             host.id: {key: -(-length_us // period_us) for key, period_us in idle.timers.items()}
             for host, idle in last.declared.items()
@@ -279,7 +282,14 @@ class Skipper:
                 node: Any = host.node
                 local = _clock(host).elapses
                 local_us = {key: local(us) for key, us in own_us.items()}
-                node.skip(Skip(length_us=local(length_us), moved_us=local_us, periods=periods))
+                node.skip(
+                    Skip(
+                        length_us=local(length_us),
+                        moved_us=local_us,
+                        periods=periods,
+                        sampled_us=local(sampled_us),
+                    )
+                )
         self._look_at(at_us + LOOK_INTERVALS * self._interval_us)
         world.scheduler.run_overdue(at_us)
 

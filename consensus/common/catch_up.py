@@ -79,6 +79,8 @@ class CatchUp(ABC, Generic[C]):
         """For each key of ``_attempts``, the sender and time of its last STATUS."""
         self._ticks_us = (0, 0)
         """The last two expiries of the status timer."""
+        self._turn_us: int | None = None
+        """When a peer last lacked data that the members take turns to send."""
         self._silent = 0
         """Consecutive status intervals without progress and without a STATUS from this epoch."""
         self.back_off: Final = BackOff(core, self._previous, self._heard_us)
@@ -252,16 +254,38 @@ class CatchUp(ABC, Generic[C]):
         took_us = self._ticks_us[1] - self._ticks_us[0]
         return took_us if interval_us <= took_us < 2 * interval_us else None
 
+    def short_period_us(self) -> int | None:
+        """The time in which a stalled replica sends all that it will ever repeat; None if it has
+        backed off, or may be holding back an answer.
+
+        Without back-off, STATUS goes out at every interval, and the second one gets all resends.
+        So a few intervals without a change show that none will come, whatever the committee's size.
+        """
+        core, interval_us = self.core, self.core.parameters.status_interval_us
+        period_us = SILENCE * interval_us
+        if len(core.directory) > core.committee.n:
+            period_us *= 2  # nodes outside the committee get only one STATUS for each silence
+        # A lagging peer may hear only one member, whose turn can be n - f STATUS away.
+        if self._turn_us is not None and core.now_us - self._turn_us <= period_us:
+            return None
+        # A large block is not resent while it may still be under way.
+        if self.back_off.active or core.pacer.is_in_transit(0, period_us):
+            return None
+        return period_us
+
     def skip(self, skip: Skip) -> None:
         """Update time stamps and counters as if the STATUS of the skipped idle time were sent."""
         core, moved_us = self.core, skip.moved_us[STATUS]
-        recent_us = core.now_us - IDLE_INTERVALS * core.parameters.status_interval_us
+        # A peer that was silent in the sample stays silent, however recently it was cut off.
+        longest_us = IDLE_INTERVALS * core.parameters.status_interval_us
+        recent_us = core.now_us - min(longest_us, skip.sampled_us or longest_us)
         for asker, (sender, at_us) in self._attempted.items():
             if at_us >= recent_us:
                 self._attempts[asker] += skip.periods.get(sender, {}).get(STATUS, 0)
                 self._attempted[asker] = sender, at_us + skip.length_us
-        for peer in self._heard_us:
-            self._heard_us[peer] += skip.length_us
+        for peer, at_us in self._heard_us.items():
+            if at_us >= recent_us or self.back_off.active:
+                self._heard_us[peer] += skip.length_us
         if not self.back_off.active:
             self._silent = (self._silent + skip.periods[core.id][STATUS]) % SILENCE
         self._ticks_us = self._ticks_us[0] + moved_us, self._ticks_us[1] + moved_us
@@ -345,6 +369,7 @@ class CatchUp(ABC, Generic[C]):
         """Whether this replica is one of the f+1 members that should answer the STATUS ``now`` with
         data that all members have. The choice rotates while the peer makes no progress."""
         core = self.core
+        self._turn_us = core.now_us
         n = core.committee.n
         distance = core.position - core.committee.position(now.sender) - 1
         return (distance - self._attempts.get(asker_of(now), 0)) % n < core.committee.weak_quorum

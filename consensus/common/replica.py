@@ -126,6 +126,7 @@ class Replica(ABC):
             state=(self.status(), dict(core.pool.oldest()), len(core.pool), core.catch_up.state()),
             timers=timers,
             period_us=period_us,
+            short_period_us=core.catch_up.short_period_us(),
         )
 
     def skip(self, skip: Skip) -> None:
