@@ -8,6 +8,7 @@ from __future__ import annotations
 import gc
 from collections import Counter
 from collections.abc import Sequence
+from contextlib import nullcontext
 from hashlib import sha256
 from math import inf
 from typing import Final
@@ -19,9 +20,11 @@ from chainsim.exit_codes import Interrupted
 from chainsim.explore.mutants import planted
 from chainsim.explore.sweep.effect import Effect
 from chainsim.explore.sweep.job import Job
+from chainsim.explore.sweep.node_lines import NodeLines
 from chainsim.explore.sweep.outcome import Outcome
 from chainsim.explore.sweep.reach import Reach
-from chainsim.explore.sweep.strategies import STRATEGIES, scenario_of
+from chainsim.explore.sweep.shares import PROTOCOL
+from chainsim.explore.sweep.strategies import DEFAULT, STRATEGIES, scenario_of
 from chainsim.external import commands
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.stopping import Abandoned, abandonable, time_limit
@@ -96,8 +99,11 @@ def run_chunk(
     ``Interrupted`` if a run is abandoned, as it is after ``limit_s``.
     """
     start_ns, children_ns = wall_clock.cpu_ns(), commands.cpu_ns()
+    node_lines = NodeLines()
+    lists_lines = job.strategy in (DEFAULT, PROTOCOL)
+    watch = node_lines.watch(job.base.consensus.protocol) if lists_lines else nullcontext()
     try:
-        with time_limit(limit_s), gc_disabled(), planted(job.mutant), abandonable():
+        with time_limit(limit_s), gc_disabled(), planted(job.mutant), watch, abandonable():
             if job.backwards and count == 1:
                 # One seed has no order to reverse: an extra run exposes state that leaks.
                 _run(job, first, count, proposed)
@@ -134,7 +140,7 @@ def run_chunk(
         stage_runs=sum(each.stage_runs for each in outcomes),
         schedules=sum(each.schedules for each in outcomes),
         schedule_events=sum(each.schedule_events for each in outcomes),
-        reach=sum((each.reach for each in outcomes), Reach()),
+        reach=sum((each.reach for each in outcomes), Reach()).with_lines(node_lines, len(outcomes)),
         transactions=sum(each.transactions for each in outcomes),
         effects=tuple(each.effect_if_passed for each in outcomes if job.goal),
     )

@@ -1,86 +1,94 @@
-"""Finds the lines of a user's ``Node`` class that some runs never execute."""
+"""Finds the lines of a user's ``Node`` and of its helper modules that no run executes."""
 
 from __future__ import annotations
 
-import inspect
-import sys
-from collections.abc import Callable, Iterator
-from pathlib import Path
-from types import CodeType, FrameType
-from typing import Any, Final
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from functools import lru_cache
+from typing import Any
 
+from chainsim.explore.sweep.imports import EXAMPLES
+from chainsim.explore.sweep.probes import FLAGS, ProbedFile, probing
+from chainsim.explore.sweep.protocol_code import files_of_class
 from chainsim.external.node import Node
+from consensus.external import command_of
+from consensus.protocol import find_protocol, is_external
 
 
 class NodeLines:
-    """The lines of each method of a ``Node`` class, less those that were traced."""
+    """The lines of a protocol that a block leaves unexecuted, by ``FILE:FUNCTION``."""
 
-    def __init__(self, node_class: type) -> None:
-        self._methods: Final[dict[str, set[int]]] = {}
-        self._lines_of: Final[dict[CodeType, set[int]]] = {}
-        """The remaining lines of a method, under its own code and all code that is nested in it."""
-        self._overridden: Final[dict[str, int]] = {}
-        """The first line of each method that a subclass has replaced."""
-        owners = [owner for owner in node_class.__mro__ if owner not in Node.__mro__]
-        for owner in owners:
-            for name, member in vars(owner).items():
-                is_overridden = inspect.getattr_static(node_class, name) is not member
-                self._add(member, is_overridden)
-        self._files: Final = {code.co_filename for code in self._lines_of}
+    def __init__(self) -> None:
+        self.unexecuted: dict[str, tuple[int, ...]] = {}
+        self.unwatched: set[str] = set()
+        """The functions that may have run without probes."""
 
-    def _add(self, member: Any, is_overridden: bool) -> None:
-        function = inspect.unwrap(getattr(member, "fget", member))
-        if not inspect.isfunction(function):
+    @contextmanager
+    def watch(self, protocol: str) -> Iterator[None]:
+        """Watch a block inside ``gc_disabled``, if the protocol is a ``Node``."""
+        if not is_external(protocol) or command_of(protocol) is not None:
+            yield
             return
-        outer = function.__code__
-        name = f"{Path(outer.co_filename).name}:{function.__qualname__}"
-        lines = self._methods.setdefault(name, set())
-        for code in _with_nested(outer):
-            self._lines_of[code] = lines
-            lines.update(line for _, _, line in code.co_lines() if line)
-        if is_overridden:
-            self._overridden[name] = outer.co_firstlineno
+        node_class: Any = find_protocol(protocol)
+        files = _authors_files(protocol, node_class)
+        with probing(files):
+            yield
+        at_import = _called_at_import(files)
+        own_modules = {base.__module__ for base in node_class.__mro__}
+        for file in files:
+            if FLAGS in file.namespace:
+                # A package may import modules that have nothing to do with the protocol.
+                if file.module in own_modules or any(file.namespace[FLAGS]):
+                    self._add(file, node_class, at_import)
+            elif file.namespace:  # a run has imported it
+                self.unwatched.update(f"{file.name}:{name}" for name in file.statements)
 
-    def trace(self, run: Callable[[], object]) -> bool:
-        """Call ``run`` and strike off the lines that it executes. Return False if that failed,
-        because a debugger or a coverage tool needs the interpreter's only tracer."""
-        if sys.gettrace() is not None:
-            return False
-        tracer = self._on_call
-        sys.settrace(tracer)
-        try:
-            run()
-        finally:
-            is_complete = sys.gettrace() is tracer  # a breakpoint in the node takes over
-            if is_complete:
-                sys.settrace(None)
-        return is_complete
-
-    def _on_call(self, frame: FrameType, _event: str, _argument: object) -> Any:
-        code = frame.f_code
-        lines = self._lines_of.get(code) if code.co_filename in self._files else None
-        if not lines:  # a method without remaining lines runs at full speed
-            return None
-
-        def on_line(frame: FrameType, _event: str, _argument: object) -> Any:
-            lines.discard(frame.f_lineno)
-            return on_line
-
-        lines.discard(code.co_firstlineno)
-        return on_line
-
-    def unexecuted(self) -> dict[str, tuple[int, ...]]:
-        """The remaining lines of each ``FILE:METHOD``. An overridden method is dead code, and is
-        left out, unless it was called through ``super``."""
-        return {
-            name: tuple(sorted(lines))
-            for name, lines in self._methods.items()
-            if self._overridden.get(name) not in lines
-        }
+    def _add(self, file: ProbedFile, node_class: type, at_import: set[str]) -> None:
+        for name, lines in file.statements.items():
+            outermost = name.partition(".<locals>")[0]
+            left = sorted(line for line in lines if not file.namespace[FLAGS][line])
+            is_entered = len(left) < len(lines)
+            if is_entered or _is_expected(outermost, file.namespace, node_class, at_import):
+                if outermost in file.missed:
+                    self.unwatched.add(f"{file.name}:{name}")
+                else:
+                    self.unexecuted[f"{file.name}:{name}"] = tuple(left)
 
 
-def _with_nested(code: CodeType) -> Iterator[CodeType]:
-    yield code
-    for constant in code.co_consts:
-        if isinstance(constant, CodeType):
-            yield from _with_nested(constant)
+@lru_cache(maxsize=1)
+def _authors_files(protocol: str, _node_class: type) -> list[ProbedFile]:
+    """The files to watch. The class is part of the cache's key, since a reload replaces it."""
+    files: list[ProbedFile] = []
+    for module, path in files_of_class(protocol).items():
+        if path is None or (module.startswith(EXAMPLES) and not protocol.startswith(EXAMPLES)):
+            continue
+        name = path.name
+        if name == "__init__.py" or any(file.name == name for file in files):
+            name = module
+        with suppress(OSError, SyntaxError, ValueError, RecursionError):  # no usable source
+            files.append(ProbedFile(name, module, path))
+    return files
+
+
+def _called_at_import(files: list[ProbedFile]) -> set[str]:
+    """The bare names of the functions that an import may have called, directly or not."""
+    called = [""]
+    for caller in called:
+        for file in files:
+            called.extend(file.calls.get(caller, set()).difference(called))
+    return set(called)
+
+
+def _is_expected(
+    function: str, namespace: dict[str, Any], node_class: type, at_import: set[str]
+) -> bool:
+    """Whether runs should call a function. Any other is listed only once a run has entered it."""
+    class_name, _, name = function.rpartition(".")
+    if name.endswith("__"):  # Python may have called it during the import
+        return False
+    owner = namespace.get(class_name)
+    if owner in node_class.__mro__:
+        subclasses = node_class.__mro__[: node_class.__mro__.index(owner)]
+        return not any(name in vars(subclass) for subclass in subclasses)
+    is_other_protocol = isinstance(owner, type) and issubclass(owner, Node)
+    return not (is_other_protocol or name in at_import or name.startswith("test_"))

@@ -44,7 +44,7 @@ def fingerprint_of(protocol: str) -> Fingerprint:
         return {}
     invalidate_caches()  # the finders may not have noticed a new file
     command = command_of(protocol)
-    files = _files_of_class(protocol) if command is None else _files_of_command(command)
+    files = files_of_class(protocol) if command is None else _files_of_command(command)
     return {name: _file_digest(files[name]) for name in sorted(files)}
 
 
@@ -55,7 +55,8 @@ def _file_digest(file: Path | None) -> str:
         return UNKNOWN
 
 
-def _files_of_class(protocol: str) -> Mapping[str, Path | None]:
+def files_of_class(protocol: str) -> Mapping[str, Path | None]:
+    """The user's files behind a class, by module name; its own comes first."""
     factory = import_named(protocol, "class")
     roots = [_loaded(protocol.partition(":")[0])]
     for base in getattr(factory, "__mro__", ()):

@@ -20,7 +20,7 @@ from chainsim.explore.sweep.outcome import (
     Outcome,
     outcome_of_steps,
 )
-from chainsim.explore.sweep.reach import Survey
+from chainsim.explore.sweep.reach import Reach, reach_of
 from chainsim.protocol_run.kernel import Kernel
 from chainsim.protocol_run.replay import scenario_of
 from chainsim.protocol_run.run import Finished, run_steps
@@ -53,12 +53,12 @@ def run_schedules(job: Job, seed: int, base: Scenario) -> Outcome:
     digest, coverage = sha256(), set[str]()
     unjudged: tuple[str, ...] = PROPERTY_KINDS
     events = deliveries = number = 0
-    survey = Survey(seed)
+    reach = Reach()
     last: Outcome | None = None
     for finished in Runs(base, job.model, seed).within(budget):
         number += 1
         checkpoint()
-        survey.add(finished)
+        reach += reach_of(finished.kernel)
         outcome = outcome_of_steps(finished)
         digest.update(outcome.digest.encode())
         coverage.update(outcome.coverage, _faults_seen(finished.kernel))
@@ -79,7 +79,7 @@ def run_schedules(job: Job, seed: int, base: Scenario) -> Outcome:
         unjudged=unjudged,
         schedules=number,
         schedule_events=events,
-        reach=survey.reach(),
+        reach=reach,
     )
 
 

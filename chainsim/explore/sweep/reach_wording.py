@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final
 
-from chainsim.explore.sweep.reach import TRACED_SEEDS, Reach
+from chainsim.explore.sweep.reach import Reach
 from chainsim.text.quantities import plural
 
-METHODS_SHOWN: Final = 6
+PLACES_SHOWN: Final = 6
 NO_ROUNDS: Final = (
     "no message had a round, so the search could not treat rounds differently. Name the field "
     "round, view, term or ballot, or pass term= to send (in the pipe: the field term)"
@@ -24,8 +24,8 @@ NO_PIPE_CLAIMS: Final = _NO_CLAIMS.format(
 )
 
 
-def reach_lines(reach: Reach, runs: int, *, is_node: bool) -> Iterator[str]:
-    """Describe ``runs`` runs of the protocol alone, of which ``reach`` may cover only some."""
+def reach_lines(reach: Reach, runs: int, seeds: int, *, is_node: bool) -> Iterator[str]:
+    """Describe ``runs`` runs of the protocol alone in ``seeds``; ``reach`` may cover only some."""
     if reach.runs < runs:
         older = plural(runs - reach.runs, "run")
         yield f"sizes, decisions and rounds are unknown for {older} from an older journal"
@@ -34,7 +34,9 @@ def reach_lines(reach: Reach, runs: int, *, is_node: bool) -> Iterator[str]:
     sizes = ", ".join(f"{count:,} with {size}" for size, count in reach.runs_by_size.items())
     yield f"runs of the protocol alone: {sizes} validators; {_depth(reach)}"
     if is_node:
-        yield _unexecuted(reach)
+        yield _unexecuted(reach, seeds)
+    if reach.unwatched:
+        yield f"not watched (imported late, edited or rewritten): {_some(reach.unwatched)}"
 
 
 def _depth(reach: Reach) -> str:
@@ -49,24 +51,24 @@ def _depth(reach: Reach) -> str:
     return text
 
 
-def _unexecuted(reach: Reach) -> str:
-    if not reach.traced:
-        return (
-            f"lines never executed: unknown, since no run was traced. That needs a seed divisible "
-            f"by {TRACED_SEEDS}, short runs, and no debugger or coverage tool"
-        )
-    sample = f"a sample of {plural(reach.traced, 'run')}"
+def _unexecuted(reach: Reach, seeds: int) -> str:
+    if not reach.unexecuted:
+        return "lines never executed: unknown, since no function of your files was watched"
+    heading = "lines never executed"
+    if reach.watched_seeds < seeds:
+        heading += f" in a sample of {reach.watched_seeds:,} of {plural(seeds, 'seed')}"
     places = []
     for name, lines in reach.unexecuted.items():
         if lines:
-            file, _, method = name.rpartition(":")
-            places.append(f"{file}:{_ranges(lines)} ({method})")
-    if not places:
-        return f"{sample} executed every line of the Node's methods"
-    more = len(places) - METHODS_SHOWN
-    rest = f" and {plural(more, 'more method')} (see --json)" if more > 0 else ""
-    shown = ", ".join(places[:METHODS_SHOWN])
-    return f"lines of the Node's methods never executed in {sample}: {shown}{rest}"
+            file, _, function = name.rpartition(":")
+            places.append(f"{file}:{_ranges(lines)} ({function.replace('.<locals>', '')})")
+    files = sorted({name.rpartition(":")[0] for name in reach.unexecuted})
+    return f"{heading}: {_some(places)}" if places else f"{heading}: none in {_some(files)}"
+
+
+def _some(places: Sequence[str]) -> str:
+    more = len(places) - PLACES_SHOWN
+    return ", ".join(places[:PLACES_SHOWN]) + (f" and {more} more (see --json)" if more > 0 else "")
 
 
 def _ranges(lines: tuple[int, ...]) -> str:

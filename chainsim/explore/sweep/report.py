@@ -319,7 +319,7 @@ def _scope(one: SweepReport) -> Iterator[Text]:
         counts = ", ".join(f"{name} {seeds:,}" for name, seeds in one.strategies.items())
         yield Text(f"  seeds by strategy: {counts}", style="dim")
     if not one.failures:
-        lines = reach_lines(one.reach or Reach(), one.schedules, is_node=not one.is_piped)
+        lines = reach_lines(one.reach or Reach(), one.schedules, one.runs, is_node=not one.is_piped)
         yield from (Text(f"  {line}") for line in lines)
     yield from (Text(f"  {caveat}", style="yellow") for caveat in caveats(one))
 

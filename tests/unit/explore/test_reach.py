@@ -1,7 +1,6 @@
 """A sweep without a failure says what its runs of the protocol alone covered."""
 
 import inspect
-import sys
 from dataclasses import dataclass
 
 import msgspec
@@ -11,10 +10,9 @@ from rich.console import Console
 
 from chainsim import Node
 from chainsim.explore.generate.model import model_of
-from chainsim.explore.sweep import protocol_runs, reach
+from chainsim.explore.sweep import protocol_runs
 from chainsim.explore.sweep.chunks import Chunk, run_chunk
 from chainsim.explore.sweep.job import Job
-from chainsim.explore.sweep.node_lines import NodeLines
 from chainsim.explore.sweep.reach import Reach
 from chainsim.explore.sweep.reach_wording import NO_CLAIMS, NO_ROUNDS, reach_lines
 from chainsim.explore.sweep.report import caveats, render, report
@@ -50,12 +48,8 @@ class Labelled(Idle):
 
 
 @pytest.fixture(autouse=True)
-def short_seeds_without_another_tracer(monkeypatch):
+def short_seeds(monkeypatch):
     monkeypatch.setattr(protocol_runs, "EVENTS", 500)
-    tracer = sys.gettrace()
-    sys.settrace(None)
-    yield
-    sys.settrace(tracer)
 
 
 def swept(name, change=lambda chunk: chunk):
@@ -78,22 +72,16 @@ def test_a_green_sweep_names_sizes_rounds_and_the_only_line_that_cannot_run():
     line = inspect.getsourcelines(Idle.on_message)[1] + 2
     assert result.reach.runs_by_size == {3: result.schedules}
     assert set(result.reach.runs_by_round) == {3}
+    assert f"lines never executed: test_reach.py:{line} (Idle.on_message)" in shown(result)
     # The overridden Idle.vote is not listed.
-    assert f": test_reach.py:{line} (Idle.on_message)\n" in shown(result)
+    assert [name for name, left in result.reach.unexecuted.items() if left and "Idle" in name] == [
+        "test_reach.py:Idle.on_message"
+    ]
     assert not {NO_ROUNDS, NO_CLAIMS} & set(caveats(result))
 
 
 def test_a_protocol_without_rounds_or_claims_is_told_so():
     assert {NO_ROUNDS, NO_CLAIMS} <= set(caveats(swept("Idle")))
-
-
-def test_tracing_changes_no_digest(monkeypatch):
-    traced = swept("Labelled")
-    monkeypatch.setattr(reach, "TRACED_EVENTS", 0)
-    untraced = swept("Labelled")
-    assert traced.reach.traced > untraced.reach.traced == 0
-    assert traced.digest == untraced.digest
-    assert "lines never executed: unknown" in shown(untraced)
 
 
 def test_runs_from_an_older_journal_are_unknown_and_raise_no_warning_about_rounds():
@@ -103,23 +91,32 @@ def test_runs_from_an_older_journal_are_unknown_and_raise_no_warning_about_round
     assert NO_ROUNDS not in caveats(result)
 
 
-def test_another_tracer_is_left_in_place():
-    def other(*_):
-        return None
-
-    sys.settrace(other)
-    assert not NodeLines(Idle).trace(pytest.fail)
-    assert sys.gettrace() is other
-
-
-def test_two_samples_leave_the_lines_that_neither_executed():
-    one = Reach(runs_by_size={4: 9}, decided=5, runs_by_round={2: 5, 8: 1}, traced=1)
+def test_two_seeds_leave_the_lines_that_neither_executed():
+    one = Reach(runs_by_size={4: 9}, decided=5, runs_by_round={2: 5, 8: 1}, watched_seeds=1)
     one = replace(one, unexecuted={"a.py:A.f": (3, 4, 5, 9)})
-    other = Reach(runs_by_size={5: 1}, traced=1, unexecuted={"a.py:A.f": (4, 5, 7, 9)})
-    assert list(reach_lines(one + other, 10, is_node=True)) == [
+    other = Reach(runs_by_size={5: 1}, watched_seeds=1, unexecuted={"a.py:A.f": (4, 5, 7, 9)})
+    assert list(reach_lines(one + other, 10, 2, is_node=True)) == [
         (
             "runs of the protocol alone: 9 with 4, 1 with 5 validators; 5 of 10 decided (50 %); "
             "half reached round 2; a tenth reached round 8"
         ),
-        "lines of the Node's methods never executed in a sample of 2 runs: a.py:4-5,9 (A.f)",
+        "lines never executed: a.py:4-5,9 (A.f)",
+    ]
+
+
+def test_seeds_of_an_older_journal_make_the_list_a_sample_or_unknown():
+    older = Reach(runs_by_size={4: 1}, traced=1, unexecuted={"typing.py:f": (1,)})
+    newer = Reach(runs_by_size={4: 1}, watched_seeds=1, unexecuted={"a.py:f": (3,)})
+    *_, mixed = reach_lines(older + newer, 2, 2, is_node=True)
+    assert mixed == "lines never executed in a sample of 1 of 2 seeds: a.py:3 (f)"
+    *_, alone = reach_lines(Reach() + older, 1, 1, is_node=True)
+    assert alone.startswith("lines never executed: unknown")
+
+
+def test_a_function_that_one_seed_could_not_watch_is_named_without_lines():
+    one = Reach(runs_by_size={4: 1}, watched_seeds=1, unexecuted={"a.py:f": (), "b.py:g": (3,)})
+    other = Reach(watched_seeds=1, unwatched=("b.py:g",))
+    assert list(reach_lines(other + one, 1, 2, is_node=True))[1:] == [
+        "lines never executed: none in a.py",
+        "not watched (imported late, edited or rewritten): b.py:g",
     ]
