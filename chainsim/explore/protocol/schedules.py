@@ -12,8 +12,8 @@ from msgspec.structs import replace
 from chainsim.explore.generate.model import FaultModel, resized
 from chainsim.explore.protocol.adversary import Adversary
 from chainsim.explore.protocol.directed.choices import Choices
-from chainsim.explore.protocol.directed.habits import Habits
-from chainsim.explore.protocol.directed.plot import Plot, learn_depth
+from chainsim.explore.protocol.directed.profile import ProtocolProfile
+from chainsim.explore.protocol.directed.run import DirectedRun, learn_depth
 from chainsim.explore.protocol.moves import TWINS, allowed_moves, draw_moves
 from chainsim.protocol_run.kernel import Kernel
 from chainsim.protocol_run.replay import Recovery
@@ -34,8 +34,9 @@ SIZE_EXPONENTS: Final = {"byzantine": 3, "crash": 1}
 """The odds of a size fall with this power of it, since the cost of a run grows with its square.
 Runs without an attacker are short, and some of their bugs need five nodes."""
 SIZE_WEIGHT: Final = 10**9
-ATTACKED: Final = 80
-"""The percentage of a Byzantine protocol's directed runs that have an attacker."""
+"""Scale of the sizes' weights. It is large, so that integer division keeps their ratios."""
+ATTACKER_PERCENT: Final = 80
+"""Share of a Byzantine protocol's directed runs with an attacker. Some bugs need none."""
 ATTACKER_TURNS: Final = (0, 0, 1, None, None)
 """The place of a Byzantine node after the first proposer; None for any place. An attacker can do
 most as the leader, and runs are too short to wait for its turn."""
@@ -48,7 +49,7 @@ class Runs:
         self._base: Final = base
         self._model: Final = model
         self._seed: Final = seed
-        self._habits: Final = Habits()
+        self._profile: Final = ProtocolProfile()
 
     def within(self, events: int) -> Iterator[Finished]:
         """Study the protocol, and then make runs until they have cost these events."""
@@ -58,26 +59,26 @@ class Runs:
         yield from _until(self.directed, events - blind_events)
 
     def _blind_percent(self) -> int:
-        # A directed run needs a decision to keep secret, and a way to cut its keeper off.
+        # A directed run needs a decision, and a way to cut off the node that makes it.
         can_cut_off = "secret" in allowed_moves(self._model, is_byzantine=False)
-        if not (self._habits.decides and can_cut_off):
+        if not (self._profile.decides and can_cut_off):
             return 100
-        if not self._habits.allows_trials:
+        if not self._profile.allows_trials:
             return BLIND_PERCENT_WITHOUT_TRIALS
         return BLIND_PERCENT[declared(self._base).fault_model]
 
     def study(self) -> Iterator[Finished]:
-        """Make the two runs without faults that show the protocol's habits."""
+        """Make the two runs without faults from which the protocol's profile is learnt."""
         stream = self._stream("study")
         scenario = self._scenario(min(self._model.sizes, default=0), "study")
-        yield _finished(Kernel(scenario, ()), self._habits.learn_chatter)
+        yield _finished(Kernel(scenario, ()), self._profile.learn_gossip)
         choices = Choices(stream)
-        yield _finished(Kernel(scenario, ()), lambda run: learn_depth(run, self._habits, choices))
+        yield _finished(Kernel(scenario, ()), lambda run: learn_depth(run, self._profile, choices))
 
     def blind(self, number: int) -> Finished:
         """Make a run whose moves are drawn without regard to their effect."""
         stream, scenario, allowed = self._draw(f"blind/{number}")
-        moves = draw_moves(allowed, stream, self._habits.rounds)
+        moves = draw_moves(allowed, stream, self._profile.rounds)
         byzantine: tuple[str, ...] = ()
         if moves.twins or moves.lying:
             byzantine = _byzantine(scenario, stream, first="")
@@ -90,15 +91,16 @@ class Runs:
         stream, scenario, allowed = self._draw(f"directed/{number}")
         choices = Choices(stream)
         byzantine: tuple[str, ...] = ()
-        if allowed & {TWINS, ALTER} and choices.chance(ATTACKED):
+        if allowed & {TWINS, ALTER} and choices.chance(ATTACKER_PERCENT):
             ids = [validator.id for validator in scenario.validators]
             turn = choices.pick(ATTACKER_TURNS)
             first = ""
-            if turn is not None and self._habits.first_proposer in ids:
-                first = ids[(ids.index(self._habits.first_proposer) + turn) % len(ids)]
+            if turn is not None and self._profile.first_proposer in ids:
+                first = ids[(ids.index(self._profile.first_proposer) + turn) % len(ids)]
             byzantine = _byzantine(scenario, stream, first)
         return _finished(
-            Kernel(scenario, byzantine), lambda run: Plot(run, self._habits, allowed, choices).run()
+            Kernel(scenario, byzantine),
+            lambda run: DirectedRun(run, self._profile, allowed, choices).run(),
         )
 
     def _draw(self, name: str) -> tuple[Stream, Scenario, frozenset[str]]:

@@ -9,8 +9,8 @@ from chainsim.examples import tendermint
 from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.protocol.directed.choices import Choices
 from chainsim.explore.protocol.directed.driver import Driver
-from chainsim.explore.protocol.directed.habits import Habits
-from chainsim.explore.protocol.directed.scene import Manner, Scene, Search
+from chainsim.explore.protocol.directed.partition import ActivePartition, PartitionOptions, Search
+from chainsim.explore.protocol.directed.profile import ProtocolProfile
 from chainsim.explore.protocol.schedules import Runs
 from chainsim.external import commands
 from scenarios import schedule_spec as spec
@@ -32,40 +32,44 @@ def kinds_of_step(run):
 
 
 @pytest.mark.parametrize(
-    ("protocol", "phases", "chatter"),
+    ("protocol", "phases", "gossip_kinds"),
     [(qbft.QBFT, 3, {"Request", "Status"}), (basic_hotstuff.BasicHotStuff, 6, {"Status"})],
 )
-def test_a_healthy_run_shows_the_depth_and_the_chatter_of_a_protocol(protocol, phases, chatter):
-    habits = studied(base(protocol))._habits
-    assert (habits.phases, habits.chatter, habits.first_proposer) == (phases, chatter, "n2")
+def test_a_healthy_run_shows_the_depth_and_the_gossip_of_a_protocol(protocol, phases, gossip_kinds):
+    profile = studied(base(protocol))._profile
+    assert (profile.phases, profile.gossip_kinds, profile.first_proposer) == (
+        phases,
+        gossip_kinds,
+        "n2",
+    )
 
 
-def secret_of(kernel):
-    """A search that has played until the first decision."""
-    habits = Habits()
-    habits.chatter = frozenset({"Request", "Status"})
-    search = Search(Driver(kernel, habits), Choices(Stream(0, "test")))
-    Scene(search, Manner()).play(100, patience=1)
-    assert search.goal.keeper is not None
+def after_first_decision(kernel):
+    """A search that has run until the first decision."""
+    profile = ProtocolProfile()
+    profile.gossip_kinds = frozenset({"Request", "Status"})
+    search = Search(Driver(kernel, profile), Choices(Stream(0, "test")))
+    ActivePartition(search, PartitionOptions()).run(100, max_rounds=1)
+    assert search.goal.first_decider is not None
     return search
 
 
-def test_a_run_is_over_once_a_second_node_has_repeated_the_secret():
+def test_a_run_is_over_once_a_second_node_has_repeated_the_first_decision():
     with started(qbft.QBFT) as kernel:
-        search = secret_of(kernel)
+        search = after_first_decision(kernel)
         assert not search.goal.is_over
         search.driver.queue = list(search.driver.held_back)
-        Scene(search, Manner()).play(100, patience=1)
+        ActivePartition(search, PartitionOptions()).run(100, max_rounds=1)
         assert search.goal.is_over
         assert sum(node.decided for node in kernel.honest) == 2
 
 
-def test_a_vote_for_an_id_has_the_colour_of_the_proposal_that_caused_it():
+def test_a_vote_for_an_id_supports_the_value_of_the_proposal_that_caused_it():
     with started(basic_hotstuff.BasicHotStuff) as kernel:
-        driver = secret_of(kernel).driver
-        colours = {message.kind: driver.colour(message) for message in kernel.sent}
-        decided = driver.colours.of_token(kernel.log[1])
-        assert (colours["Prepare"], colours["Vote"], colours["Status"]) == (decided, decided, 0)
+        driver = after_first_decision(kernel).driver
+        values = {message.kind: driver.values_of(message) for message in kernel.sent}
+        decided = driver.tracker.of_token(kernel.log[1])
+        assert (values["Prepare"], values["Vote"], values["Status"]) == (decided, decided, 0)
 
 
 @pytest.mark.parametrize(
@@ -113,7 +117,7 @@ def test_a_node_that_cannot_be_copied_gets_directed_runs_without_trials():
     runs = studied(base(Uncopyable), sizes=(3,))
     run = runs.directed(1)
     assert (run.error, run.kernel.trial_events, len(run.kernel.log)) == (None, 0, 1)
-    assert not runs._habits.allows_trials
+    assert not runs._profile.allows_trials
 
 
 @commands.temporary_permissions()
@@ -122,5 +126,5 @@ def test_the_goal_keeps_a_decision_secret_behind_the_pipe():
     runs = studied(load("explore-protocol", [commands.setting(command)]), sizes=(4,))
     kernels = [runs.directed(number).kernel for number in range(10)]
     knowing = [sum(node.decided == len(k.log) > 0 for node in k.honest) for k in kernels]
-    # Some runs keep the secret to their end, and the others end as soon as it is lost.
+    # Some runs hide the decision to their end, and the others end as soon as it spreads.
     assert {1, 2} == set(knowing) - {0}

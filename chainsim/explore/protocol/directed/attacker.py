@@ -1,10 +1,12 @@
 """The moves of the Byzantine validators in a directed run.
 
-A Byzantine validator runs the honest code, and the attacker adds three things. It tries forgeries
-on a copy of their receiver, and sends one only if that copy then helps a rival. It *seconds* the
-votes of honest nodes, so that each side of a split has its vote. And it *rewinds*: its twin boots
-empty, and hears all that doesn't speak for the favourite. Its own code gets each forgery too, and
-so follows it up.
+Each Byzantine validator runs the honest code, and the attacker adds three moves:
+
+- It *forges* messages, and sends one only if a trial on its receiver shows a gain. The sender's own
+  code gets the forgery too, and so continues from it.
+- It *echoes* honest votes in its own name, so that the group of each partition has its vote.
+- It switches to a *twin*: a second process with the same identity, which boots with an empty disk
+  and gets the earlier messages again, except those for the incumbent.
 """
 
 from __future__ import annotations
@@ -16,33 +18,36 @@ from typing import Any, Final
 import msgspec
 
 from chainsim.explore.protocol.directed.choices import Choices
-from chainsim.explore.protocol.directed.colours import Statement
 from chainsim.explore.protocol.directed.driver import Driver
 from chainsim.explore.protocol.directed.forgeries import Forgeries
+from chainsim.explore.protocol.directed.forgery_trials import ForgeryTrials, Gain
 from chainsim.explore.protocol.directed.goal import Goal
-from chainsim.explore.protocol.directed.transit import Mail, Phase, phase_of
-from chainsim.explore.protocol.directed.tryout import Gain, Tryout
+from chainsim.explore.protocol.directed.message_pool import Envelope, Phase, phase_of
+from chainsim.explore.protocol.directed.value_tracking import Statement
 from chainsim.protocol_run.messages import Message
 from chainsim.protocol_run.process import Process
 from chainsim.protocol_run.trial import image_of
 from scenarios.schedule_spec import TWIN
 
-TRIES: Final = 16
-"""The forgeries of one tryout; half as many if only a decision counts, as those are frequent."""
+MAX_CANDIDATES: Final = 16
+"""Maximum number of forgeries in one attempt. Attempts at a decision are frequent, and get half."""
 DRAW_EVENTS: Final = 3
-"""The events that cost about as much as drawing one forgery."""
-RIVAL_STAYS: Final = 70
-"""The odds of leaving a true message alone that already speaks for a rival."""
-OTHER_MODEL: Final = 25
-"""The forgeries of a true message that start from another message of its kind."""
-ANY_KIND: Final = 15
-DECIDING_KIND: Final = 30
-CURRENT_ROUND: Final = 60
-"""Of the forgeries without a true message: those that may be of a kind without a round, those of a
-kind that makes nodes decide, and those for the round of a member of the group."""
+"""Number of events that a seed is charged for drawing one forgery, which takes about as long."""
+KEEP_RIVAL_PERCENT: Final = 70
+"""A genuine message for a rival is left unchanged, since it already serves the goal."""
+OTHER_TEMPLATE_PERCENT: Final = 25
+"""A replacement starts from any known message of the same kind, which tests for replays."""
+ANY_KIND_PERCENT: Final = 15
+"""An unprompted forgery may be of a kind without a round. Votes and proposals have one."""
+DECIDING_KIND_PERCENT: Final = 30
+"""An unprompted forgery is of a kind that makes nodes decide, the shortest way to a fork."""
+CURRENT_ROUND_PERCENT: Final = 60
+"""An unprompted forgery is for a member's current round, since nodes often ignore other rounds."""
+CHANGES: Final = {"genuine": (1, 1, 1, 2), "replayed": (0, 0, 1), "unprompted": (0, 1, 1, 1, 2)}
+"""Number of changes to a template, by its origin. Each risks a refusal, and a replay needs none."""
 
 Draw = Callable[[Forgeries], tuple[Message, Any]]
-"""Returns a model, and the JSON value of a forgery of it."""
+"""Returns a genuine message as the template, and the JSON value of a forgery made from it."""
 
 
 class Attacker:
@@ -53,182 +58,192 @@ class Attacker:
         self._goal: Final = goal
         self._choices: Final = choices
         self._forgeries: Final = {
-            id_: Forgeries(driver, goal, driver.acting[id_], choices)
+            id_: Forgeries(driver, goal, driver.active[id_], choices)
             for id_ in driver.kernel.byzantine
         }
-        self._falsified: Final[set[tuple[str, Phase]]] = set()
-        self._seconded: Final[set[tuple[str, Statement]]] = set()
-        self._questions: list[Message] = []
+        self._forged_phases: Final[set[tuple[str, Phase]]] = set()
+        self._echoed: Final[set[tuple[str, Statement]]] = set()
+        self._catch_up_requests: list[Message] = []
         """The polls that the Byzantine nodes have made at the start."""
-        self.answer_kinds: Final[set[str]] = set()
-        """The kinds of message with which the keeper has answered those polls."""
+        self.catch_up_kinds: Final[set[str]] = set()
+        """The kinds of message with which the first decider has answered those polls."""
 
-    # Asking for the secret
+    # Catch-up messages
 
-    def prepare_questions(self) -> None:
-        """Let the Byzantine nodes poll while they know nothing, and keep the polls for ``ask``."""
+    def prepare_catch_up(self) -> None:
+        """Let the Byzantine nodes poll while their logs are empty, and keep these requests."""
         kernel = self._driver.kernel
         start = len(kernel.sent)
         for id_ in kernel.byzantine:
-            self._driver.poll(self._driver.acting[id_])
-        self._questions = kernel.sent[start:]
+            self._driver.poll(self._driver.active[id_])
+        self._catch_up_requests = kernel.sent[start:]
 
-    def ask(self, keeper: Process) -> None:
-        """Let the keeper answer those polls. Messages that help a node to catch up are often
-        checked less well than others, and a forgery needs one as its model."""
+    def request_catch_up(self, first_decider: Process) -> None:
+        """Let the first decider answer the prepared requests. Protocols often check catch-up
+        messages less well than others, and a forgery needs one as its template."""
         driver = self._driver
-        for question in self._questions:
+        for request in self._catch_up_requests:
             start = len(driver.kernel.sent)
-            driver.deliver(Mail(question, keeper.id))
+            driver.deliver(Envelope(request, first_decider.id))
             for answer in driver.kernel.sent[start:]:
-                if question.id in answer.to:
-                    self.answer_kinds.add(answer.kind)
-                    driver.deliver(Mail(answer, question.id))
+                if request.id in answer.to:
+                    self.catch_up_kinds.add(answer.kind)
+                    driver.deliver(Envelope(answer, request.id))
         driver.hold_back()
 
-    # Rewinding and seconding
+    # Twins and echoed votes
 
-    def rewind(self, id_: str) -> None:
-        """Let the other copy of a validator act, as if the favourite had never been proposed."""
+    def switch_to_twin(self, id_: str) -> None:
+        """Activate a validator's other process, as if the incumbent had never been proposed."""
         driver, goal = self._driver, self._goal
-        other = id_ + TWIN if driver.acting[id_].name == id_ else id_
-        process = driver.acting[id_] = driver.kernel.processes[other]
+        other = id_ + TWIN if driver.active[id_].name == id_ else id_
+        process = driver.active[id_] = driver.kernel.processes[other]
         heard: dict[tuple[str, Statement], Message] = {}  # without resends
         for message in driver.kernel.known[id_]:
-            if id_ in message.to and message.kind not in driver.habits.chatter:
-                heard.setdefault((message.id, driver.colours.statement(message)), message)
+            if id_ in message.to and not driver.is_gossip(message):
+                heard.setdefault((message.id, driver.tracker.statement(message)), message)
         start = len(driver.queue)
         driver.restart(process, amnesia=True)
         for message in heard.values():
-            if goal.favours(message):
+            if goal.supports_incumbent(message):
                 continue
-            # The copy makes proposals and votes of its own, and must not adopt its twin's.
-            is_open = not goal.is_settled(driver.colour(message))
-            if message.id == id_ and is_open and message.kind not in driver.habits.reports:
+            # The twin makes its own proposals and votes, and must not adopt the other process's.
+            is_open = not goal.is_settled(driver.values_of(message))
+            if message.id == id_ and is_open and not driver.is_view_change(message):
                 continue
-            driver.deliver(Mail(message, id_))
-            driver.serve(process)
-        # Most of what it has said again is old. Its messages to itself and its new values are not.
-        for mail in driver.hold_back(start):
-            is_current = mail.message.round >= driver.rounds[other]
-            if is_current or mail.receiver == id_ or goal.is_rival(driver.colour(mail.message)):
-                driver.queue.append(mail)
+            driver.deliver(Envelope(message, id_))
+            driver.offer_token(process)
+        # Most of the twin's answers are stale. Queue only those that can still have an effect.
+        for envelope in driver.hold_back(start):
+            is_current = envelope.message.round >= driver.rounds[other]
+            is_for_rival = goal.is_rival(driver.values_of(envelope.message))
+            if is_current or is_for_rival or envelope.receiver == id_:
+                driver.queue.append(envelope)
 
-    def second(self, votes: list[Message]) -> None:
+    def echo_votes(self, votes: list[Message]) -> None:
         """Repeat honest votes in the name of each Byzantine member that has heard them."""
         driver = self._driver
         for sender in driver.members:
             for vote in votes:
-                statement = driver.colours.statement(vote)
-                is_new = (sender.id, statement) not in self._seconded
+                statement = driver.tracker.statement(vote)
+                is_new = (sender.id, statement) not in self._echoed
                 is_known = vote in driver.kernel.known.get(sender.id, ())
-                if is_new and is_known and statement not in driver.said[sender.name]:
-                    self._seconded.add((sender.id, statement))
+                if is_new and is_known and statement not in driver.statements_by[sender.name]:
+                    self._echoed.add((sender.id, statement))
                     content = driver.lies.in_own_name(sender, vote).data.decode()
                     driver.lies.tell_content(sender, vote, content)
                     driver.collect()
 
     # Forging
 
-    def falsify(self, mails: list[Mail]) -> list[Mail]:
-        """Put a forgery in the place of a Byzantine node's message of a phase, if one gains."""
+    def forge_in_phase(self, envelopes: list[Envelope]) -> list[Envelope]:
+        """Return a phase, with a Byzantine node's message replaced if a forgery helps a rival."""
         driver = self._driver
-        own = [mail.message for mail in mails if mail.message.id in self._forgeries]
-        if not own or own[0].is_lie or (own[0].id, phase_of(own[0])) in self._falsified:
-            return mails
-        true = own[0]
-        self._falsified.add((true.id, phase_of(true)))
-        if self._goal.is_rival(driver.colour(true)) and self._choices.chance(RIVAL_STAYS):
-            return mails
-        rest = [mail for mail in mails if mail.message is not true]
-        for receiver in self._targets([mail.receiver for mail in mails if mail.message is true]):
+        own = [envelope.message for envelope in envelopes if envelope.message.id in self._forgeries]
+        if not own or own[0].is_lie or (own[0].id, phase_of(own[0])) in self._forged_phases:
+            return envelopes
+        genuine = own[0]
+        self._forged_phases.add((genuine.id, phase_of(genuine)))
+        is_for_rival = self._goal.is_rival(driver.values_of(genuine))
+        if is_for_rival and self._choices.chance(KEEP_RIVAL_PERCENT):
+            return envelopes
+        rest = [envelope for envelope in envelopes if envelope.message is not genuine]
+        receivers = [envelope.receiver for envelope in envelopes if envelope.message is genuine]
+        for receiver in self._targets(receivers):
             image = image_of(receiver)
             if image is None:
                 break
-            others = [mail.message for mail in rest if mail.receiver == receiver.id]
-            tryout = Tryout(driver, self._goal, receiver, image, others)
-            if tryout.note_usual(true):
-                draw = partial(self._draw_variant, true)
-                false = self._forge(tryout, driver.acting[true.id], draw, Gain.RIVAL)
-                return false + rest if false else mails
-        return mails
+            others = [envelope.message for envelope in rest if envelope.receiver == receiver.id]
+            trials = ForgeryTrials(driver, self._goal, receiver, image, others)
+            if trials.record_baseline(genuine):
+                draw = partial(self._draw_variant, genuine)
+                forged = self._forge(trials, driver.active[genuine.id], draw, Gain.RIVAL)
+                return forged + rest if forged else envelopes
+        return envelopes
 
-    def volunteer(self, least: Gain) -> list[Mail]:
-        """Make a forgery of any kind, which the honest code has no reason to send. Return its
-        copies for the group; none if no forgery has at least this gain."""
+    def forge_unprompted(self, min_gain: Gain) -> list[Envelope]:
+        """Forge a message of any kind, which the honest code has no reason to send. Return its
+        envelopes for the group; none if no forgery reaches ``min_gain``."""
         driver = self._driver
         targets = self._targets(driver.group)
         image = image_of(targets[0]) if targets else None
         if image is None:
             return []
-        sender = driver.acting[self._choices.pick(driver.kernel.byzantine)]
-        tryout = Tryout(driver, self._goal, targets[0], image, [])
-        return self._forge(tryout, sender, partial(self._draw_any, targets[0], least), least)
+        sender = driver.active[self._choices.pick(driver.kernel.byzantine)]
+        trials = ForgeryTrials(driver, self._goal, targets[0], image, [])
+        draw = partial(self._draw_any, targets[0], min_gain)
+        return self._forge(trials, sender, draw, min_gain)
 
     def _targets(self, ids: list[str]) -> list[Process]:
-        """The honest members among some validators that have not decided. Those come first that
-        have spoken most for the favourite, since they are the hardest to convince."""
+        """The honest, undecided members among ``ids``. The strongest supporters of the incumbent
+        come first, since they are the hardest to convince."""
         driver, goal = self._driver, self._goal
-        members = [driver.acting[id_] for id_ in self._choices.shuffled(ids) if id_ in driver.group]
+        members = [driver.active[id_] for id_ in self._choices.shuffled(ids) if id_ in driver.group]
         targets = [node for node in members if not node.is_byzantine and node.decided < goal.index]
-        colour = goal.favourite or driver.latest_colour
-        return sorted(targets, key=lambda node: -driver.support(node.name, colour))
+        values = goal.incumbent or driver.latest_values
+        return sorted(targets, key=lambda node: -driver.support(node.name, values))
 
-    def _forge(self, tryout: Tryout, sender: Process, draw: Draw, least: Gain) -> list[Mail]:
-        """Try forgeries, take the step of the best one, and return its copies for the group."""
+    def _forge(
+        self, trials: ForgeryTrials, sender: Process, draw: Draw, min_gain: Gain
+    ) -> list[Envelope]:
+        """Try forgeries, send the best one, and return its envelopes for the group."""
         driver = self._driver
         forgeries = self._forgeries[sender.id]
         forgeries.learn()
-        if not forgeries.models or driver.has_ended:
+        if not forgeries.templates or driver.has_ended:
             return []
         tried: set[bytes] = set()
         gaining: list[tuple[Gain, Message, bytes]] = []
-        for _ in range(TRIES // 2 if least == Gain.DECISION else TRIES):
-            model, document = draw(forgeries)
+        for _ in range(MAX_CANDIDATES // 2 if min_gain == Gain.DECISION else MAX_CANDIDATES):
+            template, document = draw(forgeries)
             data = msgspec.json.encode(document)
             driver.kernel.trial_events += DRAW_EVENTS
-            is_true = model.id == sender.id and data == driver.lies.read(model).data
-            if data in tried or is_true or not driver.lies.can_sign(sender, document):
+            is_genuine = template.id == sender.id and data == driver.lies.read(template).data
+            if data in tried or is_genuine or not driver.lies.can_sign(sender, document):
                 continue
             tried.add(data)
-            false = driver.lies.false_message(sender, model, data, document)
-            gain = Gain.NOTHING if false is None else tryout.gain_of(false)
-            if gain >= least:
-                gaining.append((gain, model, data))
+            forged = driver.lies.false_message(sender, template, data, document)
+            gain = Gain.NOTHING if forged is None else trials.gain_of(forged)
+            if gain >= min_gain:
+                gaining.append((gain, template, data))
                 if gain >= Gain.RIVAL:
                     break
-        for gain, model, data in reversed(gaining):
-            if false := driver.lies.tell_content(sender, model, data.decode()):
+        for gain, template, data in reversed(gaining):
+            if forged := driver.lies.tell_content(sender, template, data.decode()):
                 driver.take_sent()
-                driver.held_back.update(dict.fromkeys(Mail(false, id_) for id_ in false.to))
-                # A decision must stay secret, but a rival needs every vote.
-                receivers = [tryout.receiver.id] if gain == Gain.DECISION else driver.group
-                return [Mail(false, id_) for id_ in receivers]
+                driver.held_back.update(dict.fromkeys(Envelope(forged, id_) for id_ in forged.to))
+                # Only one node may learn of a decision, but a rival needs every vote.
+                receivers = [trials.receiver.id] if gain == Gain.DECISION else driver.group
+                return [Envelope(forged, id_) for id_ in receivers]
         return []
 
-    def _draw_variant(self, true: Message, forgeries: Forgeries) -> tuple[Message, Any]:
-        """Draw a forgery of the kind and for the round of a true message."""
+    def _draw_variant(self, genuine: Message, forgeries: Forgeries) -> tuple[Message, Any]:
+        """Draw a forgery of the kind and for the round of a genuine message."""
         choices = self._choices
-        model = true
-        changes = choices.pick((1, 1, 1, 2))
-        if forgeries.models.get(true.kind) and choices.chance(OTHER_MODEL):
-            model = choices.pick(forgeries.models[true.kind])
-            changes = choices.pick((0, 0, 1))  # its own values are a change already
-        return model, forgeries.draw(model, true.round, changes, keeps_round=True)
+        template = genuine
+        changes = choices.pick(CHANGES["genuine"])
+        if forgeries.templates.get(genuine.kind) and choices.chance(OTHER_TEMPLATE_PERCENT):
+            template = choices.pick(forgeries.templates[genuine.kind])
+            changes = choices.pick(CHANGES["replayed"])
+        return template, forgeries.draw(template, genuine.round, changes, keeps_round=True)
 
-    def _draw_any(self, target: Process, least: Gain, forgeries: Forgeries) -> tuple[Message, Any]:
+    def _draw_any(
+        self, target: Process, min_gain: Gain, forgeries: Forgeries
+    ) -> tuple[Message, Any]:
         """Draw a forgery of any kind."""
         driver, choices = self._driver, self._choices
-        kinds = list(forgeries.models)
-        labelled = [kind for kind in kinds if forgeries.models[kind][0].is_labelled]
-        if labelled and not choices.chance(ANY_KIND):
+        kinds = list(forgeries.templates)
+        labelled = [kind for kind in kinds if forgeries.templates[kind][0].is_labelled]
+        if labelled and not choices.chance(ANY_KIND_PERCENT):
             kinds = labelled
-        deciding = [kind for kind in kinds if kind in driver.habits.deciding | self.answer_kinds]
-        if deciding and (least == Gain.DECISION or choices.chance(DECIDING_KIND)):
+        deciding_kinds = driver.profile.deciding_kinds | self.catch_up_kinds
+        deciding = [kind for kind in kinds if kind in deciding_kinds]
+        if deciding and (min_gain == Gain.DECISION or choices.chance(DECIDING_KIND_PERCENT)):
             kinds = deciding
-        model = choices.best_of(forgeries.models[choices.pick(kinds)], 2, lambda new: new.step)
+        templates = forgeries.templates[choices.pick(kinds)]
+        template = choices.best_of(templates, 2, lambda message: message.step)  # prefer newer ones
         round_ = driver.rounds[choices.pick(driver.members).name]
-        if least != Gain.DECISION and not choices.chance(CURRENT_ROUND):
-            round_ = choices.pick((driver.rounds[target.name] + 1, model.round))
-        changes = choices.pick((0, 1, 1, 1, 2))
-        return model, forgeries.draw(model, round_, changes, keeps_round=False)
+        if min_gain != Gain.DECISION and not choices.chance(CURRENT_ROUND_PERCENT):
+            round_ = choices.pick((driver.rounds[target.name] + 1, template.round))
+        changes = choices.pick(CHANGES["unprompted"])
+        return template, forgeries.draw(template, round_, changes, keeps_round=False)

@@ -26,5 +26,5 @@ class Choices:
         return self.sample(items, len(items))
 
     def best_of(self, items: Sequence[T], draws: int, rank: Callable[[T], Any]) -> T:
-        """The item of the highest rank among a few random ones."""
+        """Draw ``draws`` items and return the one of the highest rank. More draws add more bias."""
         return max([self.pick(items) for _ in range(draws)], key=rank)

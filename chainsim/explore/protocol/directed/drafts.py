@@ -13,9 +13,9 @@ from consensus.external import Path, field_at
 from nodes.byzantine.forging.signed_parts import Key, Layout, parts
 
 MAX_DEPTH: Final = 5
-"""The length of the longest path at which a forgery changes something."""
+"""Maximum nesting depth of a changed part, in keys. It bounds the places in a chain of blocks."""
 
-Followers = dict[Hashable, Any]
+Substitutions = dict[Hashable, Any]
 """The new value for each old one, which ``key_of`` identifies."""
 
 
@@ -23,15 +23,15 @@ class Place(NamedTuple):
     """A part of a message that its sender can change."""
 
     path: Path
-    slot: Hashable
-    """The class and the field in which it stands."""
+    field_id: Hashable
+    """The class and the field that contain the part, such as ``("Vote", "round")``."""
     value: Any
-    is_bound: bool = False
-    """Whether it stands beside votes of other validators, which are probably about it."""
+    is_certified: bool = False
+    """Whether the part is next to votes of other validators, which probably certify it."""
 
 
-def slot_of(outer: Hashable, holder: Any, key: Key) -> Hashable:
-    """The slot of a part: its class and field, or else its place in the slot around it."""
+def field_id_of(outer: Hashable, holder: Any, key: Key) -> Hashable:
+    """Identify the field ``key`` of ``holder``: by its class, or else by the field around it."""
     if type(holder) is dict:
         return holder.get(MARK, outer), key
     # A message that is a tuple has fields, but the items of a nested list are all alike.
@@ -48,14 +48,14 @@ def places_in(document: Any, mutable: Mapping[str, Path], layout: Layout, own: s
     for path in paths:
         if any(path[:length] in paths for length in range(1, len(path))):
             continue
-        slot: Hashable = ()
+        field_id: Hashable = ()
         try:
             for length in range(len(path)):
-                slot = slot_of(slot, field_at(document, path[:length]), path[length])
+                field_id = field_id_of(field_id, field_at(document, path[:length]), path[length])
             value = field_at(document, path)
         except LookupError:  # a program may list a field that only some of its messages have
             continue
-        places += places_from(Place(path, slot, value), layout, own)
+        places += places_from(Place(path, field_id, value), layout, own)
     return places
 
 
@@ -67,17 +67,18 @@ def places_from(place: Place, layout: Layout, own: str) -> Iterator[Place]:
     is_foreign = signer_key is not None and members[signer_key] != own
     if not members or is_foreign or len(place.path) >= MAX_DEPTH:
         return
-    is_bound = any(signer != own for signer, _ in layout.signatures(place.value))
+    is_certified = any(signer != own for signer, _ in layout.signatures(place.value))
     for key, part in members.items():
         voter = parts(part).get(layout.signer_key(part), own)  # type: ignore[arg-type]
         is_foreign_item = type(place.value) is list and voter != own
         if key not in (MARK, signer_key, *KIND_FIELDS) and not is_foreign_item:
-            slot = slot_of(place.slot, place.value, key)
-            yield from places_from(Place((*place.path, key), slot, part, is_bound), layout, own)
+            field_id = field_id_of(place.field_id, place.value, key)
+            inner = Place((*place.path, key), field_id, part, is_certified)
+            yield from places_from(inner, layout, own)
 
 
 class Draft:
-    """A forgery in the making."""
+    """A forgery that is being edited."""
 
     def __init__(self, document: Any, places: list[Place]) -> None:
         self.document = document
@@ -85,23 +86,23 @@ class Draft:
         """The places that can still change."""
 
     def put(self, place: Place, new: Any) -> None:
-        """Replace a part, which then is no place any more, and neither are its own parts."""
+        """Replace a part, and remove it and its own parts from the places that can change."""
         self.document = _replaced(self.document, place.path, new)
         length = len(place.path)
         self.places = [other for other in self.places if other.path[:length] != place.path]
 
-    def follow(self, followers: Followers, origin: Path = ()) -> None:
-        """Replace each value for which ``followers`` has one. A bound value follows only a change
-        at an ``origin`` beside it."""
-        if not followers:
+    def substitute(self, substitutions: Substitutions, origin: Path = ()) -> None:
+        """Apply substitutions in all places. A certified value is replaced only if the original
+        change, at the path ``origin``, was within the same certificate."""
+        if not substitutions:
             return
         for place in list(self.places):
             key = key_of(place.path[-1], place.value)
-            is_free = not place.is_bound or origin[: len(place.path) - 1] == place.path[:-1]
-            if key in followers and is_free and place in self.places:
-                self.put(place, followers[key])
+            is_free = not place.is_certified or origin[: len(place.path) - 1] == place.path[:-1]
+            if key in substitutions and is_free and place in self.places:
+                self.put(place, substitutions[key])
                 if not parts(place.value):
-                    self.places.append(place._replace(value=followers[key]))
+                    self.places.append(place._replace(value=substitutions[key]))
 
 
 def _replaced(document: Any, path: Path, new: Any) -> Any:
@@ -113,23 +114,23 @@ def _replaced(document: Any, path: Path, new: Any) -> Any:
 
 
 def key_of(field: Key, value: Any) -> Hashable:
-    """Identifies a value in other places. Equal numbers mean the same only in equal fields."""
+    """The key of a value in ``Substitutions``. Numbers match only in fields of the same name."""
     if type(value) is int:
         return field, value
     return value if type(value) is str else msgspec.json.encode(value)
 
 
-def followers_of(field: Key, old: Any, new: Any) -> Followers:
+def substitutions_of(field: Key, old: Any, new: Any) -> Substitutions:
     """Map the parts of ``old`` to the different ones in their place in ``new``."""
     if old == new or type(old) is not type(new):
         return {}
-    followers: Followers = {}
+    substitutions: Substitutions = {}
     for key, part in parts(old).items():
         if key in parts(new):
-            followers = followers_of(key, part, new[key]) | followers
+            substitutions = substitutions_of(key, part, new[key]) | substitutions
     if type(old) is not list:
-        followers[key_of(field, old)] = new
-    return followers
+        substitutions[key_of(field, old)] = new
+    return substitutions
 
 
 def items_of(value: Any) -> list[Any]:

@@ -1,35 +1,40 @@
-"""Takes the steps of a directed run on its kernel, and sorts the messages that they cause."""
+"""Takes the steps of a directed run on its kernel, and pools the messages that they cause.
+
+The driver distinguishes two sorts of timer. A *poll* restarts itself and changes no state, like a
+heartbeat. A *time-out* makes its node act, usually by leaving the round.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Hashable
 from typing import Final
 
-from chainsim.explore.protocol.directed.habits import Habits
-from chainsim.explore.protocol.directed.transit import Mail, Transit, phase_of
+from chainsim.explore.protocol.directed.message_pool import Envelope, MessagePool, phase_of
+from chainsim.explore.protocol.directed.profile import ProtocolProfile
+from chainsim.explore.protocol.directed.value_tracking import ValueSet
 from chainsim.protocol_run.kernel import Kernel, token_text
 from chainsim.protocol_run.messages import Message
 from chainsim.protocol_run.node_program import NodeInstance
 from chainsim.protocol_run.process import Process
 
 
-class Driver(Transit):
+class Driver(MessagePool):
     """Drives a kernel that has started. Once a check has failed, it takes no further step."""
 
-    def __init__(self, kernel: Kernel, habits: Habits) -> None:
-        super().__init__(kernel, habits)
+    def __init__(self, kernel: Kernel, profile: ProtocolProfile) -> None:
+        super().__init__(kernel, profile)
         self.last_index = 1
         """A node that has decided this index gets no further token, so that runs stay short."""
         self._polls: Final[dict[tuple[str, str], list[Message]]] = {}
-        """By process and timer: the messages of its last poll. Those without a timer forward a
-        token. They would repair what the scenes have done, so they arrive only when needed."""
-        self._heard: Final[set[Hashable]] = set()
-        self._lazy: Final[list[Process]] = []
+        """The messages of the last poll, by process and timer; the timer "" has forwarded tokens.
+        They would undo the partitions' effect, so they arrive only when a group is idle."""
+        self._delivered: Final[set[Hashable]] = set()
+        self._slow_disks: Final[list[Process]] = []
         self._collected = 0
         self._last_token = 0
         self._tokens: Final[dict[str, tuple[int, int]]] = {}
         """The number of each process's last token, and its boots at that time."""
-        self._served: Final[dict[str, tuple[int, int, int]]] = {}
+        self._last_offers: Final[dict[str, tuple[int, int, int]]] = {}
         """The boots, term and decisions of each process when it last got a token as a leader."""
         self.collect()
 
@@ -44,61 +49,64 @@ class Driver(Transit):
         self._collected += len(sent)
         return sent
 
-    def collect(self, cause: int = 0) -> None:
-        """Send the messages of the last steps, which an event of the colour ``cause`` began."""
-        for message in self.take_sent():
+    def collect(self, cause: ValueSet = 0) -> None:
+        """Send the messages of the last steps. ``cause`` has the values of the triggering event."""
+        self._send_all(self.take_sent(), cause)
+
+    def _send_all(self, messages: list[Message], cause: ValueSet = 0) -> None:
+        for message in messages:
             self.send(message, cause)
-            cause = self.colour(message) or cause  # a leader votes for its own proposal at once
+            cause = self.values_of(message) or cause  # a leader votes for its own proposal at once
 
     # Messages
 
-    def deliver(self, mail: Mail) -> None:
+    def deliver(self, envelope: Envelope) -> None:
         if self.has_ended:
             return
-        self.held_back.pop(mail, None)
-        process = self.acting[mail.receiver]
+        self.held_back.pop(envelope, None)
+        process = self.active[envelope.receiver]
         decided = process.decided
-        self._heard.add(self._hearing(mail))
-        self.kernel.deliver(process, mail.message)
-        self.collect(self.colour(mail.message))
+        self._delivered.add(self._delivery_key(envelope))
+        self.kernel.deliver(process, envelope.message)
+        self.collect(self.values_of(envelope.message))
         if process.decided > decided and not process.is_byzantine:
-            self.news += 1
+            self.progress += 1
 
-    def release_polls(self, *, repeats: bool) -> None:
-        """Send the group's last resends to the members that have not heard them. If it ``repeats``,
-        send them to all, and also the last chatter."""
+    def release_polls(self, *, everything: bool) -> None:
+        """Queue the group's last resends for the members that have missed them. With
+        ``everything``, queue them for all members, together with the last gossip."""
         names = [process.name for process in self.members]
         start = len(self.queue)
         for (name, _), messages in self._polls.items():
             if name not in names:
                 continue
             for message in messages:
-                if repeats or message.kind not in self.habits.chatter:
+                if everything or not self.is_gossip(message):
                     self.send(message, is_resend=True)
-        if not repeats:
-            resends = self.queue[start:]
-            self.queue[start:] = [
-                mail for mail in resends if self._hearing(mail) not in self._heard
-            ]
+        if not everything:
+            self.queue[start:] = filter(self._is_new, self.queue[start:])
 
     def release_current(self) -> None:
-        """Queue what members have sent each other in the rounds that some have yet to leave."""
+        """Queue the held-back messages between members, from the slowest member's round on."""
         first_round = min(self.rounds[process.name] for process in self.members)
-        for mail in self.held_back:
-            message = mail.message
+        for envelope in self.held_back:
+            message = envelope.message
             is_current = message.is_labelled and message.round >= first_round
-            is_within = message.id in self.group and mail.receiver in self.group
-            if is_current and is_within and self._hearing(mail) not in self._heard:
-                self.queue.append(mail)
+            is_within = message.id in self.group and envelope.receiver in self.group
+            if is_current and is_within and self._is_new(envelope):
+                self.queue.append(envelope)
 
-    def _hearing(self, mail: Mail) -> Hashable:
-        """Identifies what a delivery tells the present instance of its receiver."""
-        message = mail.message
-        process = self.acting[mail.receiver]
-        return process.name, process.boots, message.id, phase_of(message), self.colour(message)
+    def _is_new(self, envelope: Envelope) -> bool:
+        return self._delivery_key(envelope) not in self._delivered
+
+    def _delivery_key(self, envelope: Envelope) -> Hashable:
+        """A key that is equal for deliveries that tell a receiver the same since its last boot."""
+        message = envelope.message
+        process = self.active[envelope.receiver]
+        return process.name, process.boots, message.id, phase_of(message), self.values_of(message)
 
     def reset_links(self) -> None:
-        """Lose what the group's ordered links hold, since it would precede all new messages."""
+        """Drop the messages on the group's ordered links, since they would precede all new ones."""
         for process in self.members:
             for peer in self.members:
                 if process.links.get(peer.id) and not self.has_ended:
@@ -108,13 +116,13 @@ class Driver(Transit):
     # Timers
 
     def next_time_out(self, process: Process) -> str:
-        """The first of a process's timers that is no poll; empty if it has none."""
-        names = [name for name in process.timers if not self.habits.is_poll(name)]
+        """The name of a process's earliest timer that is not a poll; empty if it has none."""
+        names = [name for name in process.timers if not self.profile.is_poll(name)]
         return min(names, key=process.timers.__getitem__, default="")
 
     def expire_late(self, process: Process) -> bool:
-        """Like ``expire``, but only when the next time-out is due. Each poll before it then expires
-        once, and not many times."""
+        """Advance the clock to a process's next time-out, and then call ``expire``. Each poll that
+        is due earlier thus expires once, and not many times."""
         if name := self.next_time_out(process):
             self.kernel.now_us = max(self.kernel.now_us, process.timers[name][0])
         return self.expire(process)
@@ -127,28 +135,27 @@ class Driver(Transit):
             return False
         sent = self.take_sent()
         is_unchanged = before == (process.term, process.disk.writes, process.decided)
-        # A known poll may forward a later round's certificate. A protocol's only timer does both.
-        if not (self.habits.is_poll(name) and self.habits.time_outs):
+        # Beginning a round is a change too. A known poll is exempt, since it may just forward a
+        # later round's certificate, unless the protocol has shown no other timer for time-outs.
+        if not (self.profile.is_poll(name) and self.profile.time_out_timers):
             is_unchanged &= not any(self.begins_round(message) for message in sent)
         # A timer that starts itself again and changes nothing only polls or resends.
         if is_unchanged and name in process.timers:
-            self.habits.periodic.add(name)
+            self.profile.periodic_timers.add(name)
             self._polls[process.name, name] = sent
             return False
         if is_unchanged and not sent:
             return False
-        self.habits.time_outs.add(name)
-        cause = 0
+        self.profile.time_out_timers.add(name)
         for message in sent:
-            if message.kind not in self.habits.usual:
-                self.habits.reports.add(message.kind)
-            self.send(message, cause)
-            cause = self.colour(message) or cause
+            if message.kind not in self.profile.normal_case_kinds:
+                self.profile.view_change_kinds.add(message.kind)
+        self._send_all(sent)
         return True
 
     def poll(self, process: Process) -> None:
         """Let a process's first timer expire, unless it is known to be a time-out."""
-        if process.first_timer not in self.habits.time_outs:
+        if process.first_timer not in self.profile.time_out_timers:
             self.expire(process)
 
     # Restarts and disks
@@ -158,38 +165,38 @@ class Driver(Transit):
         if self.has_ended:
             return
         self.kernel.restart(process, amnesia=amnesia)
-        self.reached.pop(process.name, None)
+        self.positions.pop(process.name, None)
         if amnesia:
-            self.said.pop(process.name, None)
+            self.statements_by.pop(process.name, None)
             self._tokens.pop(process.name, None)
         self.collect()
         # Many nodes repeat their last votes at once, also to themselves.
         if process.timers and process.timers[process.first_timer][0] <= self.kernel.now_us:
             self.expire(process)
         if self.kernel.has_mempool:
-            self.serve(process)
+            self.offer_token(process)
 
-    def make_disks_lazy(self) -> None:
+    def delay_syncs(self) -> None:
         """From now on, let a sync finish only once an action waits for it. A restart then loses
-        all that a node has said without waiting for its disk."""
+        every write that a node has not waited for."""
         for process in self.kernel.honest:
             if isinstance(process.instance, NodeInstance) and not self.has_ended:
                 self.kernel.slow_down(process)
-                self._lazy.append(process)
+                self._slow_disks.append(process)
 
     def _sync(self) -> None:
-        for process in self._lazy:
+        for process in self._slow_disks:
             while isinstance(process.instance, NodeInstance) and process.instance.is_waiting:
                 if self.has_ended or not self.kernel.sync(process):
                     break
 
     # Tokens, after "Submitting" in the pipe's reference
 
-    def serve(self, process: Process, *, insists: bool = False) -> bool:
+    def offer_token(self, process: Process, *, to_followers: bool = False) -> bool:
         """Give a process a token of its own if it can use one, and return whether it got one.
 
         A mempool gets one whenever it has none. Any other node gets one in each term in which it
-        leads, and after each decision; if a client ``insists``, also once as a follower.
+        leads, and after each decision; with ``to_followers``, also once as a follower.
         """
         kernel = self.kernel
         if process.decided >= self.last_index or process.instance is None or self.has_ended:
@@ -200,21 +207,17 @@ class Driver(Transit):
             return False
         if not kernel.has_mempool:
             state = process.boots, process.term, process.decided
-            is_due = process.leader == process.id and self._served.get(process.name) != state
-            if not (is_due or (insists and boots != process.boots)):
+            is_due = process.leader == process.id and self._last_offers.get(process.name) != state
+            if not (is_due or (to_followers and boots != process.boots)):
                 return False
-            self._served[process.name] = state
+            self._last_offers[process.name] = state
         if not is_open:
             number = self._last_token = self._last_token + 1
         self._tokens[process.name] = number, process.boots
         kernel.submit(process, number)
         # Forwarded tokens would make all proposals alike.
-        forwarded = self._polls[process.name, ""] = []
-        cause = self.colours.of_token(token_text(number))
-        for message in self.take_sent():
-            if message.kind in self.habits.chatter:
-                forwarded.append(message)
-            else:
-                self.send(message, cause)
-                cause = self.colour(message) or cause
+        sent = self.take_sent()
+        self._polls[process.name, ""] = [message for message in sent if self.is_gossip(message)]
+        others = [message for message in sent if not self.is_gossip(message)]
+        self._send_all(others, self.tracker.of_token(token_text(number)))
         return True

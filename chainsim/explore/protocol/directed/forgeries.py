@@ -1,8 +1,8 @@
-"""Draws false messages from the parts of all that an attacker has sent and received.
+"""Draws forged messages from the parts of those that a Byzantine node has sent and received.
 
-A random value is nearly always refused by a receiver's first test. So a forgery replaces one part
-of a true message by another part of the same sort, and lets equal values elsewhere follow. The
-kernel verifies each forgery that is sent; nothing here needs to be exact.
+A receiver nearly always refuses a random value. So a forgery starts from a genuine message, its
+*template*, and replaces one part by a known part of the same shape. Other occurrences of the old
+value are replaced too. The kernel verifies each forgery that is sent; nothing here must be exact.
 """
 
 from __future__ import annotations
@@ -15,21 +15,21 @@ from typing import Any, Final
 import msgspec
 
 from chainsim.explore.protocol.directed.choices import Choices
-from chainsim.explore.protocol.directed.colours import is_id
 from chainsim.explore.protocol.directed.drafts import (
     Draft,
-    Followers,
     Place,
-    followers_of,
+    Substitutions,
+    field_id_of,
     items_of,
     key_of,
     places_from,
     places_in,
-    slot_of,
+    substitutions_of,
     with_items,
 )
 from chainsim.explore.protocol.directed.driver import Driver
 from chainsim.explore.protocol.directed.goal import Goal
+from chainsim.explore.protocol.directed.value_tracking import is_id
 from chainsim.external.port import INDEX_FIELDS, TERM_FIELDS
 from chainsim.external.values import COLLECTIONS, MARK
 from chainsim.protocol_run.admission import signed_as
@@ -39,30 +39,36 @@ from chainsim.protocol_run.process import Process
 from consensus.external import field_at
 from nodes.byzantine.forging.signed_parts import parts
 
-RIVAL: Final = 60
-"""The forgeries in which a rival finally replaces the favourite."""
-KNOWN_RIVAL: Final = 50
-SELF_CERTIFIED: Final = 30
-"""Of those, the ones whose rival is not a token of the attacker's own, and the ones whose
-certificates then have only the attacker's own vote."""
-BOUND_PLACE: Final = 15
-"""The changes that may hit a value beside other validators' votes. Few receivers overlook one."""
-FOLLOW: Final = 80
-NUMBERS_STAY: Final = 35
-NUMBERS_SPREAD: Final = 50
-"""The changes that equal values follow; of those, the ones that leave numbers alone; and of the
-rest, the ones that a number also follows under other names, as a round does in a lock."""
-NEIGHBOUR: Final = 50
-OWN_TOKEN: Final = 40
-NEW_CERTIFICATE: Final = 70
-DAMAGED_LIST: Final = 35
-"""The odds of a value that is made for its place, and not taken from a known message."""
-NEWEST_PART: Final = 35
-"""The odds of taking the newest known part, which honest nodes may not have seen yet."""
-SAME_VOTES: Final = 85
-PADDED: Final = 60
-"""The new certificates whose votes are of the expected class, and the short ones that the attacker
-fills up with its own vote."""
+RIVAL_PERCENT: Final = 60
+"""A forgery's last change replaces the incumbent by a rival, which random changes seldom do."""
+KNOWN_RIVAL_PERCENT: Final = 50
+"""The rival is one that a node has voted for, since the attacker's own token has no known id."""
+SELF_CERTIFIED_PERCENT: Final = 30
+"""The rival's certificates have only the attacker's vote, which tests the counting of signers."""
+CERTIFIED_PLACE_PERCENT: Final = 15
+"""A change may hit a value that other validators' votes certify. Few receivers overlook that."""
+SUBSTITUTE_PERCENT: Final = 80
+"""A change also applies to equal values elsewhere, so that the message stays consistent."""
+KEEP_NUMBERS_PERCENT: Final = 35
+"""A substitution leaves numbers alone, since they may be equal by coincidence."""
+SPREAD_NUMBERS_PERCENT: Final = 50
+"""A number is also substituted in fields of other names, since a round may recur in a lock."""
+OFF_BY_ONE_PERCENT: Final = 50
+"""A number changes by one, which tests the boundaries of comparisons."""
+OWN_TOKEN_PERCENT: Final = 40
+"""A token becomes the attacker's own, which gives a rival even if no node has proposed one."""
+NEW_CERTIFICATE_PERCENT: Final = 70
+"""A list of votes is assembled anew, since known votes may form a quorum that no node has sent."""
+DAMAGED_LIST_PERCENT: Final = 35
+"""A list loses an item or repeats one, which tests the checks of length and of duplicates."""
+NEWEST_PART_PERCENT: Final = 35
+"""A part is replaced by the newest known one, which honest nodes may not have seen yet."""
+SAME_CLASS_PERCENT: Final = 85
+"""A new certificate has votes of the expected class. The others test whether that is checked."""
+PADDED_PERCENT: Final = 60
+"""A short certificate is padded with the attacker's vote, so that it passes a check of length."""
+VOTE_SET_DRAWS: Final = (1, 3, 8)
+"""Number of vote sets from which a certificate takes the best. With 1, weak sets are tried too."""
 
 
 class Forgeries:
@@ -74,199 +80,197 @@ class Forgeries:
         self._sender: Final = sender
         self._choices: Final = choices
         self._layout: Final = driver.lies.layout
-        self.models: Final[dict[str, list[Message]]] = defaultdict(list)
-        """The known true messages by kind, oldest first."""
+        self.templates: Final[dict[str, list[Message]]] = defaultdict(list)
+        """The known genuine messages by kind, oldest first."""
         self._parts: Final[dict[Hashable, dict[bytes, Any]]] = defaultdict(dict)
-        """The distinct known parts by their slot, and again by their sort, oldest first."""
-        self._ballots: Final[dict[Hashable, dict[str, Any]]] = defaultdict(dict)
-        """The vote of each signer, by all that it says, and again by its class and labels."""
+        """The distinct known parts, oldest first. Each is listed by its field and by its shape."""
+        self._vote_sets: Final[dict[Hashable, dict[str, Any]]] = defaultdict(dict)
+        """Matching votes by signer. Each is listed by its content, and by its class and labels."""
         self._places: Final[dict[Message, list[Place]]] = {}
         self._learnt = 0
 
     def learn(self) -> None:
-        """Take in the messages that the attacker has got since the last call."""
+        """Index the messages that the attacker has sent or received since the last call."""
         known = self._driver.kernel.known[self._sender.id]
         for message in islice(known, self._learnt, None):
-            if message.kind not in self._driver.habits.chatter:
-                self.models[message.kind].append(message)
+            if not self._driver.is_gossip(message):
+                self.templates[message.kind].append(message)
                 self._add((), self._driver.lies.document(message))
         self._learnt = len(known)
 
-    def _add(self, slot: Hashable, value: Any) -> None:
+    def _add(self, field_id: Hashable, value: Any) -> None:
         text = msgspec.json.encode(value)
-        self._parts[slot].setdefault(text, value)
-        alike = self._parts[self._sort(value)]
+        self._parts[field_id].setdefault(text, value)
+        alike = self._parts[self._shape(value)]
         if text in alike:
             return
         alike[text] = value
         for key, part in parts(value).items():
             if key != MARK:
-                self._add(slot_of(slot, value, key), part)
+                self._add(field_id_of(field_id, value, key), part)
         signer_key = self._layout.signer_key(value)
         if signer_key is not None:
             fields = parts(value)
             body = msgspec.json.encode([part for key, part in fields.items() if key != signer_key])
             labels = repr([fields.get(name) for name in (MARK, *INDEX_FIELDS, *TERM_FIELDS)])
-            self._ballots[body][fields[signer_key]] = value
-            self._ballots[labels].setdefault(fields[signer_key], value)
+            self._vote_sets[body][fields[signer_key]] = value
+            self._vote_sets[labels].setdefault(fields[signer_key], value)
 
-    def _sort(self, value: Any) -> Hashable:
-        """A name that the values share which could stand in the place of this one."""
+    def _shape(self, value: Any) -> Hashable:
+        """A key that is equal for values that can replace each other, such as two blocks."""
         if type(value) is dict:
-            return str(value.get(MARK, "")) or (
-                *value,
-                self._sort(next(iter(value.values()), None)),
-            )
+            if class_name := str(value.get(MARK, "")):
+                return class_name
+            first_value = next(iter(value.values()), None)
+            return *value, self._shape(first_value)
         if type(value) is list:
-            return "list", self._sort(value[0]) if value else None
+            return "list", self._shape(value[0]) if value else None
         if type(value) is str and value in self._driver.kernel.tokens:
             return "token"
         return "id" if type(value) is str and is_id(value) else type(value).__name__
 
-    def draw(self, model: Message, round_: int, changes: int, *, keeps_round: bool) -> Any:
-        """A forgery of a model, for a round, and with up to this many further changes."""
-        reading = self._driver.lies.in_own_name(self._sender, model)
-        if model not in self._places:
+    def draw(self, template: Message, round_: int, changes: int, *, keeps_round: bool) -> Any:
+        """Move a template to a round, make up to ``changes`` changes, and return its JSON value."""
+        reading = self._driver.lies.in_own_name(self._sender, template)
+        if template not in self._places:
             places = places_in(reading.document, reading.paths, self._layout, self._sender.id)
-            self._places[model] = places
-        draft = Draft(reading.document, self._places[model])
-        if model.is_labelled and model.round != round_:
-            draft.follow({key_of(field, model.round): round_ for field in TERM_FIELDS})
+            self._places[template] = places
+        draft = Draft(reading.document, self._places[template])
+        if template.is_labelled and template.round != round_:
+            draft.substitute({key_of(field, template.round): round_ for field in TERM_FIELDS})
         if keeps_round:
             labels = [(field,) for field in TERM_FIELDS]
             draft.places = [place for place in draft.places if place.path not in labels]
         for _ in range(changes):
             self._change(draft)
-        if self._choices.chance(RIVAL):
+        if self._choices.chance(RIVAL_PERCENT):
             rival = self._rival()
-            followers = self._towards(rival, [place.value for place in draft.places])
-            draft.follow(followers)
-            if followers and self._choices.chance(SELF_CERTIFIED):
+            substitutions = self._to_rival(rival, [place.value for place in draft.places])
+            draft.substitute(substitutions)
+            if substitutions and self._choices.chance(SELF_CERTIFIED_PERCENT):
                 self._certify_alone(draft, rival)
         return draft.document
 
     def _rival(self) -> dict[Hashable, str]:
-        """Choose a rival, and return its token and its id by their sorts. The attacker can't
+        """Choose a rival, and return its token and its id by their shapes. The attacker can't
         compute an id, so only a rival that some node has voted for has one."""
-        colours = self._driver.colours
-        ids = [
-            id_ for id_ in self._parts["id"].values() if self._goal.is_rival(colours.of_part(id_))
-        ]
-        if ids and self._choices.chance(KNOWN_RIVAL):
+        tracker = self._driver.tracker
+        known_ids = self._parts["id"].values()
+        ids = [id_ for id_ in known_ids if self._goal.is_rival(tracker.of_part(id_))]
+        if ids and self._choices.chance(KNOWN_RIVAL_PERCENT):
             id_ = self._choices.pick(ids)
-            # The last token of a child's colour is its own.
+            # A block's values include its ancestors', and the newest token is its own.
             for token in reversed(self._parts["token"].values()):
-                if colours.of_token(token) & colours.of_part(id_):
+                if tracker.of_token(token) & tracker.of_part(id_):
                     return {"token": token, "id": id_}
         return {"token": own_token(self._sender)}
 
-    def _towards(self, rival: dict[Hashable, str], values: Iterable[Any]) -> Followers:
-        """Map the favourite's token and id among some values to those of a rival."""
-        followers: Followers = {}
+    def _to_rival(self, rival: dict[Hashable, str], values: Iterable[Any]) -> Substitutions:
+        """Map the incumbent's token and id among some values to those of a rival."""
+        substitutions: Substitutions = {}
         for value in values:
-            if self._sort(value) in rival and not self._shuns_favourite(value):
-                followers[value] = rival[self._sort(value)]
-        return followers
+            if self._shape(value) in rival and not self._omits_incumbent(value):
+                substitutions[value] = rival[self._shape(value)]
+        return substitutions
 
     def _certify_alone(self, draft: Draft, rival: dict[Hashable, str]) -> None:
-        """Replace the certificates for the favourite by the attacker's own vote for a rival, once
-        or repeated."""
+        """Replace the incumbent's certificates by copies of the attacker's vote for a rival."""
         quorum = self._driver.kernel.judge.committee.quorum
         copies = self._choices.pick((1, quorum, quorum))
         for place in list(draft.places):
             votes = items_of(place.value)
             signer_key = self._layout.signer_key(votes[0]) if votes else None
-            if signer_key is None or place not in draft.places or self._shuns_favourite(votes):
+            if signer_key is None or place not in draft.places or self._omits_incumbent(votes):
                 continue
             own = self._signed(votes[0])
             # The vote must agree with what stands beside it, such as the round.
             beside = parts(field_at(draft.document, place.path[:-1]))
-            followers = self._towards(rival, parts(own).values())
+            substitutions = self._to_rival(rival, parts(own).values())
             for key, value in list(parts(own).items()):
-                if type(value) is str and value in followers:
-                    own[key] = followers[value]
+                if type(value) is str and value in substitutions:
+                    own[key] = substitutions[value]
                 elif type(key) is str and key in beside and key not in (MARK, signer_key):
                     own[key] = beside[key]
             draft.put(place, with_items(place.value, [own] * copies))
 
     def _change(self, draft: Draft) -> None:
-        """Replace one part, and perhaps let equal values in other places follow."""
+        """Replace one part, and perhaps also the equal values in other places."""
         choices = self._choices
         # The content of a wrapper changes with its wrapper.
         places = [place for place in draft.places if place.path[-1] not in COLLECTIONS]
-        if not choices.chance(BOUND_PLACE):
-            places = [place for place in places if not place.is_bound or parts(place.value)]
+        if not choices.chance(CERTIFIED_PLACE_PERCENT):
+            places = [place for place in places if not place.is_certified or parts(place.value)]
         if not places:
             return
-        place = choices.best_of(places, 2, _promise_of)
+        place = choices.best_of(places, 2, _rank_place)
         new = self._other_value(place)
         draft.put(place, new)
-        if choices.chance(FOLLOW):
-            followers = followers_of(place.path[-1], place.value, new)
-            draft.follow(self._with_numbers(followers, draft), place.path)
+        if choices.chance(SUBSTITUTE_PERCENT):
+            substitutions = substitutions_of(place.path[-1], place.value, new)
+            draft.substitute(self._with_numbers(substitutions, draft), place.path)
         draft.places += places_from(place._replace(value=new), self._layout, self._sender.id)
 
-    def _with_numbers(self, followers: Followers, draft: Draft) -> Followers:
-        """Choose how far the numbers among some followers reach."""
-        numbers = {old[1]: new for old, new in followers.items() if isinstance(old, tuple)}
-        if self._choices.chance(NUMBERS_STAY):
-            return {old: new for old, new in followers.items() if not isinstance(old, tuple)}
-        if self._choices.chance(NUMBERS_SPREAD):
+    def _with_numbers(self, substitutions: Substitutions, draft: Draft) -> Substitutions:
+        """Choose where numbers are substituted: nowhere, in fields of the same name, or in all."""
+        numbers = {old[1]: new for old, new in substitutions.items() if isinstance(old, tuple)}
+        if self._choices.chance(KEEP_NUMBERS_PERCENT):
+            return {old: new for old, new in substitutions.items() if not isinstance(old, tuple)}
+        if self._choices.chance(SPREAD_NUMBERS_PERCENT):
             for place in draft.places:
                 if len(place.path) > 1 and type(place.value) is int and place.value in numbers:
-                    followers[key_of(place.path[-1], place.value)] = numbers[place.value]
-        return followers
+                    substitutions[key_of(place.path[-1], place.value)] = numbers[place.value]
+        return substitutions
 
     def _other_value(self, place: Place) -> Any:
         choices = self._choices
         old = place.value
-        sort = self._sort(old)
-        if sort == "int" and choices.chance(NEIGHBOUR):
+        shape = self._shape(old)
+        if shape == "int" and choices.chance(OFF_BY_ONE_PERCENT):
             return max(0, old + choices.pick((-1, 1)))
-        if sort == "token" and choices.chance(OWN_TOKEN):
+        if shape == "token" and choices.chance(OWN_TOKEN_PERCENT):
             return own_token(self._sender)
-        known = self._parts[place.slot]
-        if isinstance(old, dict | list) or sort in ("token", "id"):
-            known = known | self._parts[sort]
-        # An empty list shows no votes, but the other lists in its slot may.
+        known = self._parts[place.field_id]
+        if isinstance(old, dict | list) or shape in ("token", "id"):
+            known = known | self._parts[shape]
+        # An empty list shows no votes, but the other lists in the same field may.
         example = next((value for value in (old, *known.values()) if items_of(value)), None)
         items = items_of(example)
         has_votes = bool(items) and self._layout.signer_key(items[0]) is not None
-        if has_votes and choices.chance(NEW_CERTIFICATE):
+        if has_votes and choices.chance(NEW_CERTIFICATE_PERCENT):
             return with_items(example, self._certificate(items))
-        if items_of(old) and choices.chance(DAMAGED_LIST):
+        if items_of(old) and choices.chance(DAMAGED_LIST_PERCENT):
             shorter = choices.sample(items, len(items) - 1)
             return with_items(old, choices.pick((shorter, [choices.pick(items)] * len(items))))
         others = [value for value in known.values() if value != old]
         if not others:
             return old
-        if choices.chance(NEWEST_PART):
+        if choices.chance(NEWEST_PART_PERCENT):
             return others[-1]
-        return choices.best_of(others, 2, self._shuns_favourite)
+        return choices.best_of(others, 2, self._omits_incumbent)
 
-    def _shuns_favourite(self, value: Any) -> bool:
-        return not self._driver.colours.of_part(value) & self._goal.favourite
+    def _omits_incumbent(self, value: Any) -> bool:
+        return not self._driver.tracker.of_part(value) & self._goal.incumbent
 
     def _certificate(self, like: list[Any]) -> list[Any]:
-        """Known votes that belong together, with the attacker's own."""
+        """Build a replacement for the votes ``like`` from matching votes and the attacker's own."""
         choices = self._choices
         quorum = self._driver.kernel.judge.committee.quorum
-        ballots = list(self._ballots.values())
-        if not ballots:
+        vote_sets = list(self._vote_sets.values())
+        if not vote_sets:
             return like
-        sort = self._sort(like[0])
-        alike = [ballot for ballot in ballots if self._sort(next(iter(ballot.values()))) == sort]
-        if alike and choices.chance(SAME_VOTES):
-            ballots = alike
+        shape = self._shape(like[0])
+        alike = [each for each in vote_sets if self._shape(next(iter(each.values()))) == shape]
+        if alike and choices.chance(SAME_CLASS_PERCENT):
+            vote_sets = alike
 
-        def rank(ballot: dict[str, Any]) -> tuple[bool, bool]:
-            return len({*ballot, self._sender.id}) >= quorum, self._shuns_favourite(ballot)
+        def rank(vote_set: dict[str, Any]) -> tuple[bool, bool]:
+            return len({*vote_set, self._sender.id}) >= quorum, self._omits_incumbent(vote_set)
 
-        ballot = choices.best_of(ballots, choices.pick((1, 3, 8)), rank)
-        own = self._signed(choices.pick(list(ballot.values())))
-        others = [vote for signer, vote in ballot.items() if signer != self._sender.id]
+        vote_set = choices.best_of(vote_sets, choices.pick(VOTE_SET_DRAWS), rank)
+        own = self._signed(choices.pick(list(vote_set.values())))
+        others = [vote for signer, vote in vote_set.items() if signer != self._sender.id]
         votes = [own, *choices.sample(others, max(quorum, len(like)) - 1)]
-        if choices.chance(PADDED):
+        if choices.chance(PADDED_PERCENT):
             votes += [own] * (quorum - len(votes))
         return votes
 
@@ -276,7 +280,7 @@ class Forgeries:
         return signed_as(vote, signer, self._sender.id, self._layout)
 
 
-def _promise_of(place: Place) -> int:
-    """Ranks places. A whole certificate or block is valid more often than a changed number."""
+def _rank_place(place: Place) -> int:
+    """Prefer outer parts: a whole certificate or block is valid more often than a new number."""
     depth = len(place.path)
     return -depth - 2 if type(place.value) is int else -depth

@@ -1,16 +1,15 @@
-"""The goal of a directed run: keep the first decision secret, and let another node decide a rival.
+"""The goal of a directed run: hide the first decision, and let another node decide a rival.
 
-The *favourite* is the value to beat: the secret, or before it the value of the last scene. Scenes
-hold back messages that speak for it, and a run ends once a second honest node has decided it.
-Trying each delivery on a copy first, to avoid that ending, costs more runs than it saves.
+A run is lost once a second honest node decides the incumbent. Trying each delivery on a copy would
+avoid that, but costs more runs than it saves.
 """
 
 from __future__ import annotations
 
 from typing import Final
 
-from chainsim.explore.protocol.directed.colours import Statement
 from chainsim.explore.protocol.directed.driver import Driver
+from chainsim.explore.protocol.directed.value_tracking import Statement, ValueSet
 from chainsim.external import wire
 from chainsim.protocol_run.messages import Message
 from chainsim.protocol_run.process import Process
@@ -18,41 +17,41 @@ from chainsim.protocol_run.trial import Trial
 
 
 class Goal:
-    """The favourite, and the node that keeps its decision secret."""
+    """Tracks the incumbent and the first decider, and classifies values and messages by them."""
 
     def __init__(self, driver: Driver) -> None:
         self._driver: Final = driver
         self.index = 1
         """The index at which a fork is sought."""
-        self.keeper: Process | None = None
-        self.favourite = 0
-        """The favourite's colour; 0 while no value has been proposed."""
-        self._past = 0
-        """The colour of the decisions below ``index``."""
+        self.first_decider: Process | None = None
+        self.incumbent: ValueSet = 0
+        """The value that a rival must displace; empty while no value has been proposed."""
+        self._settled: ValueSet = 0
+        """The values that were decided below ``index``."""
 
     def begin_at(self, index: int) -> None:
-        """Seek the fork at an index, and take all decisions so far for settled."""
+        """Seek the fork at an index, and treat all decisions so far as settled."""
         self.index = self._driver.last_index = index
         for token in self._driver.kernel.log.values():
-            self._past |= self._driver.colours.of_token(token)
+            self._settled |= self._driver.tracker.of_token(token)
 
-    def choose_favourite(self) -> None:
-        """Before the secret, make the value the favourite that honest nodes have last named."""
-        if self.keeper is None:
-            self.favourite = self._driver.latest_colour & ~self._past
+    def choose_incumbent(self) -> None:
+        """Until the first decision, make the value that honest nodes named last the incumbent."""
+        if self.first_decider is None:
+            self.incumbent = self._driver.latest_values & ~self._settled
 
     def note_decision(self, process: Process, cause: Message) -> None:
-        """Note that a message has made a process decide. The first honest decision of ``index``
-        becomes the secret."""
+        """Record that a message has made a process decide. The first honest decision at ``index``
+        fixes the incumbent for the rest of the run."""
         driver = self._driver
-        driver.habits.deciding.add(cause.kind)
-        is_first = self.keeper is None and self.index in driver.kernel.log
+        driver.profile.deciding_kinds.add(cause.kind)
+        is_first = self.first_decider is None and self.index in driver.kernel.log
         if not is_first or process.is_byzantine or process.decided < self.index:
             return
-        self.keeper = process
-        self.favourite = driver.colours.of_token(driver.kernel.log[self.index]) & ~self._past
-        if not self.favourite:  # an empty block
-            self.favourite = driver.latest_colour & ~self._past
+        self.first_decider = process
+        self.incumbent = driver.tracker.of_token(driver.kernel.log[self.index]) & ~self._settled
+        if not self.incumbent:  # an empty block
+            self.incumbent = driver.latest_values & ~self._settled
 
     @property
     def is_over(self) -> bool:
@@ -64,32 +63,35 @@ class Goal:
             return False
         return sum(1 for process in kernel.honest if process.decided >= self.index) > 1
 
-    def is_settled(self, colour: int) -> bool:
-        """Whether a colour speaks for no open value."""
-        return not colour & ~self._past
+    def is_settled(self, values: ValueSet) -> bool:
+        """Whether all of these values were decided below ``index``."""
+        return not values & ~self._settled
 
-    def is_rival(self, colour: int) -> bool:
-        """Whether a colour speaks for an open value, but not for the favourite."""
-        return not self.is_settled(colour) and not colour & self.favourite
+    def is_rival(self, values: ValueSet) -> bool:
+        """Whether these values include an unsettled one, but not the incumbent."""
+        return not self.is_settled(values) and not values & self.incumbent
 
     def is_for_rival(self, statement: Statement) -> bool:
         """Whether a statement is for a rival, and not for a value at a later index."""
-        return statement.position <= self.index and self.is_rival(statement.colour)
+        return statement.log_index <= self.index and self.is_rival(statement.values)
 
-    def favours(self, message: Message) -> bool:
-        """Whether a message speaks for the favourite."""
-        colour = self._driver.colour(message)
-        if not colour & self.favourite:
+    def names_incumbent(self, message: Message) -> bool:
+        return bool(self._driver.values_of(message) & self.incumbent)
+
+    def supports_incumbent(self, message: Message) -> bool:
+        """Whether a message names the incumbent, and builds on no rival."""
+        values = self._driver.values_of(message)
+        if not values & self.incumbent:
             return False
-        # A rival's child may hold the favourite's token, since a mempool still offers it.
+        # A rival's child block may contain the incumbent's token, since a mempool still offers it.
         for statement in self._driver.statements:
-            if statement.colour & colour & ~self._past and self.is_for_rival(statement):
+            if statement.values & values & ~self._settled and self.is_for_rival(statement):
                 return False
         return True
 
     def is_repeated_by(self, trial: Trial) -> bool:
-        """Whether a trial has made the secret decision again."""
-        if self.keeper is None:
+        """Whether the copy in a trial has decided the same as the first decider."""
+        if self.first_decider is None:
             return False
         for decision in trial.decisions:
             if isinstance(decision, wire.Snapshot) and decision.index >= self.index:

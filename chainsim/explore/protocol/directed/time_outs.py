@@ -1,45 +1,51 @@
-"""Gets a group moving again when no message is under way: with resends, tokens and time-outs."""
+"""Wakes up a group that has no message to deliver, with resends, tokens and time-outs."""
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Final, Literal
 
 from chainsim.explore.protocol.directed.choices import Choices
 from chainsim.explore.protocol.directed.driver import Driver
-from chainsim.explore.protocol.directed.lapses import MAX_TIMERS, Lapses
+from chainsim.explore.protocol.directed.node_faults import MAX_TIMERS, NodeFaults
 from chainsim.protocol_run.process import Process
 
 MAX_TICKS: Final = 40
-"""Like ``MAX_TIMERS``, for a protocol that has only one timer, and may count its ticks."""
+"""Maximum number of expiries until a time-out, for a protocol that counts one timer's ticks."""
+
+WakeUp = Literal["time-out", "resend", "resend-all"]
+"""A way to make an idle group send again. A time-out also follows a resend that sends nothing."""
+WAKE_UPS: Final[tuple[WakeUp, ...]] = ("time-out", "resend", "time-out", "resend-all", "time-out")
+"""The order of attempts since the last progress. Resends come late: they spread the incumbent."""
 
 
 class TimeOuts:
     """Lets the timers of a group expire."""
 
-    def __init__(self, driver: Driver, lapses: Lapses, choices: Choices) -> None:
+    def __init__(self, driver: Driver, node_faults: NodeFaults, choices: Choices) -> None:
         self._driver: Final = driver
-        self._lapses: Final = lapses
+        self._node_faults: Final = node_faults
         self._choices: Final = choices
 
-    def resend(self, *, insists: bool) -> None:
-        """Let each member repeat its last messages. If the group ``insists``, its members also poll
-        each other, and all get tokens."""
+    def resend(self, *, everything: bool) -> None:
+        """Let each member repeat the messages that others have missed. With ``everything``, members
+        also repeat gossip and delivered messages, and followers get tokens too."""
         driver = self._driver
         for process in driver.members:
             driver.poll(process)
-            if insists:
-                driver.serve(process, insists=True)
-        driver.release_polls(repeats=insists)
+            if everything:
+                driver.offer_token(process, to_followers=True)
+        driver.release_polls(everything=everything)
 
     def at_one_member(self) -> bool:
-        """Let one random member time out, as when it alone stands for election. Return whether
-        one has."""
+        """Let one random member time out, as in an election, and return whether one did."""
         return any(self.at(process) for process in self._choices.shuffled(self._driver.members))
 
     def together(self) -> bool:
-        """Let the group's first time-out happen, at all members that have the same timer and are
-        no further. A short timer that belongs to normal progress thus comes alone. Return whether
-        a member has timed out."""
+        """Let the group's earliest time-out happen, and return whether there was one.
+
+        The same timer also expires at all members that are not in a later round. A short timer of
+        the normal case, which only one member has, thus expires alone.
+        """
         driver = self._driver
         running = []
         for process in driver.members:
@@ -60,9 +66,10 @@ class TimeOuts:
     def at(self, process: Process) -> bool:
         """Let a process's timers expire until one is a time-out, and return whether one was."""
         driver = self._driver
-        self._lapses.before_time_out(process)
-        habits = driver.habits
-        counts_ticks = len(habits.periodic | habits.time_outs | process.timers.keys()) == 1
+        self._node_faults.before_time_out(process)
+        profile = driver.profile
+        known_timers = profile.periodic_timers | profile.time_out_timers | process.timers.keys()
+        counts_ticks = len(known_timers) == 1
         if not (counts_ticks or driver.next_time_out(process)):
             return False  # it waits for messages, however often it polls
         for _ in range(MAX_TICKS if counts_ticks else MAX_TIMERS):

@@ -5,9 +5,9 @@ from __future__ import annotations
 from enum import IntEnum
 from typing import Final
 
-from chainsim.explore.protocol.directed.colours import Statement
 from chainsim.explore.protocol.directed.driver import Driver
 from chainsim.explore.protocol.directed.goal import Goal
+from chainsim.explore.protocol.directed.value_tracking import Statement
 from chainsim.external import wire
 from chainsim.protocol_run.messages import Message
 from chainsim.protocol_run.node_program import NodeImage
@@ -20,15 +20,15 @@ class Gain(IntEnum):
 
     NOTHING = 0
     ANSWER = 1
-    """The node says something new that doesn't speak for the favourite."""
+    """The node makes a new statement that doesn't support the incumbent."""
     RIVAL = 2
-    """The node speaks for a rival."""
+    """The node makes a new statement for a rival."""
     DECISION = 3
-    """The node decides, and doesn't repeat the secret."""
+    """The node makes the first decision, or one that differs from it."""
 
 
-class Tryout:
-    """One node at one moment, at which it gets a message of the attacker and then some others."""
+class ForgeryTrials:
+    """Trials from one state of a node. Each delivers a forgery and then the rest of its phase."""
 
     def __init__(
         self, driver: Driver, goal: Goal, receiver: Process, image: NodeImage, others: list[Message]
@@ -38,28 +38,28 @@ class Tryout:
         self.receiver: Final = receiver
         self._image: Final = image
         self._others: Final = others
-        self._usual: set[Statement] = set()
+        self._baseline: set[Statement] = set()
 
-    def note_usual(self, true: Message) -> bool:
-        """Note the node's answer to the true message, which is then no gain of a forgery. Return
-        whether forgeries could show one: one more vote among others has no visible effect."""
-        trial = self._trial(true)
-        self._usual = self._news(trial, true)
-        return bool(self._usual or trial.decisions or not self._others)
+    def record_baseline(self, genuine: Message) -> bool:
+        """Record the node's answer to the genuine message, which is no gain for a forgery. Return
+        whether trials are worthwhile: one more vote among others has no visible effect."""
+        trial = self._trial(genuine)
+        self._baseline = self._new_statements(trial, genuine)
+        return bool(self._baseline or trial.decisions or not self._others)
 
-    def gain_of(self, false: Message) -> Gain:
+    def gain_of(self, forged: Message) -> Gain:
         goal = self._goal
-        trial = self._trial(false)
+        trial = self._trial(forged)
         # A forgery that makes a handler raise leads to no fork, and is left to the blind runs.
         if trial.has_failed or goal.is_repeated_by(trial):
             return Gain.NOTHING
         for decision in trial.decisions:
             if isinstance(decision, wire.Decide) and decision.index >= goal.index:
                 return Gain.DECISION
-        colours = [statement.colour for statement in self._news(trial, false) - self._usual]
-        if any(goal.is_rival(colour) for colour in colours):
+        gained = self._new_statements(trial, forged) - self._baseline
+        if any(goal.is_rival(statement.values) for statement in gained):
             return Gain.RIVAL
-        if any(not colour & goal.favourite for colour in colours):
+        if any(not statement.values & goal.incumbent for statement in gained):
             return Gain.ANSWER
         return Gain.NOTHING
 
@@ -69,7 +69,7 @@ class Tryout:
             trial.receive(message)
         return trial
 
-    def _news(self, trial: Trial, cause: Message) -> set[Statement]:
+    def _new_statements(self, trial: Trial, cause: Message) -> set[Statement]:
         if not trial.sent:
             return set()
-        return self._driver.new_statements(self.receiver, trial.sent, self._driver.colour(cause))
+        return self._driver.new_statements(self.receiver, trial.sent, self._driver.values_of(cause))

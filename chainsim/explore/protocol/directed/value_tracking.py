@@ -1,9 +1,10 @@
-"""Tells which value a message speaks for, without knowing the protocol.
+"""Infers which proposed values a message supports, without knowing the protocol.
 
-The *colour* of a message is a set of tokens, as a bit mask. A message that holds a token has the
-colour of the part around that token, which is usually a block. Any other message has the colours of
-the ids in it. An id takes the colour of the message that made a node first use it, as a proposal
-makes a node vote for its block's id. A child's colour therefore includes its parent's.
+This is taint tracking, with tokens as the sources. A message that contains a token supports the
+values in the part around that token, which is usually a block. Any other message supports the
+values of the ids (hashes) in it. A new id inherits the values of the event that made a node use it:
+if a proposal of A causes a vote for the id 3f9c01, that id stands for A from then on. A block
+contains its parent's id, so its values include its parent's.
 """
 
 from __future__ import annotations
@@ -18,26 +19,28 @@ from consensus.external import TOKEN
 from nodes.byzantine.forging.signed_parts import parts
 
 MIN_ID_LENGTH: Final = 6
-"""Shorter strings are taken for words of the protocol."""
+"""Minimum number of characters in an id. Shorter strings count as keywords of the protocol."""
 OWN_ID_FIELDS: Final = ("id", "hash", "digest")
 """The names of the field in which a block holds its own id."""
 
+ValueSet = int
+"""A set of proposed values as a bit mask, with one bit for each token. 0 is the empty set."""
+
 
 class Statement(NamedTuple):
-    """The meaning of a message, without its wording."""
+    """The meaning of a message, such as "prepare A at index 1 in round 2"."""
 
     subject: str
-    """The kind, with words such as "prepare" by which one class serves several phases."""
-    position: int
-    """The index with which the message is labelled."""
+    """The message's kind and keywords, such as "Vote prepare": a kind may serve several phases."""
+    log_index: int
     round: int
-    colour: int
+    values: ValueSet
 
 
-class _Colouring(NamedTuple):
-    around_tokens: int
-    """The colour of the outermost parts that hold a token; 0 if none does."""
-    overall: int
+class _PartValues(NamedTuple):
+    around_tokens: ValueSet
+    """The values of the outermost parts that contain a token; empty if none does."""
+    overall: ValueSet
 
 
 @lru_cache(maxsize=4096)
@@ -49,54 +52,54 @@ def is_id(text: str) -> bool:
     return not digits.strip("0123456789abcdef") or sum(map(str.isdigit, digits)) > 1
 
 
-class Colours:
-    """The colours of one run."""
+class ValueTracker:
+    """Maps the tokens, ids and messages of one run to the values that they stand for."""
 
     def __init__(self, kernel: Kernel, lies: Lies) -> None:
         self._kernel: Final = kernel
         self._lies: Final = lies
-        self._made_up: Final = {own_token(kernel.processes[id_]) for id_ in kernel.byzantine}
-        self._of_tokens: Final[dict[str, int]] = {}
-        self._of_strings: Final[dict[str, int]] = dict.fromkeys(kernel.ids, 0)
-        """The colours of ids, and 0 for words and the names of validators."""
+        self._forged_tokens: Final = {own_token(kernel.processes[id_]) for id_ in kernel.byzantine}
+        self._of_tokens: Final[dict[str, ValueSet]] = {}
+        self._of_strings: Final[dict[str, ValueSet]] = dict.fromkeys(kernel.ids, 0)
+        """The values of each id. Keywords and the names of validators have none."""
         self._words: Final[set[str]] = set()
-        self._last_spoken: Final[dict[str, int]] = {}
+        self._last_sent: Final[dict[str, ValueSet]] = {}
         self._statements: Final[dict[Message, Statement]] = {}
 
-    def of_token(self, token: str | None) -> int:
+    def of_token(self, token: str | None) -> ValueSet:
         if token is None:
             return 0
         return self._of_tokens.setdefault(token, 1 << len(self._of_tokens))
 
-    def note_spoken(self, process: str, colour: int) -> None:
-        """Note the colour of a message that a process has sent outside a trial."""
-        if colour:
-            self._last_spoken[process] = colour
+    def note_sent(self, process: str, values: ValueSet) -> None:
+        """Record the values that a process has last sent. Its next block probably extends them."""
+        if values:
+            self._last_sent[process] = values
 
-    def statement(self, message: Message, cause: int = 0) -> Statement:
-        """The meaning of a message that an event of the colour ``cause`` has made a node send."""
+    def statement(self, message: Message, cause: ValueSet = 0) -> Statement:
+        """The meaning of a message. ``cause`` has the values of the event that triggered it."""
         statement = self._statements.get(message)
         if statement is None:
             document = self._lies.document(message)
-            colouring = self._read([document], cause, self._last_spoken.get(message.sender, 0))
+            part_values = self._read([document], cause, self._last_sent.get(message.sender, 0))
             fields = parts(document).values()
             words = [field for field in fields if type(field) is str and field in self._words]
-            colour = colouring.around_tokens or colouring.overall
+            values = part_values.around_tokens or part_values.overall
             subject = " ".join((message.kind, *words))
-            statement = Statement(subject, message.index, message.round, colour)
+            statement = Statement(subject, message.index, message.round, values)
             self._statements[message] = statement
         return statement
 
     def holds_token(self, message: Message) -> bool:
         return bool(self._read([self._lies.document(message)], 0, 0).around_tokens)
 
-    def of_part(self, value: Any) -> int:
-        """The colour of a part of a message that has been read."""
-        colouring = self._read([value], 0, 0)
-        return colouring.around_tokens or colouring.overall
+    def of_part(self, value: Any) -> ValueSet:
+        """The values of a part of a message that ``statement`` has already read."""
+        part_values = self._read([value], 0, 0)
+        return part_values.around_tokens or part_values.overall
 
-    def _read(self, holder: Any, cause: int, parent: int) -> _Colouring:
-        """Colour a JSON list or object. ``parent`` is the colour that its sender builds on."""
+    def _read(self, holder: Any, cause: ValueSet, parent: ValueSet) -> _PartValues:
+        """Find the values in a JSON list or object. Its sender builds on the values ``parent``."""
         around_tokens = overall = 0
         holds_token = False
         new_ids = []
@@ -126,12 +129,12 @@ class Colours:
             else:
                 self._of_strings[id_] = parent
             overall |= self._of_strings[id_]
-        return _Colouring(overall if holds_token else around_tokens, overall)
+        return _PartValues(overall if holds_token else around_tokens, overall)
 
     def _token_in(self, text: str) -> str:
         """The token that a string is or contains; empty if there is none."""
         tokens: list[str] = TOKEN.findall(text)
         for token in tokens:
-            if token in self._kernel.tokens or token in self._made_up:
+            if token in self._kernel.tokens or token in self._forged_tokens:
                 return token
         return ""

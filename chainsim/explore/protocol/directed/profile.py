@@ -8,38 +8,40 @@ from typing import Final
 from chainsim.protocol_run.kernel import Kernel
 
 MAX_PHASES: Final = 40
-"""The phases in which a healthy run must decide."""
+"""Maximum number of phases until a healthy run decides. It ends the run of a stalled protocol."""
 
 
-class Habits:
-    """The behaviour of a protocol, as far as the runs of one seed have shown it."""
+class ProtocolProfile:
+    """The roles of a protocol's messages and timers, as observed in the runs of one seed."""
 
     def __init__(self) -> None:
-        self.chatter: frozenset[str] = frozenset()
-        """The kinds of message that only spread tokens or ask for news."""
+        self.gossip_kinds: frozenset[str] = frozenset()
+        """The kinds of message that only forward tokens or ask for a peer's status."""
         self.decides = False
         """Whether a healthy run has decided."""
         self.allows_trials = False
-        """Whether its nodes could then be copied."""
+        """Whether a node could be copied at the end of the healthy run."""
         self.phases = MAX_PHASES
+        """Number of phases from the first proposal of the healthy run to its decision."""
         self.rounds = 1
-        """The phases and the rounds from the first proposal of a healthy run to its decision."""
+        """Number of rounds that the decision took; more than 1 in a chained protocol."""
         self.first_proposer = ""
-        self.usual: frozenset[str] = frozenset()
-        """The kinds of message that speak for a value on the way to that decision."""
-        self.reports: Final[set[str]] = set()
-        """The other kinds that have followed a time-out. A vote for nothing is no report."""
-        self.deciding: Final[set[str]] = set()
+        self.normal_case_kinds: frozenset[str] = frozenset()
+        """The kinds of message that supported a value in the healthy run."""
+        self.view_change_kinds: Final[set[str]] = set()
+        """The kinds that are sent at a time-out, except normal-case ones such as a nil vote."""
+        self.deciding_kinds: Final[set[str]] = set()
         """The kinds of message that have made a node decide."""
-        self.periodic: Final[set[str]] = set()
+        self.periodic_timers: Final[set[str]] = set()
         """The timers that have started themselves again, and changed nothing."""
-        self.time_outs: Final[set[str]] = set()
+        self.time_out_timers: Final[set[str]] = set()
         """The timers that have made a node act."""
 
     def is_poll(self, timer: str) -> bool:
-        return timer in self.periodic and timer not in self.time_outs
+        """Whether a timer has only ever resent messages or asked for status, like a heartbeat."""
+        return timer in self.periodic_timers and timer not in self.time_out_timers
 
-    def learn_chatter(self, kernel: Kernel) -> None:
+    def learn_gossip(self, kernel: Kernel) -> None:
         """Find the kinds that several new nodes send without storing anything, when a periodic
         timer expires or they get a token. A leader's proposal comes from one node only."""
         at_boot = {message.kind for message in kernel.sent}
@@ -58,4 +60,4 @@ class Habits:
                 if process.disk.writes == writes:
                     for message in kernel.sent[start:]:
                         senders[message.kind].add(process.id)
-        self.chatter = frozenset(kind for kind in senders if len(senders[kind]) > 1) - at_boot
+        self.gossip_kinds = frozenset(kind for kind in senders if len(senders[kind]) > 1) - at_boot

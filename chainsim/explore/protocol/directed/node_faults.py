@@ -1,0 +1,209 @@
+"""Restarts an honest node, or times it out early, where a trial shows that this may break safety.
+
+A restart is useful if the node then makes a statement that it otherwise would not, because it has
+forgotten a vote or a lock. An early time-out is useful if the node still votes in the round that it
+has left. Correct nodes seldom do either, and a fault at a random moment mostly wastes the run.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from chainsim.explore.protocol.directed.choices import Choices
+from chainsim.explore.protocol.directed.driver import Driver
+from chainsim.explore.protocol.directed.goal import Goal
+from chainsim.explore.protocol.directed.message_pool import Envelope, Phase, phase_of
+from chainsim.explore.protocol.directed.value_tracking import Statement
+from chainsim.protocol_run.messages import Message
+from chainsim.protocol_run.process import Process
+from chainsim.protocol_run.trial import Trial, image_of
+
+RESTART_PERCENT: Final = 60
+"""A run looks for useful restarts. Not all do, since the trials cost as much as the run itself."""
+EARLY_TIME_OUT_PERCENT: Final = 30
+"""A run looks for useful early time-outs. Few do, since that needs trials before most phases."""
+SLOW_DISK_PERCENT: Final = 35
+"""A run with restarts delays syncs, which exposes a node that sends before its write is durable."""
+UNTRIED_RESTART_PERCENT: Final = 25
+"""A run with restarts also restarts nodes without a trial; ``after_first_decision`` says why."""
+LATE_ANSWER_PERCENT: Final = 30
+"""An answer after a time-out, without a restart, is pursued. Many protocols rightly give some."""
+MAX_TIMERS: Final = 4
+"""Maximum number of a node's timers that expire until one is a time-out. Polls may come first."""
+MAX_BOOTS: Final = 6
+"""Number of boots after which a node gets no more trials of restarts, so that the run moves on."""
+
+
+class NodeFaults:
+    """Finds the moments at which a restart or a time-out makes a node contradict itself."""
+
+    def __init__(self, driver: Driver, goal: Goal, choices: Choices) -> None:
+        self._driver: Final = driver
+        self._goal: Final = goal
+        self._choices: Final = choices
+        self._may_restart = False
+        self._seeks_restarts = False
+        self._seeks_time_outs = False
+        self._early_phase: Phase | None = None
+        """The one phase before which nodes time out. More would leave no node to decide."""
+        self._tried_stale: Final[set[Envelope]] = set()
+        self._tried_time_outs: Final[set[str]] = set()
+        """The processes for which this partition has tried a restart before a time-out."""
+
+    def begin(self, allowed: frozenset[str]) -> None:
+        """Choose the faults that the rest of the run looks for, among the ``allowed`` moves."""
+        self._may_restart = "restart" in allowed
+        self._seeks_restarts = self._may_restart and self._choices.chance(RESTART_PERCENT)
+        self._seeks_time_outs = self._choices.chance(EARLY_TIME_OUT_PERCENT)
+        may_delay_syncs = self._seeks_restarts and "slow-disk" in allowed
+        if may_delay_syncs and self._choices.chance(SLOW_DISK_PERCENT):
+            self._driver.delay_syncs()
+
+    def begin_partition(self) -> None:
+        self._tried_time_outs.clear()
+
+    def after_first_decision(self) -> None:
+        """Perhaps restart the other honest supporters of the decided value, without a trial. A
+        forgotten lock may show only a round later, which is further than a trial looks."""
+        driver, goal = self._driver, self._goal
+        if self._seeks_restarts and self._choices.chance(UNTRIED_RESTART_PERCENT):
+            for process in driver.kernel.honest:
+                is_supporter = driver.support(process.name, goal.incumbent) > 0
+                if is_supporter and process is not goal.first_decider:
+                    driver.restart(process)
+            driver.hold_back()
+
+    def before_delivery(self, process: Process, inbox: list[Envelope]) -> None:
+        """Perhaps restart a node or time it out, before it gets the messages of a phase."""
+        message = inbox[0].message
+        if process.is_byzantine or self._driver.is_gossip(message):
+            return
+        if self._seeks_restarts:
+            self._deliver_stale(process, message)
+            if self._is_contested(process, message):
+                self._restart_before(process, inbox)
+        if not self._seeks_time_outs or self._goal.first_decider is not None:
+            return
+        if self._driver.is_view_change(message):
+            return
+        if self._early_phase in (None, phase_of(message)) and self._time_out_before(process, inbox):
+            self._early_phase = phase_of(message)
+
+    def before_time_out(self, process: Process) -> None:
+        """Restart a supporter of the decided value, if its view-change message then omits it."""
+        if not self._seeks_restarts or self._goal.first_decider is None or process.is_byzantine:
+            return
+        if process.name not in self._tried_time_outs:
+            self._tried_time_outs.add(process.name)
+            if self._driver.support(process.name, self._goal.incumbent):
+                self._restart_before(process, [])
+
+    def _deliver_stale(self, process: Process, coming: Message) -> None:
+        """Before a node gets a rival's message, restart it and deliver the incumbent's last
+        held-back phase, if it answers only after a restart. Its answers are held back in turn."""
+        driver, goal = self._driver, self._goal
+        if goal.first_decider is not None or not goal.is_rival(driver.values_of(coming)):
+            return
+        own = [envelope for envelope in driver.held_back if envelope.receiver == process.id]
+        stale = [envelope for envelope in own if goal.supports_incumbent(envelope.message)]
+        if not stale:
+            return
+        last_phase = phase_of(stale[-1].message)
+        stale = [envelope for envelope in stale if phase_of(envelope.message) == last_phase]
+        if stale[0] not in self._tried_stale and self._is_contested(process, stale[0].message):
+            self._tried_stale.add(stale[0])
+            if self._restart_before(process, stale):
+                start = len(driver.queue)
+                for envelope in stale:
+                    driver.deliver(envelope)
+                driver.hold_back(start)
+
+    def _is_contested(self, process: Process, message: Message) -> bool:
+        """Whether a node's state may make it refuse a message: it is in a later round, or has
+        supported a conflicting value. Only then can a loss of state change its answer."""
+        driver = self._driver
+        if not message.is_labelled:
+            return False
+        if message.round < driver.rounds[process.name] and not driver.is_view_change(message):
+            return True
+        values = driver.values_of(message)
+        for own in driver.statements_by[process.name]:
+            # Two sets of values conflict if neither extends the other.
+            if own.log_index == message.index and own.values & ~values and values & ~own.values:
+                return True
+        return False
+
+    def _restart_before(self, process: Process, inbox: list[Envelope]) -> bool:
+        """Restart a node if that makes it give a new answer to ``inbox``, or to its next time-out
+        if ``inbox`` is empty. Return whether it has restarted."""
+        driver = self._driver
+        image = image_of(process) if process.boots < MAX_BOOTS else None
+        if image is None:
+            return False
+        booted = Trial(driver.kernel, process, image)
+        booted.restart()
+        gained = self._answers(process, booted, inbox)
+        if not inbox:
+            gained = {new for new in gained if not new.values & self._goal.incumbent}
+        if gained:
+            gained -= self._answers(process, Trial(driver.kernel, process, image), inbox)
+        if gained:
+            start = len(driver.queue)
+            driver.restart(process)
+            driver.hold_back(start)
+        return bool(gained)
+
+    def _time_out_before(self, process: Process, inbox: list[Envelope]) -> bool:
+        """Let a node time out, and perhaps restart, if it then still gives its usual answer to
+        these messages. Return whether it has timed out."""
+        kernel = self._driver.kernel
+        image = image_of(process)
+        if image is None:
+            return False
+        usual = self._answers(process, Trial(kernel, process, image), inbox)
+        usual = {statement for statement in usual if statement.round <= inbox[0].message.round}
+        if not usual:
+            return False
+        for restarts in (False, True) if self._may_restart else (False,):
+            late = Trial(kernel, process, image)
+            if not self._answers(process, late, []):
+                return False
+            if restarts:
+                late.restart()
+            if usual <= self._answers(process, late, inbox):
+                if not (restarts or self._early_phase or self._choices.chance(LATE_ANSWER_PERCENT)):
+                    return False
+                self._time_out_now(process, restarts=restarts)
+                return True
+        return False
+
+    def _time_out_now(self, process: Process, *, restarts: bool) -> None:
+        """Let a node time out and perhaps restart, and hold back the messages that it sends."""
+        driver = self._driver
+        start = len(driver.queue)
+        for _ in range(MAX_TIMERS):
+            if driver.expire_late(process):
+                break
+        if restarts:
+            driver.restart(process)
+        driver.hold_back(start)
+
+    def _answers(self, process: Process, trial: Trial, inbox: list[Envelope]) -> set[Statement]:
+        """The new statements of a copy after ``inbox``, or after a time-out if that is empty."""
+        driver = self._driver
+        start = len(trial.sent)
+        statements: set[Statement] = set()
+        if inbox:
+            for envelope in inbox:
+                trial.receive(envelope.message)
+            cause = driver.values_of(inbox[-1].message)
+            statements = driver.new_statements(process, trial.sent[start:], cause)
+        else:
+            for _ in range(MAX_TIMERS):
+                dues = [
+                    due for name, due in trial.timers.items() if not driver.profile.is_poll(name)
+                ]
+                trial.expire(late_us=min(dues, default=0))
+                if statements := driver.new_statements(process, trial.sent[start:], 0):
+                    break
+        return set() if trial.has_failed else statements
