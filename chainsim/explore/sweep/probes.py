@@ -34,7 +34,8 @@ class ProbedFile(ast.NodeTransformer):
         """The functions that each function calls, all by bare name; "" stands for the import."""
         self._function = self._prefix = ""
         plain = _functions(compile(source, path, "exec", dont_inherit=True))
-        tree = ast.fix_missing_locations(self.visit(ast.parse(source)))
+        tree = ast.parse(source)
+        ast.fix_missing_locations(self.generic_visit(tree))
         probed = dict(_functions(compile(tree, path, "exec", dont_inherit=True)))
         self.probed: Final = {code: probed.get(place, code) for place, code in plain}
         """The code with probes that replaces each function's own."""
