@@ -82,10 +82,20 @@ def test_timed_attacks_are_valid_hit_a_step_and_leave_the_nights_skippable(proto
                 [window] = windows(fault, base.duration)
                 active = range(window.from_us, (window.until_us or base.duration) + 1)
                 hit |= {at_us for at_us in steps_us if at_us in active}
-                assert fault.is_steady() or len(active) < MINUTE_US, method
+                piles_up = (method, protocol) == ("pause", "raft")
+                assert (fault.is_steady() and not piles_up) or len(active) < MINUTE_US, method
             assert hit or method in ("late-start", "bit-rot"), method  # these precede a step
-            if plain and not attack.faults[0].is_steady():
+            if plain and protocol != "raft" and not attack.faults[0].is_steady():
                 assert hit == steps_us, method
+
+
+def test_a_leader_of_raft_fails_just_before_a_step() -> None:
+    text = DAYS.replace("validators = 4", 'validators = 3\nconsensus.protocol = "raft"')
+    base = load_text(text)
+    attacks, stream = Attacks(base, FaultModel(), 1), Stream(1, "test")
+    drawn = (attacks.fresh("crash", ("v0",), stream, plain=True) for _ in range(12))
+    payment_us = plan_of(base)[-1].at_us
+    assert any(0 <= payment_us - it.faults[0].at < 1_000_000 for it in drawn)
 
 
 def test_a_shrunk_attack_that_rests_reproduces_its_figure(tmp_path: Path) -> None:

@@ -136,6 +136,9 @@ class Attacks:
             faults = [_aimed(fault, actors, stream, plain=plain) for fault in drawn]
             if faults[0] and (plain or stream.chance(PPM // 2)):
                 faults[0] = self._sustained(faults[0])
+                # Elections replace a faulty leader in idle time, before any request waits for it.
+                if self.business and self._cast.protocol.elects and faults[0]:
+                    faults[:1] = self.business.aimed([faults[0]], stream)
         return Attack(team, tuple(filter(None, faults)))
 
     def varied(self, attack: Attack, donor: Attack, stream: Stream) -> Attack:

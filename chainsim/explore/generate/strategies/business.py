@@ -18,13 +18,17 @@ from msgspec.structs import replace
 from chainsim.explore.generate.bursts import moments_of
 from chainsim.explore.generate.model import FaultModel, cast_of
 from scenarios.faults import Fault
+from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Link
+from scenarios.faults.process import Pause
 from scenarios.plan.submissions import plan_of
 from scenarios.rng import Stream
-from scenarios.schema import Scenario, is_long
+from scenarios.schema import Scenario, declared, is_long
 
 AFTERMATH: Final = 8
 """The time-outs for which an attack outlasts a step, even if no request waits any more."""
+TWIN_REST_US: Final = 600_000_000
+"""A twin rests only in longer gaps than this, because each new one must rebuild the ledger."""
 
 
 class Business:
@@ -72,7 +76,9 @@ class Business:
         end_us = min(fault.until or start_us + length_us, self._base.duration)
         gaps = [it for it in self._gaps if start_us < it[1] and it[0] < end_us]
         gaps = [it for it in gaps if it[0] not in bridged_us]
-        if fault.when or not gaps or _allows_skipping(fault):
+        if isinstance(fault, ByzantineFault) and fault.traits.HAS_TWIN:
+            gaps = [(from_us, to_us) for from_us, to_us in gaps if to_us - from_us > TWIN_REST_US]
+        if fault.when or not gaps or self._is_cheap_while_idle(fault):
             yield fault
             return
         for (_, from_us), (to_us, _) in pairwise(((0, start_us), *gaps, (end_us, 0))):
@@ -81,13 +87,14 @@ class Business:
             elif from_us < to_us:
                 yield replace(fault, at=from_us, for_=to_us - from_us, until=None)
 
+    def _is_cheap_while_idle(self, fault: Fault) -> bool:
+        """Skipping needs a steady fault, and a period in which it neither recurs nor draws a loss.
+        Over connections, a paused node must also read every skipped message when it continues."""
+        is_lossy = isinstance(fault, Link) and bool(fault.loss)
+        piles_up = isinstance(fault, Pause) and declared(self._base).links == "ordered"
+        return fault.is_steady() and not (fault.every or is_lossy or piles_up)
+
 
 def business_of(base: Scenario) -> Business | None:
     """The business of a long scenario; None for a short one, whose attacks never rest."""
     return Business(base) if is_long(base) else None
-
-
-def _allows_skipping(fault: Fault) -> bool:
-    """Skipping needs a steady fault, and a period in which it neither recurs nor draws a loss."""
-    is_lossy = isinstance(fault, Link) and bool(fault.loss)
-    return fault.is_steady() and not (fault.every or is_lossy)
