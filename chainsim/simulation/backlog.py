@@ -7,6 +7,7 @@ room for the messages that follow them.
 from __future__ import annotations
 
 from collections import Counter
+from math import inf
 from typing import Final
 
 from chainsim.simulation.devices.cpu import CLIENTS, CONSENSUS, SENDER_LIMIT
@@ -17,6 +18,12 @@ from chainsim.simulation.processor import OF_CLIENTS
 from chainsim.simulation.scheduler import INSTANCE_SHIFT
 from consensus.events import Receive
 from consensus.messages import Message
+from nodes.validator import Validator
+
+MAX_UNAWAITED: Final = 1000
+"""The length up to which skipped time fills the queue of a connection, while a quorum runs. Such a
+queue has no limit, and answering a day of heartbeats would cost most of the run's time. Leaving
+them out lets the node catch up seconds sooner, but the service does not wait for it."""
 
 
 class Backlog:
@@ -26,6 +33,10 @@ class Backlog:
         self._network: Final = network
         self._host: Final = host
         self._period_us: Final = period_us
+        self._has_flow_control: Final = isinstance(network, OrderedNetwork)
+        self._limit: float = SENDER_LIMIT
+        if self._has_flow_control:
+            self._limit = MAX_UNAWAITED if _runs_quorum(network) else inf
         waiting = [
             (at_us, id_, message)
             for at_us, (kind, id_, message) in host.ingress.timed_items()
@@ -38,16 +49,15 @@ class Backlog:
 
     def repeat(self, done: int, times: int) -> None:
         """Let the sample arrive ``times`` more times, after ``done`` earlier repetitions."""
-        host, network = self._host, self._network
-        is_limited = not isinstance(network, OrderedNetwork)  # connections have flow control
+        host = self._host
         refused: list[Message] = []
         while times and len(refused) < len(self._sample):
             done, times, refused = done + 1, times - 1, []
             for sampled_us, event_id, message in self._sample:
                 queue = _queue_of(event_id, message)
-                if is_limited and self._lengths[queue] >= SENDER_LIMIT:
+                if self._lengths[queue] >= self._limit:
                     refused.append(message)
-                    network.dropped[type(message), "overflow"] += 1
+                    self._refuse(message, 1)
                     continue
                 self._lengths[queue] += 1
                 at_us = sampled_us + done * self._period_us
@@ -56,7 +66,18 @@ class Backlog:
                 else:
                     host.inbox.add(at_us, event_id, message)
         for message in refused:  # if any repetitions are left, all queues are full
-            network.dropped[type(message), "overflow"] += times
+            self._refuse(message, times)
+
+    def _refuse(self, message: Message, times: int) -> None:
+        if not self._has_flow_control:  # a connection loses nothing
+            self._network.dropped[type(message), "overflow"] += times
+
+
+def _runs_quorum(network: Network) -> bool:
+    """Whether a quorum of some running validator's committee is neither down nor paused."""
+    running = {id_: host.node for id_, host in network.hosts.items() if host.up and not host.paused}
+    committees = (node.committee for node in running.values() if isinstance(node, Validator))
+    return any(len(running.keys() & each.ids) >= each.quorum for each in committees)
 
 
 def _queue_of(event_id: int, message: Message) -> tuple[int, int]:
