@@ -73,11 +73,12 @@ def _equivalent_kinds(scenario: Scenario, fault: Fault) -> list[str]:
 
 
 def worse(scenario: Scenario) -> Scenario:
-    """Let one fault begin sooner, end later, or hit one more node."""
-    if not scenario.faults or _recovers_slowly(scenario):
+    """Let one outage begin sooner, end later, or hit one more node."""
+    outages = [index for index, fault in enumerate(scenario.faults) if fault.is_outage()]
+    if not outages or _recovers_slowly(scenario):
         return scenario
     draw, faults = Stream(scenario.seed, "worse"), list(scenario.faults)
-    index = draw.below(len(faults))
+    index = draw.pick(outages)
     fault = faults[index]
     extra_us = draw.between(1, draw.pick((30, 240, 900))) * MINUTE_US
     sooner_us = min(extra_us, fault.at)

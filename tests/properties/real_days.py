@@ -51,6 +51,7 @@ def in_real_days(seed: int) -> Scenario:
         market["consensus"] |= dict.fromkeys(("request_timeout", "view_change_timeout"), timeout)
     else:
         market["consensus"] = {"protocol": protocol, "signatures": "fast"}
+        market["faults"] += _mild_faults(Stream(seed, "mild-faults"), market)
     if days > 1 and seed % 3 == 2:
         market = over_long_weekend(market)
     return load(market, command=TENDERMINT if protocol == "child" else None)
@@ -86,6 +87,22 @@ def _faults(draw: Stream, days: int, size: int) -> list[Table]:
         outage = stopping(kind, _victims(draw, size), size)
         faults.append(outage | {"at": f"{start}m", "for": f"{end - start}m"})
     return faults
+
+
+def _mild_faults(draw: Stream, market: Table) -> list[Table]:
+    """At most one fault of several hours that stops no node, and lets idle time be skipped."""
+    one, other = draw.sample([f"v{number}" for number in range(market["validators"])], 2)
+    delay = f"{draw.between(1, 50)}ms"
+    # In twelve hours, these clocks stay within the drift bound.
+    rate = draw.pick((0.99999, 0.999999, 1.000001, 1.00001))
+    choices: list[Table] = [{"kind": "drift", "nodes": [one, other], "rate": rate}]
+    if market["consensus"]["protocol"] != "raft":
+        choices.append({"kind": "priorities", "order": [one, other], "step": delay})
+        choices.append({"kind": "mangle", "from": one, "delay": delay})
+        if not market["faults"]:  # with an outage, it could cost the quorum
+            choices += 3 * [{"kind": "byzantine", "node": one, "behaviour": "stall-view"}]
+    times = {"at": f"{draw.between(6, 11)}h", "for": f"{draw.between(1, 12)}h"}
+    return [draw.pick(choices) | times] if draw.below(2) else []
 
 
 def _victims(draw: Stream, size: int) -> list[str]:

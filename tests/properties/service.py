@@ -120,11 +120,12 @@ def expected_downtime(scenario):
         int(text[:2]) * HOUR + int(text[3:]) * MINUTE
         for text in (scenario.calendar.hours or "00:00-24:00").split("-")
     )
+    outages = [fault for fault in scenario.faults if fault.is_outage()]
     opener, day_us, down_us = None, -DAY, 0
     for at_us in range(0, scenario.duration, MINUTE):
         if at_us in openings:
             opener, day_us = openings[at_us], at_us
-        active = [fault for fault in scenario.faults if 0 <= at_us - fault.at < fault.for_]
+        active = [fault for fault in outages if 0 <= at_us - fault.at < fault.for_]
         stopped = {node for fault in active for node in fault.selectors()}
         cuts = (fault for fault in active if fault.kind in ("isolate", "partition"))
         cut_off = {node for fault in cuts for node in fault.selectors()}

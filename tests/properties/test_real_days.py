@@ -42,6 +42,12 @@ def test_seeds_cover_opening_hours_a_baseline_raft_and_a_child_process():
     assert [name for name, has in OF_REAL_DAYS.items() if not any(map(has, scenarios))] == []
 
 
+def test_faults_that_stop_no_node_are_drawn_too():
+    scenarios = [in_real_days(seed) for seed in (2, 4, 8, 33)]
+    kinds = {fault.kind for each in scenarios for fault in each.faults if not fault.is_outage()}
+    assert kinds == {"drift", "mangle", "priorities", "byzantine"}
+
+
 def test_relations_report_the_figures_and_money_that_a_real_outage_changes(monkeypatch):
     calm = replace(in_real_days(3), faults=())
     outage = Crash(nodes=("v0", "v1"), at=1, for_=20 * 3600 * 10**6)
