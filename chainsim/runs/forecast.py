@@ -9,9 +9,11 @@ from chainsim import wall_clock
 from chainsim.runs.build import Simulation
 from chainsim.runs.idle_cost import FEWER_BLOCKS, LONG_US
 from chainsim.simulation.empty_sample import SAMPLES_BEFORE
+from chainsim.simulation.faults.windows import Window
 from chainsim.simulation.scheduler import FAULT
 from chainsim.simulation.status import BaselineProgress, Progress
 from chainsim.text.quantities import long_duration, plural, seconds
+from scenarios.faults.byzantine import ByzantineFault
 
 WINDOW_NS: Final = 3 * 10**9
 """The time for which a run is observed for one estimate."""
@@ -119,6 +121,10 @@ class Forecast:
         """Extrapolate by virtual time, until the cost may change; 0 if it is too early."""
         world, settings = self._world, self._world.settings
         may_skip = settings.skip_idle and not (settings.empty_blocks or self._simulation.session)
+        if may_skip and (unsteady := self._unsteady()):  # no sample is worth waiting for
+            end_us = self._end_us()
+            last_us = max(fault.ends_us or end_us for fault in unsteady)
+            return self._until_ns(window, min(end_us, last_us))
         if intervals < SAMPLING_INTERVALS and (may_skip or self._open.count):
             return 0
         may_sample = settings.has_frequent_empty_blocks and settings.skip_idle and window.blocks
@@ -129,6 +135,10 @@ class Forecast:
         if (may_skip or may_sample) and settings.is_unreliable and world.now_us < cheaper_us:
             changes_us.append(cheaper_us)
         return self._until_ns(window, min([self._end_us(), *changes_us]))
+
+    def _unsteady(self) -> list[Window]:
+        """The active faults under which no idle time is skipped."""
+        return [fault for fault in self._world.faults.active if not fault.is_steady]
 
     def _faults_us(self) -> list[int]:
         return [entry[0] for entry in self._world.scheduler.heap if entry[1] == FAULT]
@@ -157,6 +167,9 @@ class Forecast:
         if self._simulation.session is not None:
             idle = ", whose idle time can't be skipped" if is_quiet else ""
             return f"Every event goes to an external protocol (--exec){idle}."
+        # An attack can make so much work that a window covers too little time to look quiet.
+        if world.settings.skip_idle and self._unsteady() and (is_quiet or window.finished <= 0):
+            return f"Idle time can't be skipped {_during(self._unsteady())}"
         if is_quiet:
             is_stalled = self._open.count and window.finished <= 0
             return "" if is_stalled else self._why_not_skipped()
@@ -188,7 +201,18 @@ class Forecast:
         world = self._world
         if not world.settings.skip_idle:
             return "It simulates every message of idle time, because skip_idle is false."
-        if kinds := sorted({it.planned.kind for it in world.faults.active if not it.is_steady}):
-            return f"Idle time can't be skipped during these faults: {', '.join(kinds)}."
+        if world.faults.active and not world.settings.network.loss:
+            # Even a steady fault may keep messages in flight, or go on drawing.
+            return f"Most of its idle time is not skipped {_during(world.faults.active)}"
         loss = "; only a period without network.loss can be" if world.settings.network.loss else ""
         return f"Most of its idle time is not skipped{loss}."
+
+
+def _during(active: list[Window]) -> str:
+    """The end of a sentence that names the faults of a slow run, followed by the remedy."""
+    faults = (window.planned.fault for window in active)
+    names = {
+        f"{fault.kind} ({fault.behaviour})" if isinstance(fault, ByzantineFault) else fault.kind
+        for fault in faults
+    }
+    return f"during these faults: {', '.join(sorted(names))}. To save time, set a shorter `for`."

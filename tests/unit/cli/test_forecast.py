@@ -13,6 +13,7 @@ from chainsim.runs.forecast import WINDOW_NS, Forecast
 from chainsim.simulation import empty_sample, scheduler
 from chainsim.simulation.status import BaselineProgress
 from scenarios import loader
+from tests.simulation.idle_faults import EXAMPLES, is_steady, scenario_with
 
 LATE = """
 schema = 2
@@ -23,6 +24,7 @@ consensus.signatures = "fast"
 workload = [{ kind = "transfers", rate = "1/s", start = "6000s", stop = "6002s" }]
 """
 STEADY = ("workload[0].start=0s", "workload[0].stop=600s")
+RANDOM_STATUS = 'faults=[{kind="mangle", at="1s", type="status", probability=0.5, drop=true}]'
 
 
 def warning(monkeypatch, until_s, *settings, samples_before=0, baseline=None):
@@ -38,8 +40,8 @@ def warning(monkeypatch, until_s, *settings, samples_before=0, baseline=None):
     return forecast.warning(baseline)
 
 
-def pause(length):
-    return f'faults=[{{kind="pause", node="v3", at="1s", for="{length}"}}]'
+def clog(length):
+    return f'faults=[{{kind="clog", to="v3", at="1s", for="{length}"}}]'
 
 
 @pytest.mark.parametrize(
@@ -47,7 +49,8 @@ def pause(length):
     [
         (60, ["skip_idle=false"], "5 min more, plus the time for 2 ", "skip_idle is false"),
         (10, ["consensus.protocol=besu"], "30 min", "consensus.qbft.empty_block_interval"),
-        (120, [pause("3000s")], "about 70 s", "during these faults: pause."),
+        (120, [clog("3000s")], "about 70 s", "during these faults: clog."),
+        (120, [RANDOM_STATUS], "about 120 s", "not skipped during these faults: mangle. To save"),
         (6, STEADY, "5 min more.", "Its workload has 594 transactions left."),
         (3, [*STEADY, "validators=10"], "10 min more.", "Its 10 validators exchange"),
     ],
@@ -68,6 +71,21 @@ def test_estimate_adds_the_part_of_the_baseline_that_runs_later(monkeypatch, fro
     assert f"the runs with and without faults need about {time} more." in text
 
 
+@pytest.mark.parametrize("name", [name for name in EXAMPLES if not is_steady(name)])
+def test_first_estimate_names_each_fault_that_prevents_skipping(monkeypatch, name):
+    # The loader would refuse a behaviour that is made for external protocols.
+    monkeypatch.setattr("nodes.byzantine.Behaviour.fits", lambda _protocol: True)
+    simulation = build(scenario_with([EXAMPLES[name]]), memoise=True)
+    simulation.world.run(5_000_000)
+    monkeypatch.setattr(wall_clock, "now_ns", lambda: 0)
+    forecast = Forecast(simulation)
+    simulation.world.run(5_500_000)
+    monkeypatch.setattr(wall_clock, "now_ns", lambda: WINDOW_NS)
+    _, _, faults = forecast.warning().partition("can't be skipped during these faults: ")
+    assert name in faults
+    assert faults.endswith("set a shorter `for`.")
+
+
 def test_estimate_waits_for_the_sample_of_empty_blocks(monkeypatch):
     assert not warning(monkeypatch, 10, "consensus.protocol=besu", samples_before=20)
 
@@ -84,7 +102,7 @@ def test_empty_blocks_remain_the_cause_when_their_votes_are_left_out(monkeypatch
     [
         (6, 'observers=[{id="o", role="exchange"}]', "there is an observer"),
         (6, "network.loss=0.001", "during the first hour"),
-        (12, pause("3000s"), "while a fault is active"),
+        (12, clog("3000s"), "while a fault is active"),
         (6, 'faults=[{kind="crash", node="v1", when={event="executed", sequence=999}}]', "trigger"),
         (50, 'network.latency={kind="constant", value="150ms"}', "rounds take over half"),
     ],
@@ -98,10 +116,10 @@ def test_reason_for_simulating_votes_is_named(monkeypatch, until_s, setting, rea
     ("until_s", "settings"),
     [
         (3000, []),
-        (120, [pause("200s")]),
+        (120, [clog("200s")]),
         (20, []),
         (60, ["skip_idle=false", "workload[0].start=100s", "workload[0].stop=102s"]),
-        (6, ["workload[0].start=0s", "workload[0].stop=20s", pause("1ms").replace("1s", "8h")]),
+        (6, ["workload[0].start=0s", "workload[0].stop=20s", clog("1ms").replace("1s", "8h")]),
     ],
     ids=[
         "skipped",
