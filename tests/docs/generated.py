@@ -57,6 +57,14 @@ def behaviours() -> str:
     return table(("behaviour", "description", "options"), rows)
 
 
+def unsteady() -> str:
+    faults = (name for name, kind in FAULTS.items() if not kind.STEADY and name != "byzantine")
+    attacks = sorted(name for name, kind in BEHAVIOURS.items() if not kind.STEADY)
+    rows = [("faults", faults), ("behaviours", attacks)]
+    cells = [(label, ", ".join(f"`{name}`" for name in names)) for label, names in rows]
+    return table(("registry", "kinds that prevent skipping"), cells)
+
+
 def summary(kind: type) -> str:
     """The first sentence of a class's docstring."""
     text = " ".join((kind.__doc__ or "").split())
@@ -247,6 +255,7 @@ GENERATED: dict[str, Callable[[], str]] = {
     ),
     "market-features": market_features,
     "shipped-scenarios": shipped_scenarios,
+    "unsteady": unsteady,
     "behaviours": behaviours,
     "fault-examples": faults.examples,
     "given-to-validators": lambda: given(Attacker),

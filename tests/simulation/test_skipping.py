@@ -216,10 +216,12 @@ def test_a_light_observer_stops_at_the_same_poll_when_its_trust_expires() -> Non
     assert stops(True) == stops(False) != []
 
 
-@pytest.mark.parametrize("validators", [4, 16])
-def test_the_digest_depends_on_neither_the_trace_level_nor_pauses(validators, tmp_path) -> None:
+@pytest.mark.parametrize(("case", "validators"), [("crash", 4), ("crash", 16), ("pause", 16)])
+def test_the_digest_depends_on_neither_the_trace_level_nor_pauses(
+    case, validators, tmp_path
+) -> None:
     """With 16 validators, CPUs work ahead unless messages are traced."""
-    given = scenario(SKIPPED["crash"], f"validators = {validators}")
+    given = scenario(SKIPPED[case], f"validators = {validators}")
     whole, _ = outcome(given)
     recorder = Recorder("messages", tmp_path / "trace")
     simulation = build(given, recorder)

@@ -15,8 +15,6 @@ from tests.properties.relations import as_if_long
 from tests.simulation.idle_faults import EXAMPLES, SPAN, is_steady, scenario_with
 
 PROTOCOLS = ("pbft", "qbft", "raft")
-COSTLY = ('kind = "byzantine"', 'kind = "pause"', 'kind = "partition"')
-"""The faults that may stall the network. Below full size, it then sends half as many STATUS."""
 VARIANTS = {
     "drift/millionth": ['kind = "drift", node = "primary", rate = 0.999999'],
     "drift/slow-leader": ['kind = "drift", node = "primary", rate = 0.45'],
@@ -74,12 +72,14 @@ def compare(scenario):
 
 
 def cases():
-    """The examples under PBFT, and the variants under each protocol in turn. At full size, five
-    seeds of each, with the examples also under QBFT."""
+    """The examples under PBFT, and every second variant. At full size, five seeds of all of them,
+    with the protocols taking turns."""
     for seed in range(sized(1, 5)):
         for name in filter(is_steady, EXAMPLES):
             yield pytest.param([EXAMPLES[name]], PROTOCOLS[seed % 2], seed, id=f"{name}-{seed}")
         for turn, (name, faults) in enumerate(VARIANTS.items(), seed):
+            if sized(turn % 2 == 0, False):
+                continue
             # Raft's connections resend mangled messages, so its network is never at rest.
             protocol = PROTOCOLS[turn % (2 if name.startswith("mangle") else 3)]
             yield pytest.param(faults, protocol, seed, id=f"{name}-{protocol}-{seed}")
@@ -91,8 +91,6 @@ def test_skipping_keeps_verdicts_receipts_views_and_effects(faults, protocol, se
     settings.append(f"network.latency.value={7 + 3 * seed}ms")
     if protocol == "raft":  # fewer heartbeats make the unskipped run cheap
         settings.append("consensus.view_change_timeout=8s")
-    elif sized(True, False) and faults[0].startswith(COSTLY):
-        settings.append("consensus.status_interval=2s")
     compare(scenario_with(faults, *settings))
 
 
