@@ -137,7 +137,7 @@ class Attacks:
             if faults[0] and (plain or stream.chance(PPM // 2)):
                 faults[0] = self._sustained(faults[0])
                 # Elections replace a faulty leader in idle time, before any request waits for it.
-                if self.business and self._cast.protocol.elects and faults[0]:
+                if self.business and self._cast.protocol.elects and faults[0] is not None:
                     faults[:1] = self.business.aimed([faults[0]], stream)
         return Attack(team, tuple(filter(None, faults)))
 
