@@ -10,14 +10,14 @@ from chainsim.explore.generate.delays import STEPS_PER_TIMEOUT
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.sweep.strategies import drawn
 from scenarios.loader import load
-from scenarios.schema import Clients
+from scenarios.schema import ClientSettings
 from tests.docs.pages import ROOT
 
 TABLES = ("consensus", "network", "cpu", "disk", "clients")
 
 
 def settings(scenario):
-    tables = {table: asdict(getattr(scenario, table) or Clients()) for table in TABLES}
+    tables = {table: asdict(getattr(scenario, table) or ClientSettings()) for table in TABLES}
     return {f"{table}.{name}": it for table in TABLES for name, it in tables[table].items()}
 
 

@@ -50,6 +50,7 @@ def test_adding_rare_faults_leaves_the_other_faults_of_a_seed_unchanged(
 ) -> None:
     # A wrong clock and a forger of proofs share the budget of f.
     monkeypatch.setattr("chainsim.explore.generate.faults.other_nodes.FORGERS", ())
+    monkeypatch.setattr("chainsim.explore.generate.strategies.bare_quorum.CHANCE", 0)
     for seed in range(sized(15, 40)):
         with chance(0):
             without = drawn(strategy, seed)

@@ -38,6 +38,7 @@ from chainsim.explore.generate.model import (
     drawn_as,
 )
 from chainsim.explore.generate.options import with_drawn_rules
+from chainsim.explore.generate.strategies.bare_quorum import draw_bare_quorum
 from nodes.byzantine.sampling import Drawn
 from scenarios.faults import Fault
 from scenarios.rng import PPM, Stream
@@ -55,9 +56,12 @@ def random(base: Scenario, model: FaultModel, seed: int) -> Scenario:
 def swarm(base: Scenario, model: FaultModel, seed: int) -> Scenario:
     """Draw faults from a random subset of kinds (Groce et al., "Swarm Testing", ISSTA 2012).
 
-    One kind can mask another: a crash may hide the effect of a bad link.
+    One kind can mask another: a crash may hide the effect of a bad link. Some seeds draw a run
+    of ``bare_quorum`` instead.
     """
     stream, model = Stream(seed, "explore/swarm"), admitted(model, swept(base, model))
+    if bare := draw_bare_quorum(base, model, seed):
+        return bare
     return _drawn(base, narrowed(model, stream), seed, stream, model)
 
 

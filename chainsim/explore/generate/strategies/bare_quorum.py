@@ -1,0 +1,117 @@
+"""Draws runs that end with a bare quorum, in which no honest validator can be spared.
+
+A spare validator hides a peer that has recovered badly, and a spare source hides a state transfer
+that can't leave a bad one. Here one validator, the *laggard*, falls behind a growing chain, and its
+return meets obstacles. During or after that return, f others, the *deserters*, stop voting for
+good. The load goes on for more than a window, so the laggard must vote and move its watermarks.
+"""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from msgspec.structs import replace
+
+from chainsim.explore.generate.environment import draw_environment, with_faults
+from chainsim.explore.generate.faults.byzantine import with_minimal_deviations
+from chainsim.explore.generate.faults.draw import Draw
+from chainsim.explore.generate.faults.drawing import message_types
+from chainsim.explore.generate.faults.obstacles import Absence, draw_obstacles
+from chainsim.explore.generate.limits import may_shrink_windows, with_small_pieces
+from chainsim.explore.generate.model import FaultModel, cast_of
+from chainsim.explore.generate.options import with_drawn_cap, with_drawn_rules
+from consensus.messages import Reply, Request
+from scenarios.faults import FAULTS, Fault
+from scenarios.faults.byzantine import ByzantineFault
+from scenarios.faults.network import Mangle
+from scenarios.faults.process import Crash
+from scenarios.market.genesis import has_assets
+from scenarios.rng import PPM, Stream
+from scenarios.schema import ClientSettings, Scenario, declared
+from scenarios.workload.base import HOUR_US
+from scenarios.workload.transfers import Transfers
+
+CHANCE: Final = 220_000
+"""Probability (ppm) that such a run replaces the timed faults of a seed."""
+ENTRY_CHANCE: Final = 300_000
+"""Probability (ppm) that its clients send through entry nodes."""
+DESERTIONS: Final = (0, 2, 4, 8, 14)
+"""Time-outs from the laggard's return to the desertion. An early one stops the chain until the
+laggard votes; before a late one, new checkpoints overtake its transfer."""
+
+
+def draw_bare_quorum(base: Scenario, model: FaultModel, seed: int) -> Scenario | None:
+    """Return such a run for some seeds, if the base and the model allow it; otherwise None."""
+    stream = Stream(seed, "explore/bare-quorum")
+    if not stream.chance(CHANCE) or not _is_allowed(base, model):
+        return None
+    # Small validator sets pay for the additional blocks.
+    sizes = model.sizes and (min(stream.pick(model.sizes) for _ in range(3)),)
+    scenario = draw_environment(base, replace(model, sizes=sizes, slow_network=0), seed, stream)
+    cast = cast_of(scenario)
+    if not cast.f:
+        return None
+    draw = Draw(stream, cast, model)
+    absence = _absence(draw)
+    desertion_us = absence.until_us + cast.timeout_us * stream.pick(DESERTIONS)
+    away: dict[str, Any] = {"node": absence.laggard, "at": absence.at_us, "until": absence.until_us}
+    faults = [FAULTS[stream.pick(("isolate", "crash"))](**away)]
+    for deserter in absence.deserters:
+        faults += _desertion(draw, deserter, absence.laggard, desertion_us)
+    faults += [*draw_obstacles(draw, absence), _setback(draw, desertion_us)]
+    if scenario.clients is None and stream.chance(ENTRY_CHANCE):
+        failing = stream.sample((absence.laggard, absence.deserters[0]), stream.below(3))
+        scenario = replace(scenario, clients=ClientSettings(via=(*failing, absence.sources[0])))
+        lost = stream.pick((Request.TYPE, Reply.TYPE))
+        faults.append(Mangle(type=lost, drop=True, at=draw.moment_us(), for_=cast.timeout_us))
+    else:  # a client would trust the forged replies of its entry node
+        faults = with_minimal_deviations(faults, scenario, model, losses=False)
+    faulty = with_faults(_with_growing_chain(draw, scenario, desertion_us), faults)
+    # If the base can't take the added load, no fault fits.
+    return with_drawn_cap(with_drawn_rules(faulty)) if faulty.faults else None
+
+
+def _is_allowed(base: Scenario, model: FaultModel) -> bool:
+    """Whether the protocol has the shipped recovery, and any fault and traffic may be added."""
+    protocol = declared(base)
+    is_restricted = model.kinds or model.behaviours or not model.byzantine or base.faults
+    takes_load = model.steady_traffic > 0 and has_assets(base) and may_shrink_windows(base)
+    return (protocol.specified or protocol.qbft_rules) and takes_load and not is_restricted
+
+
+def _absence(draw: Draw) -> Absence:
+    stream, cast = draw.stream, draw.cast
+    laggard, *others = stream.sample(cast.ids, len(cast.ids))
+    at_us = 1 + stream.below(cast.timeout_us >> stream.below(3) or 1)
+    until_us = at_us + stream.between(3 * cast.timeout_us, 7 * cast.timeout_us)
+    return Absence(laggard, tuple(others[: cast.f]), tuple(others[cast.f :]), at_us, until_us)
+
+
+def _desertion(draw: Draw, node: str, laggard: str, at_us: int) -> list[Fault]:
+    """Make ``node`` a source that forges states or ignores the laggard, and stop its votes."""
+    stream, protocol = draw.stream, draw.cast.protocol
+    ignored = stream.pick((("state", "certified-batch"), tuple(protocol.types)))
+    ignores = ByzantineFault(node=node, behaviour="withhold", receivers=(laggard,), types=ignored)
+    forges = ByzantineFault(node=node, behaviour="bogus-state", chance=PPM)
+    unsent = stream.pick(((), (*message_types(protocol), Reply.TYPE)))  # none named means all
+    silence = ByzantineFault(node=node, behaviour="silent", types=unsent, at=at_us)
+    return [stream.pick((ignores, forges)), silence]
+
+
+def _setback(draw: Draw, desertion_us: int) -> Fault:
+    """Draw a crash or a loss in the bare quorum, where no other vote replaces a missing one."""
+    at_us = desertion_us + draw.stream.below(3 * draw.cast.timeout_us)
+    during: dict[str, Any] = {"at": at_us, "for_": draw.cast.timeout_us + draw.length_us()}
+    lost = tuple(draw.stream.sample(message_types(draw.cast.protocol), 3))
+    loss = Mangle(type=lost, drop=True, **draw.ends(), **during)
+    return draw.stream.pick((loss, Crash(nodes=draw.some(3), **during)))
+
+
+def _with_growing_chain(draw: Draw, scenario: Scenario, desertion_us: int) -> Scenario:
+    """Shrink the window, and add a transfer per time-out until a window after the desertion."""
+    interval, timeout_us = draw.stream.pick((1, 1, 2)), draw.cast.timeout_us
+    consensus = replace(scenario.consensus, checkpoint_interval=interval, window=2 * interval)
+    stop_us = desertion_us + (consensus.window + 4) * timeout_us
+    load = Transfers(rate=HOUR_US // timeout_us, start=timeout_us, stop=stop_us)
+    scenario = replace(scenario, consensus=consensus, workload=(*scenario.workload, load))
+    return with_small_pieces(scenario, draw.model)
