@@ -25,11 +25,12 @@ from scenarios.schema import Scenario, declared
 
 SETUP_EVENTS: Final = 50
 """The events that count for the start of a run, so that an idle protocol ends its seed too."""
-BLIND_PERCENT: Final = {"byzantine": 20, "crash": 45}
-"""The share of the events for blind runs, which alone find exceptions and some bugs of a pipelined
-log. Directed runs need less time where they have no forgeries to try."""
-BLIND_PERCENT_WITHOUT_TRIALS: Final = 65
-"""The same if nodes can't be copied. Only blind runs then restart them, and forge freely."""
+BLIND_PERCENT: Final = 50
+"""Share of a seed's events for blind runs. Blind and directed runs find different bugs, so each
+sort gets about half of the CPU time. Counting events instead of time keeps a seed deterministic."""
+BLIND_PERCENT_WITHOUT_TRIALS: Final = 60
+"""The share if nodes can't be copied. An event of a directed run then costs more on average."""
+
 SIZE_EXPONENTS: Final = {"byzantine": 3, "crash": 1}
 """The odds of a size fall with this power of it, since the cost of a run grows with its square.
 Runs without an attacker are short, and some of their bugs need five nodes."""
@@ -65,7 +66,7 @@ class Runs:
             return 100
         if not self._profile.allows_trials:
             return BLIND_PERCENT_WITHOUT_TRIALS
-        return BLIND_PERCENT[declared(self._base).fault_model]
+        return BLIND_PERCENT
 
     def study(self) -> Iterator[Finished]:
         """Make the two runs without faults from which the protocol's profile is learnt."""

@@ -2,6 +2,7 @@
 
 import shlex
 import sys
+from unittest.mock import Mock
 
 import pytest
 
@@ -11,7 +12,7 @@ from chainsim.explore.protocol.directed.choices import Choices
 from chainsim.explore.protocol.directed.driver import Driver
 from chainsim.explore.protocol.directed.partition import ActivePartition, PartitionOptions, Search
 from chainsim.explore.protocol.directed.profile import ProtocolProfile
-from chainsim.explore.protocol.schedules import Runs
+from chainsim.explore.protocol.schedules import SETUP_EVENTS, Runs
 from chainsim.external import commands
 from scenarios import schedule_spec as spec
 from scenarios.loader import load
@@ -118,6 +119,24 @@ def test_a_node_that_cannot_be_copied_gets_directed_runs_without_trials():
     run = runs.directed(1)
     assert (run.error, run.kernel.trial_events, len(run.kernel.log)) == (None, 0, 1)
     assert not runs._profile.allows_trials
+
+
+@pytest.mark.parametrize(
+    ("protocol", "kinds", "shares"),
+    [
+        (qbft.QBFT, (), (5, 5)),
+        (paxos.Paxos, (), (5, 5)),
+        (Uncopyable, (), (6, 4)),
+        (paxos.Paxos, ("restart",), (10, 0)),
+    ],
+)
+def test_a_seed_divides_its_events_between_blind_and_directed_runs(protocol, kinds, shares):
+    runs = Runs(base(protocol), FaultModel(kinds=kinds, sizes=(4,)), 0)
+    run_of_1000_events = Mock(kernel=Mock(work=700 - SETUP_EVENTS, trial_events=300))
+    runs.blind = Mock(return_value=run_of_1000_events)
+    runs.directed = Mock(return_value=run_of_1000_events)
+    list(runs.within(10_000))
+    assert (runs.blind.call_count, runs.directed.call_count) == shares
 
 
 @commands.temporary_permissions()
