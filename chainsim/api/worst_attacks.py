@@ -30,7 +30,7 @@ from scenarios.faults.byzantine import ByzantineFault
 from scenarios.loader import brief_toml
 from scenarios.schema import Scenario
 
-RESTS: Final = "This lasted only around the business; the file has the times."
+RESTS: Final = "Within its span, this fault acts only around the business; the file has the times."
 FAULT_PASSES: Final = ("fewer faults", "simpler faults", "fewer nodes", "narrower windows")
 """The shrinking passes that change nothing but faults."""
 
@@ -71,6 +71,7 @@ def worst_of(
         max_events=search.job.max_events,
         over_budget=len(search.over_budget),
         over_budget_files=tuple(it.file for it in unfinished),
+        tried_cheating=bool(search.attacks.behaviours),
     )
 
 
@@ -145,5 +146,6 @@ def _sentence(fault: Fault, actors: tuple[str, ...]) -> str:
         chosen = (
             f" In this attack, the delay is {seconds(fault.delay)} instead." if fault.delay else ""
         )
-        return f"{phrase}. {str(module.__doc__).splitlines()[0]}{chosen}"
+        # The docstring says what the behaviour tries, which this run need not have achieved.
+        return f"{phrase}. Its plan: {str(module.__doc__).splitlines()[0]}{chosen}"
     return f"{phrase}." if who in phrase else f"At {who}, {phrase}."

@@ -64,6 +64,8 @@ class Worst(msgspec.Struct, frozen=True, kw_only=True):
     """The number of seeds that exceeded the budget. The worst attack may be among them."""
     over_budget_files: tuple[str, ...] = ()
     """The scenarios with their attacks, which ``chainsim run`` runs without a budget."""
+    tried_cheating: bool = True
+    """False if the protocol's fault model or the chosen kinds exclude Byzantine behaviours."""
 
 
 def worst_lines(worst: Worst, program: str, flag: str) -> Iterator[RenderableType]:
@@ -75,6 +77,8 @@ def worst_lines(worst: Worst, program: str, flag: str) -> Iterator[RenderableTyp
     yield Text(f"\n{title}{', leaving no evidence' * worst.no_evidence}", "bold")
     without = "with only the scenario's own faults" if worst.own_faults else "without faults"
     yield Text(f"  {usual.text} {without}; {_view_changes(usual)}")
+    if not worst.tried_cheating:
+        yield Text("  No Byzantine behaviour was tried, and a cheating validator may do worse.")
     if usual.escaped:
         yield Text(f"  Even then, {usual.escaped_text}.")
     for place, attack in enumerate(worst.attacks, 1):

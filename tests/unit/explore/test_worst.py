@@ -76,6 +76,7 @@ def test_a_named_attacker_attacks_instead_of_the_leader(chainsim: Chainsim) -> N
     assert [fault.selectors() for fault in load(attack["file"]).faults] == [("v2",)]
     text = chainsim("explore", "./base.toml", "--worst", "messages_dropped", *options).stdout
     assert "found for 1 attacking validator (v2)" in text
+    assert "No Byzantine behaviour was tried" in text
     found = sweep("./base.toml", worst="messages_dropped", attackers=["v2"], kinds="crash", seeds=1)
     assert list(found.attacks["attackers"]) == ["v2"]
 
@@ -86,7 +87,8 @@ def test_no_evidence_option_excludes_attacks_that_leave_proof_of_equivocation(
     options = ("--kinds", "byzantine", "--behaviours", "equivocate", "--seeds", "1")
     text = chainsim("explore", "./base.toml", "--worst", "finality_max", *options).stdout
     assert "evidence against v0, no view change" in text
-    assert "v0 cheated. As the primary, proposes two different batches" in text
+    assert "No Byzantine behaviour was tried" not in text
+    assert "v0 cheated. Its plan: As the primary, proposes two different batches" in text
     assert search(chainsim, "finality_max", *options, "--no-evidence")["worst"]["attacks"] == []
 
 

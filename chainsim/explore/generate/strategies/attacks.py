@@ -85,16 +85,17 @@ class Attacks:
         if "partition" not in model.kinds:  # like isolate, but it cuts off the attacker's clients
             kinds = [kind for kind in kinds if kind != "partition"]
         behaviours = possible(behaviours_of(self._model), self._cast.protocol)
-        self._behaviours: Final = behaviours if BYZANTINE in kinds else ()
+        self.behaviours: Final = behaviours if BYZANTINE in kinds else ()
         others = (kind for kind in kinds if kind not in (BYZANTINE, *NO_ATTACKS))
-        self.methods: Final = (*self._behaviours, *others)
+        self.methods: Final = (*self.behaviours, *others)
         """The behaviours and fault kinds that an attack may use."""
         if not self.methods:
             raise CantDraw("none of the chosen faults is one that a validator can cause")
         if len(found := self.team(())) < self.count:
             allowed = f"the fault budget of {base.name} allows {plural(len(found), 'attacker')}"
             among = f" among {', '.join(self.named)}" if self.named else ""
-            raise CantDraw(f"{allowed}{among}, not {self.count}")
+            remedy = "use chainsim attack to see what a larger coalition can do"
+            raise CantDraw(f"{allowed}{among}, not {self.count}; {remedy}")
 
     def team(self, preferred: tuple[str, ...]) -> tuple[str, ...]:
         """Choose attackers that the fault budget allows together, trying ``preferred`` first. If
@@ -120,7 +121,7 @@ class Attacks:
         draw = Draw(stream, self._cast, self._model)
         actors = team if plain or stream.chance(PPM // 2) else (stream.pick(team),)
         faults: list[Fault | None]
-        if method in self._behaviours:
+        if method in self.behaviours:
             faults = [
                 ByzantineFault(node=id_, behaviour=method)
                 if plain
