@@ -18,7 +18,7 @@ from consensus.common.block_feed import FEED_INTERVALS
 from consensus.common.catch_up import SILENCE
 from consensus.common.core import Core
 from consensus.common.leases import LEASE_INTERVALS
-from consensus.common.state_transfer import MANIFEST, StateTransfer
+from consensus.common.state_transfer import MANIFEST, StateTransfer, Target
 from consensus.effects import Broadcast, Send, SupplyBlocks
 from consensus.messages import Checkpoint, FetchState, Message, State, StateProof, Status
 from consensus.types import NodeId, Sequence
@@ -199,4 +199,26 @@ def _rest(core: Core, peer: _Peer, height: Sequence) -> Iterator[str]:
         yield "would not ask all peers again when it may have been left behind (rule 17)"
 
 
-_CONVERSATIONS: Final = (_stuck, _stuck_observer, _checkpoint, _state, _tip, _replays, _rest)
+def _bad_source(core: Core, peer: _Peer, height: Sequence) -> Iterator[str]:
+    """A source that lacks a state, or forges a piece of it, is not asked for it again."""
+    transfer, sources = peer.source.transfer, peer.source.transfer.sources
+    transfer.target = Target(height, core.chain)
+    for piece, avoided in (b"", sources.without), (b"forged", sources.refused):
+        peer.wait(1)
+        sources.asked[MANIFEST] = {core.id: core.now_us}  # only its own key is at hand
+        if answer := peer.source.sign(State(*core.origin, height, MANIFEST, piece)):
+            transfer.on_state(answer)
+            if core.id not in avoided:
+                yield "would keep asking a source that cannot supply a state (rule 22)"
+
+
+_CONVERSATIONS: Final = (
+    _bad_source,
+    _stuck,
+    _stuck_observer,
+    _checkpoint,
+    _state,
+    _tip,
+    _replays,
+    _rest,
+)

@@ -10,6 +10,7 @@ from consensus.common.back_off import BackOff
 from consensus.common.block_feed import BlockFeed
 from consensus.common.leases import Leases
 from consensus.common.requests import Requests
+from consensus.common.state_transfer import StateTransfer
 from consensus.pbft import evidence
 from consensus.pbft import invariants as pbft
 from scenarios.loader import load
@@ -30,6 +31,7 @@ LAPSES: dict[str, Edit] = {
     "older than": (catch_up, "_follows", "now.executed >= before.executed", "True"),
     "a peer that has it": (catch_up.CatchUp, "has_mine", "in_mask(self.core.position, mask)", "0"),
     "could be convicted": (evidence, "_selection", "offered == selected", "False"),
+    "cannot supply a state": (StateTransfer, "_authentic", "sender in", "sender not in"),
 }
 
 
