@@ -16,8 +16,8 @@ from scenarios.loader import load_text
 from tests.sources import ROOT, imported
 
 PAGE = (ROOT / "docs/internals/architecture.md").read_text("utf-8")
-SETUP = configparser.ConfigParser()
-SETUP.read(ROOT / "setup.cfg", "utf-8")
+CONTRACTS = configparser.ConfigParser()
+CONTRACTS.read(ROOT / ".importlinter", "utf-8")
 CRASH = """
 schema = 2
 name = "crash"
@@ -38,7 +38,7 @@ def layer_rows() -> Iterator[tuple[int, list[str], str]]:
 
 
 def test_the_table_of_layers_equals_the_import_contract() -> None:
-    layers = SETUP["importlinter:contract:chainsim-layers"]["layers"]
+    layers = CONTRACTS["importlinter:contract:chainsim-layers"]["layers"]
     _entry_points, *lines, _shared = layers.strip().splitlines()
     contract = {name: n for n, line in enumerate(lines[::-1], 1) for name in line.split(" | ")}
     assert {name: layer for layer, names, _ in layer_rows() for name in names} == contract
@@ -58,7 +58,7 @@ def test_every_contract_that_the_page_names_exists() -> None:
     named = re.findall(r"\(contracts?\s([^)]*)\)", PAGE)
     contracts = {f"importlinter:contract:{it}" for it in re.findall("`(.*?)`", " ".join(named))}
     assert len(contracts) > 5
-    assert contracts <= set(SETUP.sections())
+    assert contracts <= set(CONTRACTS.sections())
 
 
 def test_checks_select_the_rules_of_pbft_and_qbft_only_in_their_profiles() -> None:
