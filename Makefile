@@ -38,12 +38,12 @@ help:
 	@echo 'make bench          measure the CPU time of a decision, a run and a transaction'
 	@echo 'make explore        a thousand seeds each of explore-base and explore-money, all checks on'
 	@echo 'make etcd           build the adapter for etcd raft (needs Go and its sources) and explore it'
-	@echo 'make pysyncobj      install PySyncObj into build/ and explore it; PYSYNCOBJ=0.3.11 selects a release'
+	@echo 'make pysyncobj      install PySyncObj (release: PYSYNCOBJ=0.3.11) into build/ and explore it'
 	@echo 'make mutants        check that exploring finds the mutants (deliberate bugs)'
 	@echo 'make counterexamples replace the saved scenarios that no longer expose their mutants'
 	@echo 'make scenarios      every shipped scenario under 10 seeds (SEEDS=50), as a table; resumable'
 	@echo 'make fuzz           ten minutes of coverage-guided fuzzing (installs atheris)'
-	@echo 'make acceptance     full figures, resumable: AREA=foundation, explore, pbft, qbft, etcd, bugs, ledger, market, money, outages, harness, overload, scenarios, screening, worst-starts, service, sites, attacks, thresholds, coalitions, dashboard, capacity, speed, verdicts, real, operators, tcp or suite'
+	@echo 'make acceptance     the full figures of one area (AREA=pbft; ARGS=--help lists all); resumable'
 	@echo 'make golden-update  regenerate transcripts and the tables in the docs (then review the diff)'
 	@echo 'make pictures       regenerate the pictures in the docs, with a real browser and terminal'
 	@echo 'make lock           regenerate requirements/*.lock (needs uv)'
@@ -51,9 +51,10 @@ help:
 	@echo ''
 	@echo 'Anything else:      .venv/bin/python -m chainsim --help'
 
+# The summary is short even in a pipe; ARGS=--verbose prints all of it.
 run:
 	@$(INSTALL) run
-	@$(PY) -m chainsim run sovereign-day $(ARGS)
+	@CHAINSIM_BRIEF=1 $(PY) -m chainsim run sovereign-day $(ARGS)
 
 stress:
 	@$(INSTALL) run

@@ -221,3 +221,8 @@ def is_verbose() -> bool:
     """Whether the running command was given ``--verbose``."""
     context = click.get_current_context(silent=True)
     return context is not None and bool(context.meta.get(_VERBOSE))
+
+
+def is_brief() -> bool:
+    """Whether to print only the main results: on a terminal, or wherever ``make run`` prints."""
+    return (output.on_terminal() or os.environ.get("CHAINSIM_BRIEF") == "1") and not is_verbose()

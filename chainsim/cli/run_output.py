@@ -28,7 +28,7 @@ def show(summary: RunSummary, scenario: Scenario | None = None, *, as_json: bool
         return
     from chainsim.terminal.summary import print_summary
 
-    brief = output.on_terminal() and not options.is_verbose()
+    brief = options.is_brief()
     console = output.console()
     steps = _main_steps(summary, console.width) if brief else next_steps(summary)
     print_summary(console, summary, steps, brief=brief, scenario=scenario)

@@ -278,7 +278,7 @@ def _load(request: Request, seed: int | None, point: Point) -> Scenario:
 def _show(rows: Sequence[Row], answer: Capacity | None) -> None:
     console = output.console()
     further = () if answer is None else search_columns(answer.trials)
-    if output.on_terminal() and not options.is_verbose():
+    if options.is_brief():
         console.print(brief_table(rows, console.width, further))
         console.print("--verbose prints every figure", style="dim")
     else:
