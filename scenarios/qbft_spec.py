@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final
 import msgspec
 
 from consensus.limits import MAX_BLOCK_BYTES
-from consensus.protocol import QbftOptions
+from consensus.protocol import PROTOCOLS, QbftOptions
 from scenarios.errors import ScenarioError
 from scenarios.syntax.settings import with_settings
 from scenarios.table import Table
@@ -80,12 +80,19 @@ def _lasts(value: Any, seconds: int) -> bool:
         return False
 
 
+def usual_spelling(protocol: str) -> str:
+    """A shipped protocol or the preset in lower case. Any other name keeps its case."""
+    return protocol.lower() if protocol.lower() in (*PROTOCOLS, PRESET) else protocol
+
+
 def expand_preset(document: dict[str, Any]) -> Iterator[ScenarioError]:
     """Replace the preset in a raw scenario by the settings that it stands for. Invalid values stay
-    where they are, for the conversion to report."""
+    where they are, for the conversion to report. The protocol gets its usual spelling."""
     consensus = document.get("consensus")
     if not isinstance(consensus, dict):
         return
+    if isinstance(consensus.get("protocol"), str):
+        consensus["protocol"] = usual_spelling(consensus["protocol"])
     if consensus.get("protocol") != PRESET and PRESET not in consensus:
         return
     if consensus.get("protocol", PRESET) != PRESET:

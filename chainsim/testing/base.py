@@ -15,6 +15,7 @@ from chainsim.external.node import Node
 from chainsim.testing.errors import WrongUse
 from consensus.protocol import ConsensusProtocol, Environment
 from scenarios.files.summary import FileSummary
+from scenarios.qbft_spec import usual_spelling
 from scenarios.schema import Scenario
 
 ProtocolFactory = Callable[[Environment], ConsensusProtocol] | type[Node]
@@ -92,7 +93,9 @@ def _text(n: int) -> str:
 
 def protocol_name(protocol: str | ProtocolFactory) -> str:
     """Return a protocol's name for scenario files. Raises ``WrongUse`` if a factory has none."""
+    if isinstance(protocol, str):
+        return usual_spelling(protocol)
     try:
-        return protocol if isinstance(protocol, str) else importable_name(protocol, "protocol")
+        return importable_name(protocol, "protocol")
     except Refused as error:
         raise WrongUse(str(error)) from None

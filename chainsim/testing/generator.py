@@ -27,7 +27,7 @@ from scenarios import schema
 from scenarios.loader import load_text, resolved_toml
 from scenarios.market.genesis_spec import AccountSpec, GenesisSpec, PartySpec
 from scenarios.places.cities import city_matrix
-from scenarios.qbft_spec import Qbft
+from scenarios.qbft_spec import Qbft, usual_spelling
 from scenarios.rng import Stream
 from scenarios.schema import Scenario
 from scenarios.validation.rules import largest_round_trip_us
@@ -110,7 +110,7 @@ def is_overloaded(scenario: Scenario) -> bool:
 
 def draw_scenario(stream: Stream, protocols: tuple[str, ...] = PROTOCOLS) -> Scenario:
     """Generate a scenario from the random ``stream``, without validating it."""
-    protocol = stream.pick(protocols)
+    protocol = usual_spelling(stream.pick(protocols))
     budget = spread(stream, 4_000, 64_000)
     overload = stream.chance(100_000)
     cluster = _cluster(stream, overload)

@@ -263,3 +263,11 @@ def test_two_invalid_ids_are_not_reported_as_duplicates() -> None:
     with pytest.raises(ScenarioErrors) as wrong:
         short_run('genesis.accounts=[{id="A"},{id="B"}]')
     assert "already" not in str(wrong.value)
+
+
+@pytest.mark.parametrize("name", ["PBFT", "Qbft", "RAFT", "Besu"])
+def test_shipped_protocol_is_named_in_any_case(name):
+    text = 'name = "t"\nduration = "1s"\nvalidators = 4\n'
+    usual = load_text(f'{text}consensus.protocol = "{name.lower()}"')
+    assert load_text(f'{text}consensus.protocol = "{name}"') == usual
+    assert load_text(text, overrides=[f"consensus.protocol={name}"]) == usual
