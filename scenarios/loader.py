@@ -191,7 +191,7 @@ def load_text(
     errors = located(programmes.located(errors))
     errors = [placement.located(it) for it in errors if not (stored and it.only_new_runs)]
     if errors:
-        errors = [*_guessed_encodings(errors, read), *errors]
+        errors = [*_likely_causes(errors, read), *errors]
         raise ScenarioErrors(source, _with_lines(errors, parsed, settings, set(conflicts)))
     assert isinstance(scenario, Scenario)
     if report is not None:
@@ -227,16 +227,19 @@ def load_text(
     return msgspec.structs.replace(scenario, calendar=calendar, faults=faults, warnings=warnings)
 
 
-def _guessed_encodings(
+def _likely_causes(
     errors: list[ScenarioError], read: list[FileSummary | str]
 ) -> Iterator[ScenarioError]:
-    """The doubts about files' encodings, if the errors quote letters that a wrong guess changes.
-    Their own advice, such as adding a party, would otherwise hide that cause."""
-    if any(char.isalpha() and not char.isascii() for error in errors for char in error.message):
-        for summary in read:
-            if isinstance(summary, FileSummary) and summary.encoding_doubt:
-                text = f"{summary.file}: {summary.encoding_doubt}"
-                yield ScenarioError(summary.field, printable(text))
+    """The doubts about files' encodings, if the errors quote letters that a wrong guess changes,
+    and about the dates of a file with errors. The errors' own advice, such as adding a party, would
+    otherwise hide that cause."""
+    has_letters = any(it.isalpha() and not it.isascii() for error in errors for it in error.message)
+    for summary in (it for it in read if isinstance(it, FileSummary)):
+        doubts = [summary.encoding_doubt] if has_letters else []
+        if any(error.path.startswith(summary.field) for error in errors):
+            doubts.append(summary.date_doubt)
+        for doubt in filter(None, doubts):
+            yield ScenarioError(summary.field, printable(f"{summary.file}: {doubt}"))
 
 
 def _doubts(summary: FileSummary) -> list[str]:

@@ -18,7 +18,7 @@ import msgspec
 from scenarios.errors import WithRemedy
 from scenarios.files.extent import CURRENCY_SIGNS
 from scenarios.files.locales.cldr import Codes
-from scenarios.files.locales.moments import worded_dates
+from scenarios.files.locales.moments import without_weekday, worded_dates
 from scenarios.files.sheets import MAX_TEXT
 
 DecimalMark = Literal[".", ","]
@@ -185,7 +185,11 @@ _ENGLISH: Final = (
 MONTHS: Final = tuple(name[:3] for name in _ENGLISH)
 _MONTH: Final = r"(?P<name>[a-z]{3,9})\.?"
 _YEAR: Final = r"(?P<year>\d{4}|'?\d\d)"
-_WEEKDAY: Final = re.compile(r"(mon|tue|wed|thu|fri|sat|sun)[a-z]*\.?,?\s+")
+_DAYS: Final = ("mon", "tue", "wed", "thu", "fri", "sat", "sun")
+_WEEKDAY: Final = re.compile(
+    rf"(?<![^\W\d] )({'|'.join(_DAYS)})[a-z]*\.?,?\s+(?:den |the |- )?"
+    rf"|[\s,(-]+({'|'.join(_DAYS)})(?:s|nes|rs?|ur)?(?:day)?\.?\)?$"
+)
 _TIME: Final = re.compile(
     r"(t|,? )\d{1,2}:\d\d(:\d\d(\.\d+)?)?( ?[ap]\.? ?m\.?)?(z|[+-]\d\d:?\d\d)?$"
 )
@@ -202,7 +206,7 @@ _BEFORE_CLOCK: Final = re.compile(rf"\D*{_YEAR_LAST.pattern},?\s\D*\d\d? ?[:.h] 
 """Matches such a date before a time, whatever words or zone that time has."""
 _SHORT_DAY_LAST: Final = re.compile(r"(\d\d)([-/.])(\d\d?)\2(\d)")
 """Matches a date such as 27/4/1, whose last number is too short for a year."""
-_DATE_LIKE: Final = re.compile(r"\d\W{1,2}\d\d?\W{1,2}\d\d")
+_DATE_LIKE: Final = re.compile(r"(?<!\d)\d\d?\W{1,2}\d\d?\W{1,2}\d\d")
 _COMPACT: Final = re.compile(r"(\d\d)()(\d\d)(\d\d|(?:19|20)\d\d)")
 """Matches six digits, or eight that end in a year, in the groups of ``_YEAR_LAST``. The latter
 can't be YYYYMMDD, because their month would be 19 or 20."""
@@ -227,7 +231,7 @@ class Dates:
         for text in texts if setting is None else ():
             if self.order or not _DATE_LIKE.search(text):
                 continue
-            found = _year_last(text) or _BEFORE_CLOCK.match(text)
+            found = year_last(text, codes) or _BEFORE_CLOCK.match(text)
             if found is None:
                 continue
             if len(found[4]) == 2:
@@ -241,7 +245,7 @@ class Dates:
     def date(self, text: str, six_digits: str = "") -> date:
         """Parse a cell as a date. ``six_digits`` is the order of such dates in the cell's column,
         if the run's dates reveal it. Raises ``Unclear``."""
-        alone = _date_alone(text)
+        alone, _ = date_and_weekdays(text, self._codes)
         for pattern in _NAMED:
             found = pattern.fullmatch(alone)
             if found is not None and found["name"][:3] in MONTHS:
@@ -251,7 +255,7 @@ class Dates:
                     months = {it for _, it, _ in worded_dates(alone, self._codes)}
                     month = months.pop() if len(months) == 1 else month
                 return _date(text, found["year"].lstrip("'"), month, int(found["day"]))
-        if found := _year_last(text):
+        if found := year_last(text, self._codes):
             return _in_order(text, found, self._order_of(text, found, six_digits))
         if self.order == "year-first" and (found := _SHORT_DAY_LAST.fullmatch(alone)):
             return _in_order(text, found, self.order)
@@ -291,13 +295,14 @@ class Dates:
         return "day-first"
 
 
-def _year_last(text: str) -> re.Match[str] | None:
-    alone = _date_alone(text)
+def year_last(text: str, codes: Codes) -> re.Match[str] | None:
+    """Match a date in numbers whose year is last or short."""
+    alone, _ = date_and_weekdays(text, codes)
     return _YEAR_LAST.fullmatch(alone) or _COMPACT.fullmatch(alone)
 
 
 def _in_order(text: str, found: re.Match[str], order: str) -> date:
-    """The date of a match of ``_year_last``. Raises ``Unclear``."""
+    """The date of a match of ``year_last``. Raises ``Unclear``."""
     first, second, third = found.group(1, 3, 4)
     if order == "year-first":
         return _date(text, first.zfill(2), int(second), int(third))
@@ -324,12 +329,17 @@ def order_near(texts: Iterable[str], first_day: date) -> str:
     return near[fitting[0]] if len(fitting) == 1 else ""
 
 
-def _date_alone(text: str) -> str:
-    """Lower-case a date and strip its weekday and time of day."""
-    plain = text[:MAX_TEXT].lower().translate(_DIRECTION_MARKS)
-    alone = _TIME.sub("", _WEEKDAY.sub("", plain, count=1).strip()).strip()
+def date_and_weekdays(text: str, codes: Codes) -> tuple[str, set[int]]:
+    """A date in lower case without its weekday and time, and the days that its weekday may mean."""
+    alone = _TIME.sub("", text[:MAX_TEXT].lower().translate(_DIRECTION_MARKS).strip()).strip()
+    weekdays: set[int] = set()
+    if english := _WEEKDAY.search(alone):
+        alone = _TIME.sub("", _WEEKDAY.sub("", alone, count=1)).strip()
+        weekdays = {_DAYS.index(english[1] or english[2])}
+    elif not any(pattern.fullmatch(alone) for pattern in _NAMED):
+        alone, weekdays = without_weekday(alone, codes)
     spaced = _SPACED_DATE.fullmatch(alone)
-    return ".".join(spaced.groups()) if spaced else alone
+    return ".".join(spaced.groups()) if spaced else alone, weekdays
 
 
 def _date(text: str, year: str, month: int, day: int) -> date:

@@ -149,6 +149,8 @@ class Table(msgspec.Struct, frozen=True):
     """A function that returns the order of a column's dates of six digits; empty if unknown."""
     codes: Codes = frozenset()
     """The scenario's currencies, whose signs and languages the cells may use."""
+    read_dates: dict[int, dict[str, tuple[Entry, datetime.date]]] = {}
+    """By column and text, the first cell that was read as a date, and that date."""
     _marks: dict[str, frozenset[str]] = {}
 
     def column(self, key: str) -> list[Entry]:
@@ -205,6 +207,12 @@ class Table(msgspec.Struct, frozen=True):
 
     def date(self, cell: Entry) -> datetime.date:
         """A cell's date. Raises ``FileError``."""
+        known = self.read_dates.setdefault(cell.column, {})
+        if cell.text not in known:
+            known[cell.text] = cell, self._parsed_date(cell)
+        return known[cell.text][1]
+
+    def _parsed_date(self, cell: Entry) -> datetime.date:
         if isinstance(cell.value, datetime.date):
             return cell.value
         text = cell.text

@@ -9,6 +9,7 @@ from typing import Final, TypeVar
 from msgspec.structs import replace
 
 from scenarios.files.advice import Advice
+from scenarios.files.date_doubts import doubt_dates
 from scenarios.files.options import FileTable, OptionNeeded, Reading, SkippedLines
 from scenarios.files.records import Record, Table
 from scenarios.files.sheets import FileError, Remedy
@@ -96,4 +97,5 @@ def converted(
         summary.rows = len(kept)
         text = f"rows skipped as unreadable: {len(lines):,} (line {listed(lines)})"
         summary.note(f"{text}; the first: {first.message}")
+    doubt_dates(found, summary)
     return values, replace(found, records=tuple(kept))

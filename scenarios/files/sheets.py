@@ -144,6 +144,8 @@ def file_bytes(path: Path, times: int = 1) -> bytes:
 
 END_OF_FILE: Final = "\x1a"
 """The mark with which DOS programs end a text."""
+_JSON: Final = re.compile(r'[\s\[]*+\{\s*("[^"\n]*"\s*:|\})|\s*+\[[\s\[]*+(["\]]|[\d.-]+\s*,)')
+_JSON_END: Final = re.compile(r'[]}],?$|" ?:')
 
 
 def sheets(
@@ -158,6 +160,12 @@ def sheets(
         raise FileError(
             "the file is a web page or XML; save it as CSV or as a workbook", remedy=Remedy.STATED
         )
+    # A table's title may begin like JSON, but then its last row doesn't look like it.
+    if _JSON.match(text) and _JSON_END.search(text.rstrip().rpartition("\n")[2]):
+        name = "JSON Lines" if re.match(r"\s*+.*[]}]\s*\n[\[{]", text) else "JSON"
+        formats = "CSV, TSV, workbooks (xlsx, xlsm, xlsb, xls, ods) and, for holidays, iCalendar"
+        message = f"the file is {name}, but chainsim reads only {formats}; save it as one of those"
+        raise FileError(message, remedy=Remedy.STATED)
     if text.rstrip(",;\t\r\n ").count("\n") > (size + 1) * MAX_ROWS:
         raise too_large(size * MAX_ROWS, "rows")
     return [Sheet("", tuple(_rows(text, mark, size)), mark) for mark in _separators(text)]

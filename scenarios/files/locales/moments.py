@@ -14,6 +14,7 @@ import unicodedata
 from collections import defaultdict
 from collections.abc import Iterator
 from functools import cache, lru_cache
+from itertools import product
 from typing import TYPE_CHECKING, Final
 
 import msgspec
@@ -34,6 +35,8 @@ _SAMPLE_TIMES: Final = (
     datetime.time(0),  # midnight and noon may have words of their own
     datetime.time(12),
 )
+_LINKS: Final = ("", "den", "d.", "le", "dia", "ที่")
+"""The words that may join a weekday to its date."""
 
 _NUMBER: Final = re.compile(r"\d+")
 _SECONDS: Final = r"(?P<s>\d\d(?:[.,]\d{1,9})?)"
@@ -133,15 +136,47 @@ def worded_dates(text: str, codes: Codes) -> set[tuple[int, int, int]]:
     return _readings(text, codes) or _readings(text, None)
 
 
+@cache
+def _weekdays(codes: Codes | None) -> dict[str, set[int]]:
+    """The days of the week, from 0 for Monday, by the letters of their long and short names."""
+    weekdays = defaultdict(set)
+    for locale in _locales(codes):
+        for context, width in product(("format", "stand-alone"), ("wide", "abbreviated", "short")):
+            for number, name in locale.days[context][width].items():
+                # Portuguese often drops the end of "segunda-feira".
+                for form, link in product((name, name.removesuffix("-feira")), _LINKS):
+                    weekdays[_letters(form + link)].add(number)
+    return dict(weekdays)
+
+
+@lru_cache(maxsize=1024)
+def without_weekday(text: str, codes: Codes) -> tuple[str, set[int]]:
+    """A date without the weekday before or after it, and the days that this word may mean. Any
+    other text is returned whole."""
+    before, *others = _NUMBER.split(text)
+    if len(others) not in (2, 3) or ":" in text or not _letters(before + others[-1]):
+        return text, set()
+    splits = [(text[:cut], text[cut:]) for cut in range(len(before), 0, -1)]
+    splits += [(text[-cut:], text[:-cut]) for cut in range(len(others[-1]), 0, -1)]
+    for scope in (codes, None):
+        if _readings(text, scope):
+            break  # the words belong to the date, as "mar" does if it is March and not Tuesday
+        for word, rest in splits:
+            if (weekdays := _weekdays(scope).get(_letters(word))) and _is_date(rest, scope):
+                return rest, weekdays
+    return text, set()
+
+
 def plain_moment(text: str, codes: Codes) -> str | None:
     """Rewrite a time of another language as "14:05:09", after any date that the cell has. Return
     None if it is no such time."""
     clock = next(filter(None, (pattern.search(text) for pattern in _CLOCKS)), None)
     if clock is None:
         return None
-    for scope in (codes, None):
+    # Weekdays come last, because "du." is the afternoon in Hungarian, but Monday in Uzbek.
+    for has_weekday, scope in product((False, True), (codes, None)):
         for day, words in _splits(text, clock):
-            if not _is_date(day, scope):
+            if not _is_date(without_weekday(day, codes)[0] if has_weekday else day, scope):
                 continue
             hours = _hours_meant(int(clock["h"]), words, scope)
             # Without a date or a word, 14.05 may be a number, and 14.05.09 a date.

@@ -13,6 +13,7 @@ from msgspec.structs import replace
 from nodes.ledger.calendar import business_days
 from nodes.ledger.closed_days import ClosedDays
 from scenarios.errors import quoted
+from scenarios.files.formats import date_and_weekdays
 from scenarios.files.locales.moments import plain_moment
 from scenarios.files.logs.header_zones import header_zone, warn_of_unread_zone
 from scenarios.files.logs.log_deadlines import deadline_of
@@ -46,6 +47,7 @@ _CLOCK: Final = re.compile(
     r"\s?(?P<half>[ap]\.?\s?m\.?(?![a-z]))?\s?(?P<zone>[a-z+-].*)?",
     re.IGNORECASE,
 )
+_WORD_BEFORE_CLOCK: Final = re.compile(r"([^:]*[^\d\s,.:-])[,.]* \d\d?:")
 _COMPACT: Final = re.compile(r"(\d{8}|\d{6})T(\d\d)(\d\d)(\d\d)(.*)")
 _DAY: Final = re.compile(
     r"(19|20)\d{6}|\w{1,9}([-/]|\.? )(?!h )\w{1,9},?[-/ ]\d{2,4}|\d+\.\d+\.\d{4}"
@@ -271,6 +273,10 @@ class ClockTimes:
                 message = f"expected a time since midnight below 24 hours, got {quoted(text)}; "
                 message += "put the day in a date column"
                 raise FileError(message, cell.line, cell.column, Remedy.STATED)
+        worded = _WORD_BEFORE_CLOCK.match(text)
+        if worded and date_and_weekdays(worded[1], self._table.codes)[1]:
+            # The word that looks like a weekday may be another language's "p.m.".
+            text = plain_moment(text, self._table.codes) or text
         try:
             return self._clock(text, cell, day)
         except OptionNeeded:

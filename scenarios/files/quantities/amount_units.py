@@ -26,6 +26,7 @@ from scenarios.files.quantities.money_words import (
     MoneyUnit,
     header_scale,
     is_unit,
+    local_sign,
     unit_of,
     with_codes,
 )
@@ -33,6 +34,7 @@ from scenarios.files.quantities.shared_signs import (
     currency_of_amount,
     doubt_scale_or_sign,
     foreign_currency,
+    header_currency,
 )
 from scenarios.files.quantities.title_units import title_currency, title_scale
 from scenarios.files.records import Entry, Record, Table
@@ -82,6 +84,9 @@ def asset_and_scale(
         named = named or shown.currency
         if key not in options.units or places[2].scale is None:
             scale = _stored_scale(cell, key, scale, shown.scale, options)
+    is_stated = any(place.currency for place in places) or (own and own == asset)
+    if not is_stated:
+        named = header_currency(found, key, (own,) if own else named, options)
     meant = asset or usual
     if named and not asset:
         meant = currency_of_amount(named, beside, key, default, options)
@@ -224,6 +229,9 @@ def _column_units(found: Table, key: str, options: Reading, *, is_divided: bool)
         if is_credit:
             cause = f'"{header}" may mean crores or credits, and is taken for crores'
             options.doubt(cause, 'for credits write "ones"; if so', units={key: "crore"})
+        if not is_clear and own == _NO_UNIT:  # a shared sign leaves only the currency open
+            sign, _ = local_sign(header, found.codes)
+            _, is_clear = _header_unit(re.sub(rf"(?i)\b{sign}\b", "", header), found.codes)
         if not is_clear:
             text = f'the unit in "{header}" is unclear; name the scale: "thousand", "million", '
             text += '"billion", or "ones" if there is none'

@@ -150,6 +150,36 @@ def with_codes(header: str, codes: Codes) -> str:
     return header
 
 
+_SPELLINGS: Final = {
+    **{f"{scale}kr": "kr" for scale in ("", "t", "k", "m", "mn", "md", "mdr", "mio", "mrd")},
+    "skr": "sek", "nkr": "nok", "dkr": "dkk", "sfr": "chf", "fr": "franc", "cfa": "franc",
+    "rmb": "cny", "円": "jpy", "руб": "rubles", "грн": "uah",  # noqa: RUF001
+}  # fmt: skip
+"""Usual spellings of signs, each with the word or code by which the CLDR knows its currencies."""
+_ALSO_WORDS: Final = ("db", "dt", "gold", "mark", "real", "silver", "unit", "won")
+"""Signs and names of currencies that a header more often uses in another sense, such as debit."""
+
+
+@lru_cache(maxsize=32)
+def local_sign(header: str, codes: Codes) -> tuple[str, tuple[str, ...]]:
+    """A header's sign that ``MONEY`` lacks, and its users among ``codes``, or else in the world."""
+    bracketed = words(" ".join(_BRACKETED_WORD.findall(header))).split()
+    unknown = [word for word in words(header).split() if word not in MONEY]
+    for word in unknown:
+        sign = _SPELLINGS.get(word, word)
+        is_in_place = word in bracketed or sign == "kr" or not word.isalnum()
+        is_last = word == unknown[-1] != unknown[0] and len(word) > 1
+        if sign in _ALSO_WORDS or not (is_in_place or is_last):
+            continue
+        users = CURRENCY_WORDS.get(sign) or _users_by_sign(codes).get(sign)
+        # Most letters are a sign somewhere, and the signs of the world are slow to load.
+        if not users and not re.fullmatch("[a-qs-z%#]", sign) and (is_in_place or len(sign) <= 3):
+            users = _users_by_sign(frozenset(CURRENCIES)).get(sign)
+        if users:
+            return "kr" if sign == "kr" else word, tuple(users)
+    return "", ()
+
+
 class Titles(msgspec.Struct):
     """The units in a table's titles and notes, each with the row that names it."""
 

@@ -7,8 +7,14 @@ from typing import Any
 
 from scenarios.errors import quoted
 from scenarios.files.locales.cldr import signs_of
-from scenarios.files.options import OptionNeeded, Reading
-from scenarios.files.quantities.money_words import USUAL_CURRENCIES, MoneyUnit, is_unit, unit_of
+from scenarios.files.options import OPEN, OptionNeeded, Reading
+from scenarios.files.quantities.money_words import (
+    USUAL_CURRENCIES,
+    MoneyUnit,
+    is_unit,
+    local_sign,
+    unit_of,
+)
 from scenarios.files.records import Table
 from scenarios.files.summary import Proposal
 
@@ -49,6 +55,22 @@ def currency_of_amount(
     return chosen_currency(
         sign, named, options, lambda code: {"units": {key: f"{stated} {code}".strip()}}
     )
+
+
+def header_currency(
+    found: Table, key: str, stated: tuple[str, ...], options: Reading
+) -> tuple[str, ...]:
+    """The currencies that fit a local sign in a column's header, among any that are ``stated``
+    elsewhere. Raises ``OptionNeeded`` if none does."""
+    header = found.headers.get(key, "")
+    sign, users = local_sign(header, found.codes)
+    fitting = tuple(code for code in users if code in (stated or found.codes))
+    if users and not fitting:
+        cause = f"{quoted(sign)} in {quoted(header)} is a sign of {' or '.join(users)}, "
+        cause += f"but not of {(stated or (options.currencies[''],))[0]}"
+        question = f'name one of genesis.currencies and the scale, like "{users[0]} ones"'
+        options.doubt(cause, question, units={key: OPEN})
+    return fitting or stated
 
 
 def foreign_currency(

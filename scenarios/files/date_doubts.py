@@ -1,0 +1,88 @@
+"""Warns of dates that are readable, but that their weekday or their column contradicts."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from datetime import date
+from itertools import pairwise
+from typing import Final
+
+from scenarios.errors import quoted
+from scenarios.files.formats import date_and_weekdays, year_last
+from scenarios.files.locales.cldr import Codes
+from scenarios.files.records import Entry, Table
+from scenarios.files.summary import FileSummary
+from scenarios.short_lists import listed
+
+_MANY: Final = 8
+"""This many dates are seldom in order by chance, or in two formats that part at the 12th."""
+
+
+def doubt_dates(found: Table, summary: FileSummary) -> None:
+    """Check each column of dates that has been read."""
+    for column in found.read_dates.values():
+        dated = sorted(column.values(), key=lambda pair: pair[0].line)
+        for doubt in (_wrong_weekdays(dated, found.codes), _swap(dated, found.codes)):
+            if doubt:
+                summary.warn(doubt)
+                summary.date_doubt = doubt
+
+
+def _wrong_weekdays(dated: Sequence[tuple[Entry, date]], codes: Codes) -> str:
+    wrong = []
+    for cell, day in dated:
+        _, weekdays = date_and_weekdays(cell.text, codes)
+        if weekdays and day.weekday() not in weekdays:
+            wrong.append(f"{quoted(cell.text)} on line {cell.line} is read as {day:%A}, {day}")
+    if not wrong:
+        return ""
+    return f"a weekday contradicts its date: {listed(wrong, 3)}; correct the weekday or the date"
+
+
+def _swap(dated: Sequence[tuple[Entry, date]], codes: Codes) -> str:
+    """A warning if a spreadsheet seems to have swapped day and month. One that expects the day
+    first converts 5/3/2027 to 5 March, but can't convert 5/31/2027, and leaves it as text."""
+    early = [(cell, day) for cell, day in dated if _swapped(day) != day]
+    late = [cell for cell, day in dated if day.day > 12]
+    if not early or not late:
+        return ""  # monthly dates, for example, make sense either way
+    days = [day for _, day in dated]
+    restored = list(map(_swapped, days))
+    before, after = _disorder(days), _disorder(restored)
+    is_text_left = all(year_last(cell.text, codes) for cell in late)
+    if is_text_left and not any(year_last(cell.text, codes) for cell, _ in early):
+        evidence, remedy = "only days above 12 are written with the year last", "write them alike"
+        # Two exports may also meet at the 12th, but then a swap scatters their dates.
+        is_swapped = (after, _distance(restored)) <= (before, _distance(days))
+        if len(days) < _MANY // 2:
+            is_swapped = 4 * _distance(restored) < _distance(days)
+        elif len(days) >= _MANY and before:
+            is_swapped = after <= 2 * before  # an unsorted list says nothing against the formats
+    else:
+        evidence, remedy = "swapping them back puts the dates in order", "sort them"
+        # A swap also orders a list that is sorted by the day of the month, whose late days end it.
+        returns = sum(one.day > 12 >= other.day for one, other in pairwise(days))
+        is_swapped = len(days) >= _MANY and returns > 1 and before > max(1, 4 * after)
+    if not is_swapped:
+        return ""
+    cell, day = early[0]
+    return (
+        f"a spreadsheet may have swapped day and month in {len(early):,} of the {len(days):,} "
+        f"different dates in column {cell.column}, because {evidence}: {day} on line {cell.line} "
+        f"may mean {_swapped(day)}; use the original file or, if the dates are right, {remedy}"
+    )
+
+
+def _swapped(day: date) -> date:
+    return date(day.year, day.day, day.month) if day.day <= 12 else day
+
+
+def _disorder(days: Sequence[date]) -> int:
+    """The number of steps against the list's main direction."""
+    back = sum(other < one for one, other in pairwise(days))
+    return min(back, len(days) - 1 - back)
+
+
+def _distance(days: Sequence[date]) -> int:
+    """The sum of the days between neighbours."""
+    return sum(abs((other - one).days) for one, other in pairwise(days))
