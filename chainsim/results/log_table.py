@@ -108,7 +108,9 @@ def log_delays(lines: Iterable[LogLine], day_us: int) -> LogDelays | None:
     rows = settled = delayed = 0
     longest: list[tuple[int, int, LogLine]] = []
     unsettled: list[LogDelay] = []
+    dates = set[str]()
     for rows, line in enumerate((it for it in lines if it.outcome != "skipped"), 1):
+        dates.add(line.date)
         settled += line.outcome == "settled"
         if line.delay_us is not None:
             delayed += line.delay_us * CLOCK_DAY_US > MINUTE_US * day_us
@@ -120,7 +122,12 @@ def log_delays(lines: Iterable[LogLine], day_us: int) -> LogDelays | None:
         return None
     worst = tuple(named(line) for _, _, line in sorted(longest, reverse=True))
     return LogDelays(
-        rows=rows, settled=settled, delayed=delayed, longest=worst, unsettled=tuple(unsettled)
+        rows=rows,
+        settled=settled,
+        delayed=delayed,
+        longest=worst,
+        unsettled=tuple(unsettled),
+        days=len(dates),
     )
 
 

@@ -12,8 +12,11 @@ def delay_lines(log: LogDelays, limit: int) -> list[str]:
     if log.settled:
         head += f", {log.delayed:,} delayed by over a minute"
     lines = [head]
-    for row in (*log.unsettled[:limit], *log.longest[:limit]):
+    # The other rows took at most a minute, which the count doesn't call a delay either.
+    delayed = log.longest[: log.delayed]
+    for row in (*log.unsettled[:limit], *delayed[:limit]):
         delay = row.clock_delay_us
         result = row.outcome if delay is None else f"delayed {long_duration(delay)}"
-        lines.append(f"{row.reference} at {row.time}, {row.source} to {row.target}: {result}")
+        time = row.time if log.days == 1 else f"{row.date} {row.time}"
+        lines.append(f"{row.reference} at {time}, {row.source} to {row.target}: {result}".lstrip())
     return lines

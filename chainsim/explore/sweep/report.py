@@ -236,7 +236,8 @@ def render(
     ]
     if unjudged:
         which = f" of {'; '.join(unjudged)}" if len(reports) > 1 else ""
-        parts.append(Text(f"  The specification of PBFT didn't judge the runs{which}.", "dim"))
+        remark = f"No specification judged the runs{which}; chainsim has one only for PBFT."
+        parts.append(Text(f"  {remark}", "dim"))
     return Lines(*parts)
 
 

@@ -15,7 +15,7 @@ from nodes.ledger.calendar import ONE_DAY, next_business_day
 from nodes.ledger.closed_days import ClosedDays
 from nodes.ledger.instruments.schedule import payment_day
 from nodes.ledger.transactions import DayOpen, decode
-from scenarios.calendar.business_days import DayGrid
+from scenarios.calendar.business_days import CLOCK_DAY_US, DayGrid
 from scenarios.calendar.opening_hours import OpeningHours
 from scenarios.calendar.real_weeks import RealWeeks
 from scenarios.workload import Submission
@@ -96,6 +96,13 @@ class BusinessClock:
         """The business date at a time; None before the first day."""
         begun = bisect_right(self._starts, at_us)
         return self._days[begun - 1] if begun else None
+
+    def day_number(self, at_us: int) -> int:
+        """The number, from 0, of the day whose value a settlement at this time belongs to."""
+        # Opening hours and real time divide a run into days even if the ledger opens none.
+        if self.hours or self.day_us == CLOCK_DAY_US:
+            return self.days.number_at(at_us)
+        return bisect_right(self._starts, at_us) - 1
 
     def business_date(self, day: date) -> date:
         """The first day of the run on or after ``day``; ``day`` itself if it is outside the run."""

@@ -19,11 +19,12 @@ from itertools import chain, count
 from math import lcm
 from typing import Final, NamedTuple
 
+from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.results.money.harm import business_of
 from chainsim.results.money.summary.row_wording import FULL_DAY_US
-from chainsim.results.money.summary.values import HoldUp
+from chainsim.results.money.summary.values import HoldUp, LongerWaits
 from chainsim.results.money.table import SettlementTable
 from chainsim.results.money.turns import Turns
 from chainsim.results.money.valuation import Valuation
@@ -32,6 +33,9 @@ from scenarios.schema import Calendar
 
 BRIEF_US: Final = 60_000_000
 """A hold-up is brief if all its waits are shorter than this, on the market's clock."""
+
+FAR_LONGER: Final = 3
+"""A wait outside the peak is reported if it is this many times the longest wait at the peak."""
 
 _Flow = list[tuple[int, int]]
 """(time, amount) of each settlement of one business in one asset."""
@@ -44,6 +48,10 @@ class Wait(NamedTuple):
     until_us: int
     asset: str
     minor: int
+
+    @property
+    def length_us(self) -> int:
+        return self.until_us - self.from_us
 
 
 class HoldUpRule:
@@ -81,27 +89,21 @@ class DayValues:
     """The value that was to settle on each day of a run, whether or not it did."""
 
     def __init__(self, table: SettlementTable, valuation: Valuation) -> None:
-        self._clock: Final = table.clock
+        self.day_of: Final = table.clock.day_number
         self._valuation: Final = valuation
-        self._values: Final = defaultdict[tuple[Hashable, str], Counter[str]](Counter)
+        self._values: Final = defaultdict[tuple[int, str], Counter[str]](Counter)
         for row in table.rows:
             at_us = row.settled_us or row.plan.at_us or row.ended_us or row.due.at_us
             if at_us is None or row.is_void:
                 continue
-            day = self._day(at_us)
+            day = self.day_of(at_us)
             for account in row.amounts:
                 for asset, minor in valuation.amounts(row, account, row.value(account)):
                     self._values[day, valuation.unit_of(asset)][asset] += minor or 0
 
     def at(self, at_us: int, unit: str) -> int:
         """The value of the day that contains ``at_us``."""
-        return round(self._valuation.total(self._values[self._day(at_us), unit]))
-
-    def _day(self, at_us: int) -> Hashable:
-        # A market with opening hours has days even if the ledger opens none.
-        if self._clock.hours:
-            return self._clock.days.number_at(at_us)
-        return self._clock.today(at_us)
+        return round(self._valuation.total(self._values[self.day_of(at_us), unit]))
 
 
 def hold_ups(
@@ -178,18 +180,26 @@ def _hold_up(
     at_peak = [wait for wait in waits if wait.from_us + rule.after_us <= peak_us < wait.until_us]
     endless = [wait for wait in at_peak if wait.until_us == NEVER_US]
     settled = [wait for wait in at_peak if wait.until_us != NEVER_US]
+    carried = [wait for wait in at_peak if days.day_of(wait.from_us) != days.day_of(peak_us)]
     hold_up = HoldUp(
         asset=unit,
         value_held_up=_value(at_peak, valuation),
         peak_us=peak_us,
-        duration_us=max((wait.until_us - wait.from_us for wait in settled), default=0),
+        duration_us=max((wait.length_us for wait in settled), default=0),
         mean_wait_us=_mean_wait_us(settled, valuation),
         never_settled=_value(endless, valuation),
         day_value=days.at(peak_us, unit),
+        carried_over=_value(carried, valuation) or UNSET,
     )
     # The waits at the peak are not enough to decide this: a smaller amount may wait for hours.
-    if all(wait.until_us - wait.from_us < rule.brief_us for wait in waits):
+    if all(wait.length_us < rule.brief_us for wait in waits):
         return replace(hold_up, is_brief=True)
+    long_us = max(FAR_LONGER * hold_up.duration_us, rule.brief_us)
+    ended = (wait for wait in waits if wait.until_us != NEVER_US)
+    longer = [wait for wait in ended if wait.length_us >= long_us]
+    if settled and longer:
+        longest_us = max(wait.length_us for wait in longer)
+        return replace(hold_up, longer=LongerWaits(_value(longer, valuation), longest_us))
     return hold_up
 
 
@@ -211,7 +221,7 @@ def _mean_wait_us(waits: Sequence[Wait], valuation: Valuation) -> int:
     weighted = Counter[str]()
     for wait in waits:
         amounts[wait.asset] += wait.minor
-        weighted[wait.asset] += wait.minor * (wait.until_us - wait.from_us)
+        weighted[wait.asset] += wait.minor * wait.length_us
     return round(valuation.total(weighted) / valuation.total(amounts)) if waits else 0
 
 

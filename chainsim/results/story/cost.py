@@ -173,7 +173,7 @@ def _what(story: Story, group: Sequence[Setback]) -> str:
         part = Sum(setback.count, setback.value, setback.unknown)
         sums[setback.asset] = sums.get(setback.asset, Sum()) + part
     notes = [_business(money, group)]
-    if len(sums) == 1 and len({setback.day_value for setback in group}) == 1:
+    if len(sums) == 1 and len({(setback.day, setback.day_value) for setback in group}) == 1:
         notes.append(_share(money, sums[first.asset].value, first.day_value, first.asset))
     note = ", ".join(filter(None, notes))
     return f"{wording.in_assets(money, sums)} {_result(story, group)} ({note})"
@@ -189,6 +189,8 @@ def _result(story: Story, group: Sequence[Setback]) -> str:
             return "failed to settle"
         case "unsold":
             return f"of face value {'was still' if story.is_cut_short else 'stayed'} unsold"
+        case "unpaid" if all(setback.is_foreseen for setback in group):
+            return "stayed unpaid until the run ended, and so would miss its deadline"
         case "unpaid":
             return (
                 f"missed its deadline and {'was still' if story.is_cut_short else 'stayed'} unpaid"
@@ -307,7 +309,8 @@ def _held_up(story: Story) -> Iterator[str]:
     opening = "at the worst moment, the faults"
     for held in [each for each in money.hold_ups if each.value_held_up][: wording.MAX_ASSETS]:
         words = f"{opening} held up {wording.rounded(money, held.value_held_up, held.asset)}"
-        if share := _share(money, held.value_held_up, held.day_value, ""):
+        share = _share(money, held.value_held_up, held.day_value, "")
+        if share and not held.carried_over:
             words += f", {share}"
         yield words
         length = wording.waits(held)
@@ -322,6 +325,9 @@ def _held_up(story: Story) -> Iterator[str]:
             rest = wording.rounded(money, held.never_settled, held.asset)
             yield f"of that, {rest} had not settled when the run ended"
             yield f"the rest waited {length}"
+        if longer := held.longer:
+            value = wording.rounded(money, longer.value, held.asset)
+            yield f"at other times, {value} waited up to {long_duration(longer.duration_us)}"
 
 
 def _refused(story: Story, asset: str) -> int:

@@ -102,6 +102,9 @@ def _hold_up(wording: Wording) -> Statement:
 
 
 def _details_of_hold_up(wording: Wording, finding: LargestHoldUp) -> Iterator[str]:
+    if (held := finding.outage.hold_up) and (longer := held.longer):
+        length = long_duration(longer.duration_us)
+        yield f"outside the peak, {wording.amount(longer.value)} waits up to {length}"
     absent = reasons.absent_parties(finding.setbacks)
     if len(absent) > reasons.MAX_NAMES:
         yield f"{listed(absent)} could not send instructions"

@@ -92,7 +92,10 @@ class Wording:
 
     def _share(self, held: HoldUp) -> str:
         amount = self.amount(held.value_held_up)
-        if not held.value_held_up <= held.day_value <= 100 * held.value_held_up:
+        if (
+            held.carried_over
+            or not held.value_held_up <= held.day_value <= 100 * held.value_held_up
+        ):
             return amount
         day = "a" if self.findings.scope.days > 1 else "the"
         unit = f" in {held.asset}" if len(self.findings.without_outage) > 1 else ""

@@ -17,7 +17,7 @@ from tests.unit.explore.support import QUICK
 WEAK = Planted("tests.mutants", 2)
 """Quorums of 2f: each run prepares on too few votes, and few of them fork."""
 OTHER = "consensus.protocol=chainsim.examples.two_phase:TwoPhase"
-UNJUDGED = "The specification of PBFT didn't judge the runs."
+UNJUDGED = "No specification judged the runs; chainsim has one only for PBFT."
 
 
 @pytest.fixture

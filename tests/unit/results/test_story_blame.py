@@ -74,6 +74,46 @@ def as_stored_by_an_older_release(summary):
     return replace(summary, highlights=None, settlements=money)
 
 
+def test_money_held_up_since_an_earlier_day_is_no_share_of_the_day_of_the_peak():
+    stuck = pay("1T16:00", "oak", "ash", 77, "TRANSFER") + pay("2T09:30", "oak", "ash", 10)
+    summary = run(stuck, pay("2T14:00", "ash", "elm", 90), crash("1T15:00", "oak", "20h"))
+    assert summary.money.hold_up().carried_over == 77_00
+    assert "the faults held up 87.00 EUR. It waited" in told(summary)
+
+
+@pytest.mark.parametrize("hours", [', hours = "09:00-17:00"', ""])
+def test_a_share_is_of_one_day_even_if_the_ledger_opens_no_days(hours):
+    base = MARKET.replace('[[workload]]\nkind = "days"\n', "")
+    base = base.replace(', hours = "09:00-17:00"', hours)
+    payments = [("1T10:00", "elm", "oak", 25), ("1T11:00", "oak", "ash", 75)]
+    payments.append(("2T11:00", "ash", "oak", 400))
+    steps = (pay(*payment, "TRANSFER") for payment in payments)
+    story = told(run(*steps, crash("1T10:30", "oak", "1h"), base=base))
+    assert "25.00 EUR failed to settle (a transfer, 25 % of the day's value)" in story
+    assert "held up 75.00 EUR, 75 % of the day's value" in story
+
+
+def test_setbacks_of_two_days_with_equal_totals_are_no_share_of_one_day():
+    steps = pay("1T10:00", "elm", "oak", 25, "TRANSFER") + pay("1T11:00", "oak", "ash", 75)
+    summary = run(steps, pay("2T11:00", "ash", "oak", 100), is_compared=False)
+    [monday] = summary.money.setbacks
+    money = replace(summary.money, setbacks=(monday, replace(monday, day=monday.day + 1)))
+    assert "50.00 EUR failed to settle (2 transfers)" in told(replace(summary, settlements=money))
+
+
+def test_a_deadline_after_the_end_of_the_run_is_not_told_as_missed():
+    base = MARKET.replace("03T20:00", "01T12:00")
+    story = told(run(pay("1T10:00", "elm", "oak", 25), base=base, is_compared=False))
+    assert "stayed unpaid until the run ended, and so would miss its deadline" in story
+
+
+def test_a_far_longer_wait_outside_the_peak_is_told():
+    monday = pay("1T11:00", "oak", "ash", 20) + pay("1T13:00", "oak", "ash", 40)
+    faults = crash("1T10:00", "oak", "4h") + crash("2T09:55", "oak", "10m")
+    story = told(run(monday, pay("2T10:00", "oak", "ash", 80), faults))
+    assert "It waited up to 5 min. At other times, 60.00 EUR waited up to 3 h." in story
+
+
 def test_a_delay_is_the_one_that_the_fault_added_and_not_a_wait_for_cash():
     waiting = pay("1T09:30", "elm", "oak", 50) + pay("1T14:30", "ash", "elm", 50)
     summary = run(waiting, pay("1T16:05", "oak", "ash", 25), crash("1T16:00", "oak", "10m"))

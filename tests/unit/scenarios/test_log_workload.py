@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from msgspec.structs import replace
 
 import chainsim
 from chainsim.explore.shrink.passes import drop_workload
@@ -180,3 +181,5 @@ def test_settlement_delay_is_measured_from_the_time_in_the_log_row(tmp_path: Pat
     assert head.startswith("3 of 4 rows settled")
     assert unsettled.startswith("never at 13:00:00")
     assert longest.startswith("waits at 09:00:00, north/cash to south/cash: delayed 3 h")
+    _, _, only = delay_lines(replace(delays, days=2, delayed=1), 5)
+    assert only.startswith("waits at 2026-03-27 09:00:00")

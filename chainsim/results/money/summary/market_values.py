@@ -205,6 +205,8 @@ class LogDelays(msgspec.Struct, frozen=True, kw_only=True):
     longest: tuple[LogDelay, ...]
     unsettled: tuple[LogDelay, ...]
     """The first rows that were refused, failed or still wait."""
+    days: int = 0
+    """The number of dates on which the log has rows; 0 up to release 0.10.0."""
 
 
 class Settlement(msgspec.Struct, frozen=True, kw_only=True):

@@ -73,3 +73,7 @@ class Setback(msgspec.Struct, frozen=True, kw_only=True):
     """For ``later`` rows: the longest time past the deadline without the faults."""
     day_value: int = 0
     """The value of all rows in this asset on the day of these; 0 if they span several days."""
+    day: int | msgspec.UnsetType = msgspec.UNSET
+    """The number of that day, from 0; set if the run has business on several days."""
+    is_foreseen: bool | msgspec.UnsetType = msgspec.UNSET
+    """Set if the rows are unpaid for good, but fall due only after the scenario's end."""

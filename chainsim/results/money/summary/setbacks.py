@@ -63,11 +63,11 @@ def setbacks_of(table: SettlementTable) -> tuple[Setback, ...]:
                 groups[part.result, part.origin, reason, cause, row.asset].append(part)
     if not groups:
         return ()
-    day_values = Counter[tuple[date | None, str]]()
+    day_values = Counter[tuple[int | None, str]]()
     for row in table.rows:
         if row.outcome in COLUMN_OF:
             value = sum(row.value(account) or 0 for account in row.amounts)
-            day_values[_day(row, table), row.asset] += value
+            day_values[_day_number(row, table), row.asset] += value
     setbacks = [_setback(group, table, day_values) for group in groups.values()]
     setbacks.sort(key=lambda setback: (get_args(Result).index(setback.result), -setback.value))
     return tuple(setbacks)
@@ -190,8 +190,16 @@ def _day(row: Movement, table: SettlementTable) -> date | None:
     return row.due.date or table.clock.today(row.plan.at_us or row.ended_us or 0)
 
 
+def _day_number(row: Movement, table: SettlementTable) -> int | None:
+    if row.due.date is None:
+        return table.clock.day_number(row.plan.at_us or row.ended_us or 0)
+    start_us = table.clock.start_of(row.due.date)
+    # A date that the run never opens must not add to the value of one that it does.
+    return None if start_us is None else table.clock.day_number(start_us)
+
+
 def _setback(
-    group: Sequence[Portion], table: SettlementTable, day_values: Counter[tuple[date | None, str]]
+    group: Sequence[Portion], table: SettlementTable, day_values: Counter[tuple[int | None, str]]
 ) -> Setback:
     first = group[0]
     payers = Counter[str]()
@@ -200,9 +208,11 @@ def _setback(
         payer, payee = part.row.sides(part.account)
         payers[table.owner(payer)] += part.value or 0
         payees[table.owner(payee)] += part.value or 0
-    days = {_day(part.row, table) for part in group}
+    days = {_day_number(part.row, table) for part in group}
+    day = days.pop() if len(days) == 1 else None
     ground, code = _ground_of_portion(first, table)
     orders = list(filter(None, (part.row.blocked_by.get(part.account) for part in group)))
+    is_due_later = all((part.row.due.at_us or 0) > table.end_us for part in group)
     return Setback(
         result=first.result,
         origin=first.origin,
@@ -220,7 +230,9 @@ def _setback(
         payees=_parties(payees),
         longest_us=max(part.longest_us for part in group),
         baseline_us=max(part.baseline_us for part in group),
-        day_value=day_values[days.pop(), first.row.asset] if len(days) == 1 else 0,
+        day_value=0 if day is None else day_values[day, first.row.asset],
+        day=day if day is not None and any(other != day for other, _ in day_values) else UNSET,
+        is_foreseen=(first.result == "unpaid" and is_due_later) or UNSET,
     )
 
 

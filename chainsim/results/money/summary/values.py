@@ -141,6 +141,13 @@ class Impact(msgspec.Struct, frozen=True, kw_only=True):
         return self.is_unsettled if name == "extra_liquidity" else self.at_least
 
 
+class LongerWaits(msgspec.Struct, frozen=True):
+    """The value outside a hold-up's peak that waited far longer, and its longest wait."""
+
+    value: int
+    duration_us: int
+
+
 class HoldUp(msgspec.Struct, frozen=True, kw_only=True):
     """The largest hold-up, in the home currency or in another asset that has no rate to it."""
 
@@ -156,8 +163,10 @@ class HoldUp(msgspec.Struct, frozen=True, kw_only=True):
     never_settled: int = 0
     """The part of this value that had not settled when the run ended."""
     day_value: int = 0
-    """The value that is due without the faults on the day of the peak. A hold-up that began on
-    an earlier day can exceed it."""
+    """The value that is due without the faults on the day of the peak."""
+    carried_over: int | msgspec.UnsetType = msgspec.UNSET
+    """The part of the value held up that is from earlier days, and so no part of ``day_value``."""
+    longer: LongerWaits | msgspec.UnsetType = msgspec.UNSET
     is_brief: bool | msgspec.UnsetType = msgspec.UNSET
     """Set if value was held up, but every wait, at the peak or not, lasted under a minute."""
 
