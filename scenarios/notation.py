@@ -19,6 +19,7 @@ from msgspec import inspect
 
 from nodes.ledger.calendar import is_business_day
 from nodes.ledger.codes import OK
+from nodes.ledger.currencies import OUNCES, PLAIN_UNITS
 from nodes.ledger.instruments.validation import LATEST_YEAR
 from nodes.ledger.transactions import BODIES
 from scenarios.calendar import default_times
@@ -126,7 +127,8 @@ class Notation:
         """Report the face values that are not in the currency of a known series."""
         if not self._faces or not whole(scenario.genesis):
             return
-        currencies = RawGenesis(self._document).series_currencies()
+        units = RawGenesis(self._document).series_units()
+        currencies = {id_: "" if it in (OUNCES, PLAIN_UNITS) else it for id_, it in units.items()}
         for (series, stated), path in self._faces.items():
             yield from unknown(path, "series", series, currencies)
             if (currency := currencies.get(series, stated)) != stated:

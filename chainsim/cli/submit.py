@@ -13,10 +13,10 @@ from chainsim import standard_streams
 from chainsim.cli import due, options, output, request_file
 from chainsim.cli.options import FOLDER, duration, refusing
 from chainsim.exit_codes import DISK_FULL, ExitCode, Refused
-from chainsim.text.amounts import OUNCES, genesis_units
+from chainsim.text.amounts import genesis_units
 from chainsim.text.quantities import seconds
 from chainsim.text.receipts import readable
-from nodes.ledger.currencies import PKR
+from nodes.ledger.currencies import PKR, commodity_unit
 from nodes.ledger.later_rules import advice
 from nodes.ledger.transactions import decode
 
@@ -359,7 +359,7 @@ def _name(folder: Folder, result: Result) -> str:
 def _subject(body: dict[str, Any]) -> str:
     """The asset of those amounts in a transaction and its receipt that state none; else empty."""
     if "denomination" in body:
-        return OUNCES if body.get("metal") else str(body.get("currency", PKR))
+        return commodity_unit(body.get("metal", "")) or str(body.get("currency", PKR))
     money = body.get("amount")
     asset = money.get("asset") if isinstance(money, dict) else ""
     return str(asset or body.get("series") or body.get("scope") or "")

@@ -9,7 +9,8 @@ import msgspec
 
 from chainsim.export.chain import Unreadable, opened
 from chainsim.results import run_folder
-from chainsim.text.amounts import OUNCES, Units, scenario_units
+from chainsim.text.amounts import Units, scenario_units
+from nodes.ledger.currencies import commodity_unit
 from scenarios.plan.probe import PROBE_EXPIRY
 from scenarios.schema import Scenario
 
@@ -79,5 +80,5 @@ def measures(folder: Path, scenario: Scenario) -> LedgerMeasures | None:
 def _units(scenario: Scenario, chain: Connection) -> Units:
     """The units of the scenario's assets, and of the series that the chain has defined."""
     known = scenario_units(scenario)
-    defined = {id_: OUNCES if metal else it for id_, metal, it in chain.execute(DEFINED)}
+    defined = {id_: commodity_unit(metal or "") or it for id_, metal, it in chain.execute(DEFINED)}
     return Units({**known.series, **{id_: it for id_, it in defined.items() if it}}, known.decimals)

@@ -4,7 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from nodes.ledger.currencies import CURRENCIES, OUNCES, Units, amount
+from msgspec import UNSET
+
+from nodes.ledger.currencies import (
+    CURRENCIES,
+    OUNCES,
+    PLAIN_UNITS,
+    Commodities,
+    Units,
+    amount,
+    commodity_unit,
+)
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.records import Series
 from nodes.ledger.transactions import SeriesDefine
@@ -19,8 +29,13 @@ __all__ = ["OUNCES", "Units", "amount", "genesis_units", "scenario_units", "toke
 
 
 def unit_of(series: Series | SeriesDefine) -> str:
-    """The unit of a series' quantities: the currency of its face value, or ``OUNCES``."""
+    """The recorded unit of a series' quantities: the currency of its face value, or ``OUNCES``."""
     return OUNCES if series.metal else series.currency
+
+
+def commodities_in(series: Iterable[Series]) -> Commodities:
+    """The series whose recorded unit is ``OUNCES``, although they are no precious metal."""
+    return tuple(each.id for each in series if commodity_unit(each.metal) == PLAIN_UNITS) or UNSET
 
 
 def tokens_of(genesis: Genesis) -> Decimals:
@@ -34,7 +49,8 @@ def _tokens(currencies: Iterable[str], stated: Decimals) -> Decimals:
 
 def genesis_units(genesis: Genesis) -> Units:
     """The units of the assets that exist when a chain begins."""
-    return Units({it.id: unit_of(it) for it in genesis.series}, tokens_of(genesis))
+    series = {it.id: commodity_unit(it.metal) or it.currency for it in genesis.series}
+    return Units(series, tokens_of(genesis))
 
 
 def scenario_units(scenario: Scenario) -> Units:
@@ -42,8 +58,10 @@ def scenario_units(scenario: Scenario) -> Units:
     define. As on the ledger, the first definition of a series counts."""
     spec, keys = merged(scenario), Keys(scenario.seed, "fast")
     home = home_currency(spec)
-    series = {it.id: OUNCES if it.metal else series_currency(it, home) for it in spec.series}
+    series = {
+        it.id: commodity_unit(it.metal or "") or series_currency(it, home) for it in spec.series
+    }
     defined = (it for workload in scenario.workload for it in workload.definitions(keys))
     for it in sorted(defined, key=lambda it: it.at_us):
-        series.setdefault(it.series.id, unit_of(it.series))
+        series.setdefault(it.series.id, commodity_unit(it.series.metal) or it.series.currency)
     return Units(series, _tokens(spec.currencies or (), decimals_of(scenario)))

@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from nodes.ledger import kinds
-from nodes.ledger.currencies import OUNCES, USD, Units
+from nodes.ledger.currencies import USD, Units, commodity_unit
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.indexes import LIVE
 from nodes.ledger.kinds import Key, Kind, Parts, Value
@@ -25,7 +25,7 @@ class _ByKind:
         self._lists: defaultdict[str, list[tuple[Key, Any]]] = defaultdict(list)
         for key in sorted(values):
             self._lists[key[0]].append((key, values[key]))
-        series = {it.id: OUNCES if it.metal else it.currency for _, it in self[kinds.SERIES]}
+        series = {it.id: commodity_unit(it.metal) or it.currency for _, it in self[kinds.SERIES]}
         self.units = Units(series, dict(genesis.decimals))
 
     def __getitem__(self, kind: Kind[Value, *Parts]) -> list[tuple[Key, Value]]:

@@ -12,9 +12,10 @@ writes the notation of scenario files instead.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from types import MappingProxyType
-from typing import Final
+from typing import Final, TypeAlias
 
 import msgspec
 
@@ -46,7 +47,14 @@ CURRENCIES: Final[dict[str, int]] = {
 """Decimal places of each currency; anything else is an asset counted in whole minor units."""
 
 OUNCES: Final = "fine ounces"
-"""The unit of a commodity, which the ledger counts in thousandths."""
+"""The unit of a precious metal, which the ledger counts in thousandths. Results record it for
+every commodity, because programs rely on that."""
+PLAIN_UNITS: Final = "units"
+"""The unit shown for any other commodity, since the ledger knows no tonnes or barrels."""
+_PRECIOUS: Final = re.compile(r"(?<![a-z])(gold|silver|platinum|palladium|xau|xag|xp[td])(?![a-z])")
+
+Commodities: TypeAlias = tuple[str, ...] | msgspec.UnsetType
+"""The series that are shown in ``PLAIN_UNITS``; unset if there are none."""
 
 Decimals = Mapping[str, int]
 """Token -> its decimal places. A token is a currency of the ledger that ISO 4217 doesn't list."""
@@ -59,9 +67,21 @@ def minor_per_unit(currency: str) -> int:
     return scale
 
 
+def commodity_unit(name: str) -> str:
+    """The unit shown for the commodity that a series' ``metal`` names; empty without a name."""
+    return name and (OUNCES if _PRECIOUS.search(name.lower()) else PLAIN_UNITS)
+
+
+def shown_unit(asset: str, units: Mapping[str, str], commodities: Commodities) -> str:
+    """The unit shown for a series, given the ``units`` that a result records; empty for cash."""
+    return PLAIN_UNITS if asset in (commodities or ()) else units.get(asset, "")
+
+
 def places_of(asset: str, decimals: Decimals, default: int = 0) -> int:
-    """The decimal places of a currency, a token or ``OUNCES``; ``default`` for any other asset."""
-    return 3 if asset == OUNCES else CURRENCIES.get(asset, decimals.get(asset, default))
+    """The decimal places of a currency, a token or a commodity's unit; otherwise ``default``."""
+    if asset in (OUNCES, PLAIN_UNITS):
+        return 3
+    return CURRENCIES.get(asset, decimals.get(asset, default))
 
 
 def amount(
@@ -86,6 +106,7 @@ class Units(msgspec.Struct, frozen=True):
     """Series -> the currency of its face value, or ``OUNCES``."""
     decimals: Decimals = {}
     """The decimal places of every token, including those in whole units."""
+    commodities: Commodities = msgspec.UNSET
 
     def knows(self, asset: str) -> bool:
         """Whether ``asset`` is a currency, ``OUNCES``, or a token or series of the chain."""
@@ -93,5 +114,5 @@ class Units(msgspec.Struct, frozen=True):
 
     def text(self, minor: int, asset: str) -> str:
         """Formats an amount of any asset, and marks one whose unit is unknown."""
-        text = amount(minor, asset, self.series.get(asset, ""), self.decimals)
+        text = amount(minor, asset, shown_unit(asset, self.series, self.commodities), self.decimals)
         return text if self.knows(asset) else f"{text.rstrip()} (in minor units)"

@@ -10,7 +10,7 @@ from decimal import Decimal
 from functools import cache
 from typing import Any, Final
 
-from nodes.ledger.currencies import CURRENCIES, OUNCES, PKR
+from nodes.ledger.currencies import CURRENCIES, PKR, commodity_unit
 from scenarios.data_files import data_names, data_text, shipped_calendars, shipped_holidays
 from scenarios.market.genesis_spec import GenesisSpec
 from scenarios.syntax.minor_units import token_decimals
@@ -79,14 +79,15 @@ class RawGenesis:
         is_currency = (unit in CURRENCIES or unit in self.currencies) and unit != series.get("id")
         return str(series.get("currency", unit if is_currency else default or self.home))
 
-    def series_currencies(self) -> dict[str, str]:
-        """The currency of each series that the genesis or a script defines; empty for a metal."""
+    def series_units(self) -> dict[str, str]:
+        """The currency, or commodity's unit, of each series of the genesis or a script."""
         steps = (it for load in tables(self._document, "workload") for it in tables(load, "steps"))
         bodies = (it.get("body") for it in steps if it.get("tx") == "SERIES_DEFINE")
         series = [(it, PKR) for it in bodies if isinstance(it, dict)]
         series += [(it, self.home) for it in self.merged("series").values()]
         return {
-            str(it.get("id")): "" if it.get("metal") else self.currency_of(it, default)
+            str(it.get("id")): commodity_unit(str(it.get("metal") or ""))
+            or self.currency_of(it, default)
             for it, default in series
         }
 
@@ -94,7 +95,7 @@ class RawGenesis:
         """The decimal places of each series: those of its currency, or of a fine ounce."""
         tokens = token_decimals(self._own)
         return {
-            id_: places_of(currency or OUNCES, tokens)
-            for id_, currency in self.series_currencies().items()
+            id_: places_of(unit, tokens)
+            for id_, unit in self.series_units().items()
             if id_ not in self.currencies
         }

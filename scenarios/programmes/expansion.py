@@ -90,7 +90,7 @@ class Programmes:
         timetable = timetable_of(draft)
         for path, first, repeat in repeated:
             is_late = any(getattr(first, name) > scenario.duration for name in TIMES)
-            if is_late or first.series not in RawGenesis(self._document).series_currencies():
+            if is_late or first.series not in RawGenesis(self._document).series_units():
                 continue  # validation reports it
             schedule = Schedule(first, repeat, timetable)
             if error := self._refusal(path, schedule, known, scenario):

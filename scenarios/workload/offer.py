@@ -10,6 +10,7 @@ from typing import Annotated, Final, Literal
 import msgspec
 
 from nodes.ledger import transactions as tx
+from nodes.ledger.currencies import commodity_unit
 from nodes.ledger.issuance.offers import MAX_DEBT_PRICE_E4
 from nodes.ledger.records import MAX_AMOUNT, Account, Series
 from nodes.ledger.rules import RuleSet
@@ -178,7 +179,8 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
         try:
             highest_e4 = _MAX_METAL_PRICE_E4 if metal else MAX_DEBT_PRICE_E4
             if not 0 < ten_thousandths(self.price) <= highest_e4 or (metal and self.price is _PAR):
-                per = "fine ounce" if metal else "100 of face value"
+                unit = commodity_unit(series.metal if series else "")
+                per = unit.removesuffix("s") or "100 of face value"
                 raise UnitError(f"expected a price above zero, per {per}")
         except UnitError as error:
             yield ScenarioError("price", str(error))

@@ -34,7 +34,7 @@ issue_date = 2026-03-02, metal = "gold", currency = "USD"
 COUPON = 'series = "B", number = 1'
 
 
-def market() -> Scenario:
+def market(commodity: str = "gold") -> Scenario:
     """A paid coupon of 300 and an unpaid bill of 1,000 with a discount of 40, both taxed at 15 %;
     1.5 ounces of gold sold at 4,000; a token sold for euros."""
     text = (MARKET % MORE_SERIES).replace('"1000000 B"', '"1000000 B", "100000 T", "2000 USDC"')
@@ -48,7 +48,7 @@ def market() -> Scenario:
         step(22, "sbp", "COUPON_DECLARE", COUPON),
         step(23, "sbp", "COUPON_PAY", COUPON),
     )
-    return load_text(text + "".join(steps), "story")
+    return load_text((text + "".join(steps)).replace("gold", commodity), "story")
 
 
 @pytest.fixture(scope="module")
@@ -102,6 +102,18 @@ def test_the_terminal_and_the_report_show_tax_and_both_legs(summary: RunSummary)
     print_summary(console, summary, brief=True)
     paid = "1 late (900.00 EUR) 2 on time (6,300.00 USD)"
     assert paid in " ".join(console.export_text().split())
+
+
+def test_wheat_is_shown_in_plain_units_and_keeps_its_recorded_unit(tmp_path: Path) -> None:
+    scenario = market("wheat")
+    summary = from_json(to_json(run_recorded(scenario, tmp_path, "off")).encode())
+    assert "fine ounces" in {total.unit for total in summary.obligations.totals}
+    console = Console(width=200, record=True)
+    print_summary(console, summary)
+    for text in (console.export_text(), page(observe(scenario, Path(summary.run_dir)))):
+        assert "for 1.500 units" in text
+        assert "commodity sale" in text
+        assert "fine ounces" not in text
 
 
 def test_beancount_journal_balances_and_has_gross_tax_and_net_amounts(summary: RunSummary) -> None:

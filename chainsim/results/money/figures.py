@@ -26,7 +26,8 @@ def money_figure(name: str, money: Settlements, asset: str = "") -> Measured | N
     known = MONEY_FORMULAS[name](money, asset)
     if known is None:
         return None
-    return Measured(name, *known, asset=asset, units=Units(money.units, money.details.decimals))
+    units = Units(money.units, money.details.decimals, money.details.commodities)
+    return Measured(name, *known, asset=asset, units=units)
 
 
 def valued_assets(money: Settlements) -> list[str]:

@@ -75,7 +75,7 @@ class RunningTable:
         rest = condense(table, with_parties=False)
         money = Settlements(
             totals=_merged((*self._totals, *rest.totals)),
-            details=replace(Settlements().details, decimals=rest.details.decimals),
+            details=table.valued.details,
             units=dict(table.units),
             exchanges=rest.exchanges,
             credit=rest.credit,

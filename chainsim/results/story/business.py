@@ -71,8 +71,8 @@ _STEPS: Final = {
     "BID_REVEAL": "revealed bid",
     "AUCTION_ALLOT": "allotment",
     "AUCTION_SETTLE": "auction settlement",
-    "COMMODITY_MINT": "metal minting",
-    "COMMODITY_REDEEM": "metal withdrawal",
+    "COMMODITY_MINT": "commodity minting",
+    "COMMODITY_REDEEM": "commodity withdrawal",
     "DVP_PROPOSE": "trade",
     "DVP_SETTLE": "trade settlement",
     "VALIDATOR_UPDATE": "membership change",
@@ -154,6 +154,8 @@ def _deals(summary: RunSummary, totals: Iterable[Total]) -> list[str]:
             noun = "auction"
         elif is_exchange(total):
             noun = "currency exchange"
+        elif total.series in (summary.money.details.commodities or ()):
+            noun = f"commodity {noun}"
         elif total.unit == OUNCES:
             noun = f"metal {noun}"
         elif total.kind in ("transfer", "burn") and not total.currency:
@@ -195,8 +197,11 @@ def rulings(summary: RunSummary, names: Names) -> Iterator[str]:
 
 def _effects(money: Settlements, highlights: Highlights) -> Iterator[str]:
     """Yield clauses on the sizes of the authorities' acts, and on why trades were cancelled."""
-    decimals = money.details.decimals
-    frozen = [spoken(each.amount, each.asset, each.unit, decimals) for each in highlights.frozen]
+    details = money.details
+    frozen = [
+        spoken(each.amount, each.asset, details.shown_unit(each.asset, each.unit), details.decimals)
+        for each in highlights.frozen
+    ]
     if frozen:
         yield f"orders for stated amounts froze {listed(first_few(frozen))}"
     seized = Counter[str]()

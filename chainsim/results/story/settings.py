@@ -6,7 +6,7 @@ from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
 from chainsim.results.story.names import city_name, own_system, party_of, unique_roles
-from chainsim.text.amounts import OUNCES, Units
+from chainsim.text.amounts import Units
 from chainsim.text.moments import Clock
 from chainsim.text.prose import first_few, listed
 from chainsim.text.quantities import long_duration
@@ -96,9 +96,7 @@ class Settings:
         self._document: Final = document or {}
         self._clock: Final = clock or Clock()
         genesis = RawGenesis(self._document)
-        self._series: Final = {
-            id_: code or OUNCES for id_, code in genesis.series_currencies().items()
-        }
+        self._series: Final = genesis.series_units()
         self.units: Final = Units(self._series, token_decimals(self._document.get("genesis")))
         parties = list(genesis.merged("parties").values())
         seats = list(named_tables(self._document, "validators"))

@@ -68,7 +68,7 @@ def _names_weight(text: str) -> bool:
 
 def _refusal(series: str, line: int) -> FileError:
     text = (
-        "metal can't be an opening balance, because a vault must attest it first; mint it with a "
+        "a commodity can't be an opening balance, as a vault must attest it first; mint it with a "
         f'workload of kind = "commodity" and series = "{series}", and leave it out of this file '
         "with the option skip, where or ignore"
     )

@@ -8,7 +8,7 @@ from contextlib import suppress
 from decimal import ROUND_DOWN, ROUND_HALF_EVEN, ROUND_HALF_UP, Decimal
 from typing import Final
 
-from nodes.ledger.currencies import OUNCES
+from nodes.ledger.currencies import commodity_unit
 from nodes.ledger.records import MAX_AMOUNT
 from scenarios.errors import quoted
 from scenarios.files.extent import DIVISION
@@ -63,7 +63,8 @@ def money(
     summary.totals[amount.asset] = summary.totals.get(amount.asset, 0) + amount.minor
     currency = options.currencies.get(amount.asset, amount.asset)
     if currency != amount.asset:
-        summary.currencies[amount.asset] = OUNCES if amount.asset in options.metals else currency
+        metal = options.directory.series.get(amount.asset, {}).get("metal")
+        summary.currencies[amount.asset] = commodity_unit(str(metal or "")) or currency
     return text
 
 

@@ -13,7 +13,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from nodes.ledger.currencies import OUNCES
+from nodes.ledger.currencies import OUNCES, commodity_unit
 from nodes.ledger.instruments.metals import UNITS_PER_OUNCE
 from nodes.ledger.records import MAX_AMOUNT
 from scenarios.errors import quoted
@@ -105,9 +105,11 @@ class Weights:
         if options.negative:
             number = abs(number)
         ounces = Fraction(number) * unit.multiple * unit.ounces / 10**options.implied_decimals
-        options.summary.note(f"weights are in {_shown(unit)} of fine metal")
+        counted = commodity_unit(str(options.directory.series[series]["metal"]))
+        basis = " of fine metal" if counted == OUNCES else f"; a unit of {series} is a troy ounce"
+        options.summary.note(f"weights are in {_shown(unit)}{basis}")
         minor = self._rounded(ounces, cell, series, is_converted=unit.ounces != 1)
-        options.summary.currencies[series] = OUNCES
+        options.summary.currencies[series] = counted
         return self._counted(Amount(minor, series)), ounces
 
     def cost(self, record: Record, ounces: Fraction, series: str, code: str) -> str:

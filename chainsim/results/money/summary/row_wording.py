@@ -56,8 +56,9 @@ def money(
 ) -> str:
     """Format an obligation's amount, or that of ``part``, with its currency: ``1,000.00 PKR``."""
     minor, shown = (part or item).amount, amount if is_exact else spoken
-    if not item.currency:  # securities or metal, free of payment
-        return item.series if part else shown(item.quantity, "", item.unit, owed.decimals)
+    if not item.currency:  # securities or a commodity, free of payment
+        unit = owed.shown_unit(item.series, item.unit)
+        return item.series if part else shown(item.quantity, "", unit, owed.decimals)
     if minor is None:
         return f"unknown {item.currency}"
     return shown(minor, item.currency, decimals=owed.decimals)
@@ -70,7 +71,7 @@ def amounts(owed: Obligations, item: Obligation | Total, *, is_exact: bool = Tru
     if item.tax and item.net is not None:
         words += [f"tax {shown(item.tax, item.currency)}", f"net {shown(item.net, item.currency)}"]
     if item.unit == OUNCES and item.currency:
-        words.append(f"for {shown(item.quantity, '', OUNCES)}")
+        words.append(f"for {shown(item.quantity, '', owed.shown_unit(item.series, item.unit))}")
     elif is_exchange(item):
         words.append(f"for {shown(item.quantity, item.unit)}")
     return words

@@ -291,6 +291,10 @@ class Settlements(msgspec.Struct, frozen=True, kw_only=True):
             return self
         return msgspec.structs.replace(self, **msgspec.structs.asdict(self.unconverted))
 
+    def shown_unit(self, asset: str) -> str:
+        """The unit to show for a series; empty for cash."""
+        return self.details.shown_unit(asset, self.units.get(asset, ""))
+
     def count(self, part: Part) -> int:
         """The number of rows of one part, in all assets."""
         return sum(line.part(part).count for line in self.totals) - self.exchanges.get(part, 0)
