@@ -13,7 +13,7 @@ from chainsim.explore.generate.model import FaultModel, resized
 from chainsim.explore.protocol.adversary import Adversary
 from chainsim.explore.protocol.directed.choices import Choices
 from chainsim.explore.protocol.directed.profile import ProtocolProfile
-from chainsim.explore.protocol.directed.run import DirectedRun, learn_depth
+from chainsim.explore.protocol.directed.run import DirectedRun, learn_normal_case
 from chainsim.explore.protocol.moves import TWINS, allowed_moves, draw_moves
 from chainsim.protocol_run.kernel import Kernel
 from chainsim.protocol_run.replay import Recovery
@@ -74,7 +74,9 @@ class Runs:
         scenario = self._scenario(min(self._model.sizes, default=0), "study")
         yield _finished(Kernel(scenario, ()), self._profile.learn_gossip)
         choices = Choices(stream)
-        yield _finished(Kernel(scenario, ()), lambda run: learn_depth(run, self._profile, choices))
+        yield _finished(
+            Kernel(scenario, ()), lambda run: learn_normal_case(run, self._profile, choices)
+        )
 
     def blind(self, number: int) -> Finished:
         """Make a run whose moves are drawn without regard to their effect."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from functools import lru_cache
+from inspect import getmodule
 from typing import Any
 
 from chainsim.explore.sweep.imports import EXAMPLES
@@ -34,7 +35,7 @@ class NodeLines:
         with probing(files):
             yield
         at_import = _called_at_import(files)
-        own_modules = {base.__module__ for base in node_class.__mro__}
+        own_modules = _own_modules(node_class, files)
         for file in files:
             if FLAGS in file.namespace:
                 # A package may import modules that have nothing to do with the protocol.
@@ -68,6 +69,17 @@ def _authors_files(protocol: str, _node_class: type) -> list[ProbedFile]:
         with suppress(OSError, SyntaxError, ValueError, RecursionError):  # no usable source
             files.append(ProbedFile(name, module, path))
     return files
+
+
+def _own_modules(node_class: type, files: list[ProbedFile]) -> set[str]:
+    """The modules that define the class and its bases, and those from which they import."""
+    defining = {base.__module__ for base in node_class.__mro__}
+    modules = set(defining)
+    for file in files:
+        if file.module in defining:
+            imported = map(getmodule, list(file.namespace.values()))
+            modules.update(module.__name__ for module in imported if module is not None)
+    return modules
 
 
 def _called_at_import(files: list[ProbedFile]) -> set[str]:

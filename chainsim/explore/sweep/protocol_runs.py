@@ -87,7 +87,7 @@ def _faults_seen(kernel: Kernel) -> set[str]:
     """Return a run's lies and restarts, under the coverage names that full runs use."""
     seen = {MUTABLE + (message.kind or Packet.TYPE) for message in kernel.sent if message.is_lie}
     if any(process.boots > 1 for process in kernel.honest):
-        seen |= {"crash", "restart"}
+        seen |= {"crash", "restart", "fault:restart"}
     if kernel.byzantine:
         seen.add("fault:byzantine")
     return seen

@@ -130,3 +130,14 @@ def test_an_error_has_its_own_line_and_the_code_is_restored_after_it(own):
         own.Own.on_boot(None, [])
     assert str(raised.traceback[-1].statement).strip() == "super().on_boot(records)"
     assert own.Own.on_boot.__code__ is code
+
+
+@pytest.mark.parametrize("statement", ["import own_helper", "from own_helper import assist"])
+def test_an_imported_helper_module_is_listed_even_if_no_run_enters_it(own, statement):
+    Path(own.__file__).write_text(f"{statement}\n{OWN}")
+    del sys.modules["own_lines"]
+    import_module("own_lines")
+    lines = NodeLines()
+    with gc_disabled(), lines.watch("own_lines:Own"):
+        pass
+    assert lines.unexecuted["own_helper.py:assist"] == (2,)

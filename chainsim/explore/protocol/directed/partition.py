@@ -242,7 +242,8 @@ class ActivePartition:
             inboxes[envelope.receiver].append(envelope)
         receivers = choices.shuffled(list(inboxes))
         if goal.first_decider is None and goal.incumbent:
-            # The first decider will be cut off, so spare the supporters of the earlier value.
+            # The first node to decide will be cut off. The incumbent's supporters receive last, so
+            # that they stay available to push that value against the decision.
             receivers.sort(key=lambda id_: driver.support(id_, goal.incumbent))
         unheard_sender = ""
         if self._options.random_quorums and choices.chance(UNHEARD_SENDER_PERCENT):

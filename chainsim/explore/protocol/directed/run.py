@@ -24,7 +24,8 @@ FEW_ROUNDS: Final = 3
 VIEW_CHANGE_PHASES: Final = 4
 """Maximum number of phases added to a partition for its view change, which seldom takes more."""
 MAX_BACKLOG: Final = 60
-"""Maximum number of held-back messages that a new group gets, so that its events aren't used up."""
+"""Maximum number of held-back messages that a new group gets. More would use up the run's budget
+of events."""
 
 
 class InterruptedPartition(NamedTuple):
@@ -35,7 +36,7 @@ class InterruptedPartition(NamedTuple):
     envelopes: list[Envelope]
 
 
-def learn_depth(kernel: Kernel, profile: ProtocolProfile, choices: Choices) -> None:
+def learn_normal_case(kernel: Kernel, profile: ProtocolProfile, choices: Choices) -> None:
     """Run a started kernel without faults, and record the way to its decision in the profile."""
     driver = Driver(kernel, profile)
     partition = ActivePartition(Search(driver, choices), PartitionOptions())
@@ -157,9 +158,16 @@ class DirectedRun:
             incumbent_broadcasts=choices.pick(odds.INCUMBENT_BROADCASTS[self._period]),
             counts_view_change=choices.chance(odds.EARLY_INTERRUPT_PERCENT),
             drops_phases=choices.chance(odds.DROPPING_PERCENT),
-            times_out_alone=choices.chance(odds.USUAL_TIME_OUT_PERCENT) != is_byzantine,
+            times_out_alone=self._draw_lone_time_outs(is_byzantine=is_byzantine),
             resends_first=choices.chance(odds.RESENDS_FIRST_PERCENT),
         )
+
+    def _draw_lone_time_outs(self, *, is_byzantine: bool) -> bool:
+        """Draw whether nodes time out one at a time, as is usual in crash-tolerant protocols."""
+        usual = not is_byzantine
+        if self._choices.chance(odds.USUAL_TIME_OUT_PERCENT):
+            return usual
+        return not usual
 
     def _run_partition(self, options: PartitionOptions, phases: int, max_rounds: int) -> None:
         driver = self._driver
