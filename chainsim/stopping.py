@@ -1,8 +1,11 @@
-"""Ends work early, at a time limit or on Ctrl-C.
+"""Ends work early, at a time limit or on a signal.
 
 Work has one deadline. ``time_limit`` sets it for a block, Ctrl-C brings it forward to the present,
 and ``grace`` extends it for saving results. After the deadline, ``checkpoint`` raises
 ``Abandoned``. An abandoned run has no result, so no result depends on the real clock.
+
+In a ``terminable`` block, SIGTERM and SIGHUP raise ``SystemExit`` at once. As the stack unwinds,
+the owner of each child process or unfinished folder removes it.
 """
 
 from __future__ import annotations
@@ -16,7 +19,7 @@ from contextvars import ContextVar
 from functools import partial
 from math import inf
 from types import FrameType
-from typing import Final, NoReturn, TypeVar
+from typing import Final, TypeVar
 
 from chainsim import wall_clock
 
@@ -28,11 +31,13 @@ TICK_S: float = 0.1
 """The CPU time between two checkpoints of an ``abandonable`` block."""
 POLL_S: Final = 0.1
 """The longest time to wait for workers without a look at the deadline."""
+CLEANUP_S: Final = 2.0
+"""The time after SIGTERM or SIGHUP in which another such signal is ignored."""
 
 _limit_s: Final = ContextVar("limit", default=inf)
 _interrupted_s: Final = ContextVar("interrupted", default=inf)
 _grace_s: Final = ContextVar("grace", default=0.0)
-_is_terminated: Final = ContextVar("terminated", default=False)
+_terminated_by: Final = ContextVar[int | None]("terminated", default=None)
 _is_cancelled: Final = ContextVar[Callable[[], bool]]("cancelled", default=lambda: False)
 
 
@@ -69,23 +74,45 @@ def interrupt() -> None:
     _interrupted_s.set(_now_s())
 
 
+def termination_signals() -> tuple[signal.Signals, ...]:
+    """SIGTERM, and also SIGHUP unless it is ignored, as under ``nohup``."""
+    if signal.getsignal(signal.SIGHUP) == signal.SIG_IGN:
+        return (signal.SIGTERM,)
+    return (signal.SIGTERM, signal.SIGHUP)
+
+
 @contextmanager
-def termination() -> Iterator[Callable[[], NoReturn]]:
-    """Yield a handler for SIGTERM. It raises ``SystemExit``, and so does ``raise_if_terminated``
-    for the rest of the block."""
+def terminable() -> Iterator[None]:
+    """Make the ``termination_signals`` raise ``SystemExit`` with 128 plus their number."""
+    raised_s = -inf
 
-    def terminate() -> NoReturn:
-        _is_terminated.set(True)
-        raise SystemExit(128 + signal.SIGTERM)
+    def terminate(number: int, _frame: FrameType | None) -> None:
+        nonlocal raised_s
+        # A closing terminal and ``timeout`` both signal twice, which must not cut the cleanup.
+        if _now_s() - raised_s >= CLEANUP_S:
+            raised_s = _now_s()
+            _terminated_by.set(number)
+            raise_if_terminated()
 
-    with _set(_is_terminated, False):
-        yield terminate
+    before = {}
+    with _set(_terminated_by, None):
+        try:
+            if threading.current_thread() is threading.main_thread():
+                for number in termination_signals():
+                    before[number] = signal.signal(number, terminate)
+            yield
+        finally:
+            for number, handler in before.items():
+                # A dashboard that has lost its terminal ignores SIGHUP for good.
+                if signal.getsignal(number) is terminate:
+                    signal.signal(number, handler)
+            raise_if_terminated()
 
 
 def raise_if_terminated() -> None:
-    """Repeat the exit for SIGTERM, which an author's code may have caught or replaced."""
-    if _is_terminated.get():
-        raise SystemExit(128 + signal.SIGTERM)
+    """Repeat the exit of ``terminable``, which other code may have caught or replaced."""
+    if (number := _terminated_by.get()) is not None:
+        raise SystemExit(128 + number)
 
 
 def raise_if_exit_signal(error: BaseException) -> None:
@@ -155,11 +182,20 @@ def abandonable(on_tick: Callable[[FrameType | None], None] = lambda _: None) ->
             raise Abandoned
 
 
-@contextmanager
-def sigint_blocked() -> Iterator[None]:
+def sigint_blocked() -> AbstractContextManager[None]:
     """Postpone Ctrl-C in this thread; processes that start meanwhile block it for good. A terminal
     sends it to all processes, but only the first one decides what it means."""
-    before = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT})
+    return _blocked(signal.SIGINT)
+
+
+def signals_postponed() -> AbstractContextManager[None]:
+    """Postpone Ctrl-C, SIGTERM and SIGHUP in this thread, for a short step that must not be cut."""
+    return _blocked(signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+
+
+@contextmanager
+def _blocked(*numbers: int) -> Iterator[None]:
+    before = signal.pthread_sigmask(signal.SIG_BLOCK, numbers)
     try:
         yield
     finally:

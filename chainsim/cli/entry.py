@@ -28,7 +28,11 @@ COMPLETE: Final = "_CHAINSIM_COMPLETE"
 def main(arguments: Sequence[str] | None = None) -> NoReturn:
     """Runs one command and exits with its code (see ``ExitCode``)."""
     standard_streams.protect()
-    code = _guarded(sys.argv[1:] if arguments is None else list(arguments))
+    try:
+        code = _guarded(sys.argv[1:] if arguments is None else list(arguments))
+    except KeyboardInterrupt:  # it may come before click is imported
+        output.note("Interrupted.")
+        code = ExitCode.INTERRUPTED
     if error := standard_streams.take_output_error():
         output.note(disk_full_message(error) or f"Error: can't write the output: {error.strerror}.")
         code = ExitCode.INTERNAL
@@ -58,9 +62,8 @@ def _guarded(arguments: list[str]) -> int:
     except click.ClickException as error:
         output.note(usage_error(error))
         return error.exit_code
-    except (click.Abort, KeyboardInterrupt, Interrupted):
-        output.note("Interrupted.")
-        return ExitCode.INTERRUPTED
+    except (click.Abort, Interrupted):
+        raise KeyboardInterrupt from None
     except MemoryError:
         pass  # reported below, when the traceback no longer holds the memory
     except Exception as error:

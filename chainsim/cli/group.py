@@ -9,6 +9,7 @@ import rich_click as click
 
 from chainsim import __version__
 from chainsim.exit_codes import Refused
+from chainsim.stopping import terminable
 
 GROUPS: Final[dict[str, dict[str, str]]] = {
     "Write and run a scenario": {
@@ -112,7 +113,8 @@ class LazyGroup(click.RichGroup):
 @click.version_option(
     __version__, message="chainsim %(version)s", help="Print the version and exit."
 )
-def cli() -> None:
+@click.pass_context
+def cli(context: click.Context) -> None:
     """Simulate a permissioned blockchain of tokenised sovereign assets under PBFT, QBFT or Raft.
 
     The same scenario, seed and version give the same run on every machine.
@@ -121,3 +123,6 @@ def cli() -> None:
     4 liveness violated · 5 replay differs · 70 bug in chainsim or in your own code · 130
     interrupted.
     """
+    # A validator is built to survive a kill at any point, but not an exception at any point.
+    if context.invoked_subcommand != "node":
+        context.with_resource(terminable())

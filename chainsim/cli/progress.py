@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import BrokenExecutor
 from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
-from signal import SIG_IGN, SIGHUP, SIGINT, SIGTERM, Signals, getsignal, signal
+from signal import SIGINT, Signals, signal
 from typing import Final
 
 from msgspec.structs import replace
@@ -119,7 +119,7 @@ def interruptible() -> Iterator[None]:
             raise KeyboardInterrupt
 
     try:
-        with stopping.interruption() as interrupt, _handling(SIGINT, on_sigint), terminable():
+        with stopping.interruption() as interrupt, _handling(SIGINT, on_sigint):
             yield
     except stopping.Abandoned:
         raise KeyboardInterrupt from None
@@ -138,9 +138,8 @@ def until_stopped(work: Callable[[], None], jobs: int) -> int:
             stopping.interrupt()
 
     with interruptible(), ExitStack() as handlers:
-        for number in (SIGTERM, SIGHUP):
-            if getsignal(number) != SIG_IGN:  # nohup ignores SIGHUP
-                handlers.enter_context(_handling(number, partial(stop_like_ctrl_c, number)))
+        for number in stopping.termination_signals():
+            handlers.enter_context(_handling(number, partial(stop_like_ctrl_c, number)))
         try:
             work()
         except stopping.Abandoned:
@@ -160,13 +159,6 @@ def _lost_worker(error: BrokenExecutor, jobs: int) -> str:
         return f"Error: {error}"
     remedy = "Lower --jobs." if jobs > 1 else "Free some memory, or use a smaller scenario."
     return f"Error: a worker was killed, perhaps for lack of memory. {remedy}"
-
-
-@contextmanager
-def terminable() -> Iterator[None]:
-    """Makes SIGTERM raise ``SystemExit``, so that an unfinished run folder is removed."""
-    with stopping.termination() as terminate, _handling(SIGTERM, terminate):
-        yield
 
 
 @contextmanager

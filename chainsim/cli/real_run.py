@@ -2,24 +2,33 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
+from contextlib import suppress
 from pathlib import Path
+from typing import Final
 
 from click.exceptions import Exit
 
+from chainsim.api import loading
 from chainsim.cli import dashboard, output
 from chainsim.cli.entry import keep_traceback
 from chainsim.cli.progress import watching
-from chainsim.exit_codes import ExitCode
+from chainsim.exit_codes import ExitCode, Refused
 from chainsim.processes.local.child import ProcessFailed
 from chainsim.processes.local.feasibility import ignored_hardware, simulated_only
 from chainsim.processes.local.feasibility import possible as playable
 from chainsim.processes.local.run import started
 from chainsim.results.summary import RunSummary
+from chainsim.runs.build import Simulation
 from chainsim.runs.recorded import Played, RunFailed, run_recorded
-from chainsim.text.quantities import seconds
+from chainsim.text.moments import clock_of
+from chainsim.text.quantities import long_duration, seconds
 from chainsim.trace.recorder import Level, Recorder
 from scenarios.schema import Scenario
+
+LONG_US: Final = 600_000_000
+"""A run that may take longer than this gets advice on shortening it."""
+SHORT_DAYS: Final = "calendar.day=1m"
 
 
 def possible(scenario: Scenario, *, skip_faults: bool) -> Scenario:
@@ -32,6 +41,42 @@ def possible(scenario: Scenario, *, skip_faults: bool) -> Scenario:
     return real
 
 
+def length_note(scenario: Scenario, source: str, overrides: Sequence[str]) -> str:
+    """Says how long a real run will take and, if that is long, how to shorten it."""
+    length_us = _length_us(scenario)
+    note = f"This run follows the wall clock, and takes up to about {long_duration(length_us)}."
+    if scenario.expect.beside is not None:
+        note += " Half of that is a second run without faults, for expect.beside."
+    if length_us <= LONG_US:
+        return note
+    # Only times that are written as dates shrink with the day, so the advice is tried first.
+    with suppress(Refused):
+        shorter_us = _length_us(loading.load(source, [*overrides, SHORT_DAYS]))
+        if shorter_us < length_us:
+            return (
+                f"{note}\nTo shorten it to {long_duration(shorter_us)}, add --set {SHORT_DAYS}. "
+                'Rates, time-outs and the "for" of faults are not scaled, so results may differ.'
+            )
+    return f"{note}\nTo shorten it, lower duration, and move the workloads and faults before it."
+
+
+def _length_us(scenario: Scenario) -> int:
+    """The duration of a run and of its baseline, which follows it."""
+    return scenario.duration if scenario.expect.beside is None else 2 * scenario.duration
+
+
+def business_note(simulation: Simulation) -> str:
+    """Says when the first transaction is due that is not part of the routine of each day."""
+    scenario = simulation.scenario
+    times_us = (step.at_us for step in simulation.plan if step.type not in ("DAY_OPEN", "FX_FIX"))
+    first_us = min(times_us, default=None)
+    if first_us is None or first_us > scenario.duration:
+        return "No business is planned."
+    clock = clock_of(scenario)
+    moment = f", at {clock.at(first_us)} in the scenario" if clock.is_real else ""
+    return f"Business begins after {long_duration(first_us)}{moment}."
+
+
 def recorded(
     scenario: Scenario, out: Path, level: Level, *, live: bool, as_json: bool
 ) -> RunSummary:
@@ -39,6 +84,7 @@ def recorded(
 
     def play(scenario: Scenario, new_recorder: Callable[[], Recorder]) -> Played:
         with started(scenario, new_recorder()) as run:
+            output.note(business_note(run.simulation))
             if live and dashboard.possible(as_json=as_json):
                 scenario = dashboard.watch_real(run)
                 result = run.leave()

@@ -15,6 +15,7 @@ from chainsim.cli.run_output import show
 from chainsim.cli.scenario_argument import complete, load
 from chainsim.exit_codes import Refused
 from chainsim.external.commands import require_internal
+from chainsim.results.run_folder import removed_if_cut
 
 if TYPE_CHECKING:
     from chainsim.results.summary import RunSummary
@@ -242,9 +243,11 @@ class Runner:
         """Runs a scenario from ``load``, and writes its run folder."""
         from chainsim.api.loading import keep_inputs
 
-        summary = self._recorded(loaded)
+        summary = self._recorded(source, loaded)
+        folder = Path(summary.run_dir)
         try:
-            keep_inputs(Path(summary.run_dir), source, self.overrides)
+            with removed_if_cut(folder):
+                keep_inputs(folder, source, self.overrides)
         except OSError as error:
             output.note(f"{error.filename} was not copied into the run folder: {error.strerror}")
         return summary
@@ -256,8 +259,8 @@ class Runner:
 
         return specified(loaded)
 
-    def _recorded(self, loaded: Scenario) -> RunSummary:
-        from chainsim.cli.progress import estimating, terminable, watching
+    def _recorded(self, source: str, loaded: Scenario) -> RunSummary:
+        from chainsim.cli.progress import estimating, watching
         from chainsim.runs.recorded import record, run_recorded
 
         out, level, live = self.out, self.level, self.live
@@ -265,12 +268,12 @@ class Runner:
         if self.real:
             from chainsim.cli import real_run
 
+            output.note(real_run.length_note(loaded, source, self.overrides))
             return real_run.recorded(loaded, out, level, live=live, as_json=self.as_json)
         if live and dashboard.possible(as_json=self.as_json):
             return run_recorded(loaded, out, level, player=dashboard.player(pace))
         if loaded.schedule is not None:
-            with terminable():
-                return run_recorded(loaded, out, level)
+            return run_recorded(loaded, out, level)
         further = self._further(loaded)
         watches: list[Callable[[Progress], None]] = []
 
@@ -287,7 +290,7 @@ class Runner:
             from chainsim.runs.paired_run import run_paired, usable_cores
 
             run = partial(run_paired, cores=usable_cores())  # before the progress bar's thread
-        with terminable(), watching(loaded) as watch:
+        with watching(loaded) as watch:
             summary, played = record(
                 loaded, out, level, progress, further=further, listen=listen, run=run
             )

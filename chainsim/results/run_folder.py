@@ -19,6 +19,7 @@ from typing import Final
 from chainsim import __version__
 from chainsim.exit_codes import Refused
 from chainsim.output_files import valid_unicode, write_file
+from chainsim.stopping import Abandoned
 
 RUNS: Final = Path("runs")
 """The default folder for runs, relative to the working directory."""
@@ -42,6 +43,9 @@ DIGEST_DIGITS: Final = 8
 FORMAT: Final = 1
 """The format version of a run folder, stored in ``summary.json``."""
 
+CUTS: Final = (Abandoned, KeyboardInterrupt, SystemExit)
+"""The exceptions by which the deadline or a signal cuts a run off."""
+
 
 class RunNotFound(Refused):
     """No run, or more than one, matches the given name."""
@@ -60,7 +64,7 @@ def run_name(scenario: str, seed: int, digest: str) -> str:
 def unfinished(parent: Path, scenario: str, seed: int) -> Iterator[Path]:
     """Creates a hidden folder in ``parent`` for a run in progress; ``finish`` renames it.
 
-    Removed again if nothing was written into it. Raises ``Unwritable``.
+    Removed again if nothing was written into it, or if the run is cut off. Raises ``Unwritable``.
     """
     try:
         parent.mkdir(parents=True, exist_ok=True)
@@ -70,11 +74,22 @@ def unfinished(parent: Path, scenario: str, seed: int) -> Iterator[Path]:
     except OSError as error:
         raise Unwritable(f"can't write runs to {parent}: {error.strerror}") from error
     try:
-        _require_database(folder)
-        yield folder
+        with removed_if_cut(folder):
+            _require_database(folder)
+            yield folder
     finally:
         if folder.exists() and not any(folder.iterdir()):
             shutil.rmtree(folder)
+
+
+@contextmanager
+def removed_if_cut(folder: Path) -> Iterator[None]:
+    """Removes a partial run that a signal or the deadline would leave at ``folder``."""
+    try:
+        yield
+    except CUTS:
+        shutil.rmtree(folder, ignore_errors=True)
+        raise
 
 
 def require_room(parent: Path, scenario: str, seed: int) -> None:
@@ -112,7 +127,8 @@ def finish(folder: Path, name: str) -> Path:
         except FileExistsError:
             count += 1
             continue
-        return folder.rename(target)
+        with removed_if_cut(target):
+            return folder.rename(target)
 
 
 def keep_inputs(folder: Path, files: Iterable[Path]) -> None:

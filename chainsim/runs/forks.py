@@ -10,15 +10,15 @@ import os
 import signal
 import traceback
 import warnings
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from concurrent.futures.process import BrokenProcessPool
-from contextlib import contextmanager, suppress
+from contextlib import suppress
 from contextvars import ContextVar
 from multiprocessing.connection import Connection, Pipe, wait
 from socket import socket
 from typing import Any, Final, Generic, NoReturn, Self, TypeVar
 
-from chainsim.stopping import POLL_S
+from chainsim.stopping import POLL_S, signals_postponed
 
 T = TypeVar("T")
 
@@ -37,7 +37,8 @@ class Children:
         """Run ``task`` in a child, and return its id. A child that ``is_parent`` may use this
         object too, and ends its children before itself."""
         parent = os.getpid()
-        with _signals_postponed(), warnings.catch_warnings():
+        # No handler may run while the list of children is out of date.
+        with signals_postponed(), warnings.catch_warnings():
             warnings.simplefilter("ignore", DeprecationWarning)  # about threads; see above
             if not (pid := os.fork()):
                 try:
@@ -49,7 +50,7 @@ class Children:
         return pid
 
     def end(self, pid: int) -> None:
-        with _signals_postponed():
+        with signals_postponed():
             ending_signal = self._ending_signals.pop(pid)
             if _has_exited(pid):
                 return
@@ -59,13 +60,13 @@ class Children:
                 os.waitpid(pid, 0)
 
     def end_all(self) -> None:
-        with _signals_postponed():
+        with signals_postponed():
             for pid in list(self._ending_signals):
                 self.end(pid)
 
     def reap(self) -> None:
         """Forget the children that have exited."""
-        with _signals_postponed():
+        with signals_postponed():
             for pid in list(self._ending_signals):
                 if _has_exited(pid):
                     del self._ending_signals[pid]
@@ -181,17 +182,6 @@ def send_result(task: Callable[[], object], writer: Connection) -> None:
     except BaseException as error:
         error.add_note(traceback.format_exc())
         writer.send(error)
-
-
-@contextmanager
-def _signals_postponed() -> Iterator[None]:
-    """Keep handlers from running while the list of children is out of date."""
-    stopping = {signal.SIGINT, signal.SIGTERM, signal.SIGHUP}
-    before = signal.pthread_sigmask(signal.SIG_BLOCK, stopping)
-    try:
-        yield
-    finally:
-        signal.pthread_sigmask(signal.SIG_SETMASK, before)
 
 
 def _has_exited(pid: int) -> bool:

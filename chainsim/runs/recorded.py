@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 import os
-import shutil
-from collections.abc import Callable, Iterator
-from contextlib import closing, contextmanager, suppress
+from collections.abc import Callable
+from contextlib import closing, suppress
 from pathlib import Path
 from typing import NamedTuple
 
@@ -46,7 +45,7 @@ from chainsim.runs.schedule_run import ScheduledRun
 from chainsim.runs.stored_forks import store_forks
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.simulation.status import Progress
-from chainsim.stopping import Abandoned, is_interrupted
+from chainsim.stopping import raise_if_terminated
 from chainsim.timeline.collector import Collector
 from chainsim.trace.recorder import Level, Recorder
 from consensus.external import command_of
@@ -99,10 +98,7 @@ def run_recorded(
 def record_steps(scenario: Scenario, runs: Path, level: Level) -> tuple[RunSummary, RunResult]:
     """Like ``record``, for a scenario with a schedule. The run is traced once it is over."""
     run = ScheduledRun(scenario)
-    with (
-        run_folder.unfinished(runs, scenario.name, scenario.seed) as folder,
-        _removed_if_cut(folder),
-    ):
+    with run_folder.unfinished(runs, scenario.name, scenario.seed) as folder:
         try:
             write_file(folder / run_folder.SCENARIO, resolved_toml(scenario))
             trace = folder / run_folder.TRACE
@@ -115,8 +111,9 @@ def record_steps(scenario: Scenario, runs: Path, level: Level) -> tuple[RunSumma
             write_empty_chain(folder / run_folder.CHAIN, _meta(scenario, result))
             name = run_folder.run_name(scenario.name, scenario.seed, result.digest)
             final = run_folder.finish(folder, name)
-            summary = summarise(scenario, result, run.wall_s, os.fspath(final))
-            _write_summary(final, summary)
+            with run_folder.removed_if_cut(final):
+                summary = summarise(scenario, result, run.wall_s, os.fspath(final))
+                _write_summary(final, summary)
         except OSError as error:
             raise run_folder.Unwritable(f"can't write to {runs}: {error.strerror}") from error
     if run.error is not None:
@@ -142,13 +139,10 @@ def record(
     given, replaces ``Simulation.run``.
 
     Raises ``run_folder.Unwritable``, or ``RunFailed`` for any unexpected error. A run that is
-    ``Abandoned`` leaves no folder.
+    ``Abandoned``, or that a signal cuts off without a result, leaves no folder.
     """
     require_memory(scenario)
-    with (
-        run_folder.unfinished(runs, scenario.name, scenario.seed) as folder,
-        _removed_if_cut(folder),
-    ):
+    with run_folder.unfinished(runs, scenario.name, scenario.seed) as folder:
         recorder, collector = Recorder(), Collector()
 
         def new_recorder() -> Recorder:
@@ -192,9 +186,8 @@ def record(
             with suppress(OSError):  # keep the partial output even if the disk is full
                 recorder.close()
                 collector.save(folder / run_folder.TIMELINE)
-            if isinstance(error, Abandoned | SystemExit) or (
-                isinstance(error, KeyboardInterrupt) and (is_interrupted() or not folder.exists())
-            ):
+            raise_if_terminated()
+            if isinstance(error, run_folder.CUTS):
                 raise
             name = run_folder.run_name(scenario.name, scenario.seed, recorder.digest())
             kept = run_folder.finish(folder, name)
@@ -202,16 +195,6 @@ def record(
                 raise RunFailed(kept) from error
             raise
     return summary, played
-
-
-@contextmanager
-def _removed_if_cut(folder: Path) -> Iterator[None]:
-    """Removes a partial run that a signal or the deadline would leave at ``folder``."""
-    try:
-        yield
-    except (Abandoned, KeyboardInterrupt, SystemExit):
-        shutil.rmtree(folder, ignore_errors=True)
-        raise
 
 
 def play(
@@ -259,7 +242,7 @@ def _save(folder: Path, played: Played, wall_s: float) -> RunSummary:
     name = run_folder.run_name(scenario.name, scenario.seed, result.digest)
     final = run_folder.finish(folder, name)
     try:
-        with _removed_if_cut(final):
+        with run_folder.removed_if_cut(final):
             summary = summarise(scenario, result, wall_s, os.fspath(final), misbehaviour)
             summary = msgspec.structs.replace(summary, fork=fork)
             _write_summary(final, summary)

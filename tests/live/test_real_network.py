@@ -136,6 +136,7 @@ def test_a_real_process_run_passes_its_checks_and_leaves_only_its_run_folder(
     output, errors = run.communicate(timeout=DEADLINE_S)
     summary = json.loads(output)
     assert (run.returncode, summary["ok"]) == (0, True), errors
+    assert re.search(r"takes up to about .*\nBusiness begins after ", errors)
     assert summary["world"] == "processes"
     assert summary["ended"] == "settled"
     assert summary["finality_us"]["p50"] > 5 * 30_000, "five trips over the scenario's links"
@@ -156,13 +157,17 @@ def test_a_real_process_run_passes_its_checks_and_leaves_only_its_run_folder(
         assert (end.value.code, words in errors) == (code, True), errors
 
 
-@pytest.mark.parametrize(("number", "code"), [(signal.SIGINT, 130), (signal.SIGKILL, -9)])
+@pytest.mark.parametrize(
+    ("number", "code"), [(signal.SIGINT, 130), (signal.SIGTERM, 143), (signal.SIGKILL, -9)]
+)
 def test_the_processes_end_with_their_parent(begin, tmp_path, number: int, code: int) -> None:
     run = begin("run", "./pair.toml", "--real", "--json")
     network = children(run)
     run.send_signal(number)
     _, errors = run.communicate(timeout=DEADLINE_S)
     assert run.returncode == code, errors
+    if number == signal.SIGTERM:
+        assert not list((tmp_path / "runs").iterdir())
     until_ended(network)
     assert left(tmp_path / "tmp") == []
 

@@ -25,6 +25,7 @@ from chainsim.explore.sweep.pools import executor_for
 from chainsim.explore.sweep.strategies import STRATEGIES
 from chainsim.external.commands import require_internal
 from chainsim.output_files import write_or_refuse
+from chainsim.stopping import terminable
 from chainsim.text.json_input import decode_json
 from tools.campaigns.campaign import (
     NAME,
@@ -128,7 +129,7 @@ def _search(plan: Plan, chosen: list[Mutant], journal: Journal) -> bool:
     """Try to detect each chosen mutant (deliberate bug); return True if interrupted."""
     watch = partial(watching_sweep, finds=False)
     try:
-        with interruptible(), executor_for(plan.jobs) as executor:
+        with terminable(), interruptible(), executor_for(plan.jobs) as executor:
             for mutant, found in hunt_all(plan, chosen, journal, executor, watch):
                 output.note(f"{mutant.number:>2} {mutant.name}: {_line(found)}")
     except KeyboardInterrupt:

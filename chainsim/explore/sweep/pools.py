@@ -13,7 +13,7 @@ from typing import Any, Final
 
 from chainsim import standard_streams
 from chainsim.external.commands import allowed, call_allowing
-from chainsim.stopping import Abandoned, sigint_blocked
+from chainsim.stopping import Abandoned, sigint_blocked, signals_postponed
 
 _MAIN_LOCK: Final = threading.Lock()
 
@@ -36,7 +36,9 @@ class Workers(ProcessPoolExecutor):
     """A process pool that terminates its workers if it is closed while tasks are unfinished."""
 
     def __init__(self, count: int) -> None:
-        super().__init__(count, mp_context=get_context("spawn"), initializer=_prepare_worker)
+        # This starts multiprocessing's resource tracker, which must outlive a SIGHUP to the group.
+        with signals_postponed():
+            super().__init__(count, mp_context=get_context("spawn"), initializer=_prepare_worker)
 
     def submit(self, fn: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future[Any]:
         """Submit a task; any worker process that it spawns ignores Ctrl-C."""

@@ -18,6 +18,7 @@ from chainsim.processes.deployed.keys import save
 from chainsim.processes.endpoint import LOOPBACK
 from chainsim.processes.files import Files, sync_path, sync_tree
 from chainsim.results.run_folder import GENESIS, SCENARIO
+from chainsim.stopping import signals_postponed
 from consensus.crypto import Signer
 from consensus.protocol import PROTOCOLS, declaration_of
 from consensus.types import NodeId
@@ -66,8 +67,9 @@ def deploy(
     with tempfile.TemporaryDirectory(prefix=".unfinished-", dir=out) as unfinished:
         names = _write(scenario, Path(unfinished), sites)
         sync_tree(Path(unfinished))
-        for name in names:
-            Path(unfinished, name).rename(out / name)
+        with signals_postponed():  # all folders appear, or none
+            for name in names:
+                Path(unfinished, name).rename(out / name)
     for path in (out, *out.absolute().parents[:created]):
         sync_path(path)
     return {name: sites.get(name) for name in names}

@@ -11,7 +11,7 @@ from typing import Final
 import trio
 from msgspec.structs import replace
 
-from chainsim import event_loop, wall_clock
+from chainsim import event_loop, stopping, wall_clock
 from chainsim.checks.results import outcome_of
 from chainsim.processes.deployed import keys, outcomes, queries, releases
 from chainsim.processes.deployed.cosigning.signers_needed import check_new_validator
@@ -338,7 +338,7 @@ class OperatorClient(DeployedDriver):
                     self._extend_time = extend_time
                     nursery.start_soon(self._stop_if_retired, waiting)
                     if self.takes_signals:
-                        numbers = signal.SIGINT, signal.SIGTERM, signal.SIGHUP
+                        numbers = signal.SIGINT, *stopping.termination_signals()
                         signals = stack.enter_context(trio.open_signal_receiver(*numbers))
                         nursery.start_soon(self._interrupt, signals, waiting)
                     await work()

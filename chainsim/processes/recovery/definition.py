@@ -15,6 +15,7 @@ from msgspec.structs import replace
 from chainsim.processes.deployed.folder import DATA, Folder, Unusable, address
 from chainsim.processes.files import Files, replace_file
 from chainsim.processes.recovery.salvage import Doubt, Salvage
+from chainsim.stopping import signals_postponed
 from chainsim.text.json_input import decode_json
 from consensus.types import NodeId
 from nodes.ledger.genesis import Genesis, Seat
@@ -103,10 +104,11 @@ def recover(paths: Sequence[Path], out: Path) -> Definition:
         definition = define(
             salvage, first.scenario, first.settings.began, peers, seated, party_keys
         )
-        out.mkdir(parents=True, exist_ok=True)
-        for folder in folders:
-            retire(folder, definition)
-        replace_file(out / SUCCESSOR, msgspec.json.format(msgspec.json.encode(definition)))
+        with signals_postponed():  # a retired chain needs its successor
+            out.mkdir(parents=True, exist_ok=True)
+            for folder in folders:
+                retire(folder, definition)
+            replace_file(out / SUCCESSOR, msgspec.json.format(msgspec.json.encode(definition)))
     return definition
 
 

@@ -18,6 +18,7 @@ from chainsim.processes.recovery.move import install
 from chainsim.processes.recovery.salvage import Salvage
 from chainsim.runs.build import build
 from chainsim.runs.replay import recorded_of
+from chainsim.stopping import signals_postponed
 from chainsim.trace.recorder import Recorder
 from nodes.ledger.governance.validators import FEWEST
 from nodes.ledger.kinds import PARTY
@@ -51,17 +52,18 @@ def rehearse(
         )
     sites = sites_of(seated, hosts, port)
     party_keys, peers = {}, {}
-    for name in dict.fromkeys([*seated, *(it.id for it in salvage.ledger.values(PARTY))]):
-        (out / name).mkdir(mode=0o700, parents=True)
-        party_keys[name] = generate(out / name / PARTY_KEY)
-        if name in sites:
-            peers[name] = Peer(generate(out / name / NODE_KEY), str(sites[name].peers))
-    # Block time goes on from the end of the run.
-    began_s = (wall_clock.calendar_us() - salvage.chain.tip_time_us) // 10**6
-    began = datetime.datetime.fromtimestamp(began_s, datetime.UTC)
-    definition = define(salvage, successor, began, peers, seated, party_keys)
-    for name in party_keys:
-        install(definition, out / name, name, sites[name].metrics if name in sites else None)
-    replace_file(out / SUCCESSOR, msgspec.json.format(msgspec.json.encode(definition)))
+    with signals_postponed():  # a second attempt would refuse a half-written folder
+        for name in dict.fromkeys([*seated, *(it.id for it in salvage.ledger.values(PARTY))]):
+            (out / name).mkdir(mode=0o700, parents=True)
+            party_keys[name] = generate(out / name / PARTY_KEY)
+            if name in sites:
+                peers[name] = Peer(generate(out / name / NODE_KEY), str(sites[name].peers))
+        # Block time goes on from the end of the run.
+        began_s = (wall_clock.calendar_us() - salvage.chain.tip_time_us) // 10**6
+        began = datetime.datetime.fromtimestamp(began_s, datetime.UTC)
+        definition = define(salvage, successor, began, peers, seated, party_keys)
+        for name in party_keys:
+            install(definition, out / name, name, sites[name].metrics if name in sites else None)
+        replace_file(out / SUCCESSOR, msgspec.json.format(msgspec.json.encode(definition)))
     sync_path(out.absolute().parent)
     return definition

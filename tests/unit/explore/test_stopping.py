@@ -16,7 +16,7 @@ from msgspec.structs import replace
 
 from chainsim import stopping, wall_clock
 from chainsim.cli import sweeping
-from chainsim.cli.progress import ECHO_NS, interruptible, terminable
+from chainsim.cli.progress import ECHO_NS, interruptible
 from chainsim.explore.shrink.shrinker import shrink
 from chainsim.explore.sweep import strategies
 from chainsim.explore.sweep.journal import Journal
@@ -204,7 +204,7 @@ def test_run_that_is_cut_while_it_is_saved_leaves_no_folder(tmp_path, number):
         signal.raise_signal(number)
         stopping.checkpoint()
 
-    with pytest.raises((KeyboardInterrupt, SystemExit)), terminable(), interruptible():
+    with pytest.raises((KeyboardInterrupt, SystemExit)), stopping.terminable(), interruptible():
         run_recorded(quick_base(), tmp_path, "milestones", listen=cut)
     assert not list(tmp_path.iterdir())
 

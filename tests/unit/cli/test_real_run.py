@@ -1,0 +1,40 @@
+"""The notes with which ``run --real`` begins."""
+
+from __future__ import annotations
+
+import pytest
+
+from chainsim.api.loading import load
+from chainsim.cli.real_run import business_note, length_note
+from chainsim.runs.build import build
+from chainsim.trace.recorder import Recorder
+
+
+@pytest.fixture
+def template(chainsim, tmp_path) -> str:
+    path = str(tmp_path / "bill.toml")
+    chainsim("new", path)
+    return path
+
+
+def note(source: str, *overrides: str) -> str:
+    return length_note(load(source, overrides), source, overrides)
+
+
+def test_the_template_gets_advice_that_shortens_it(chainsim, template):
+    assert "about 3 d 10 h. Half of that is a second run" in note(template)
+    assert "to 206 s, add --set calendar.day=1m." in note(template)
+    assert "about 206 s" in note(template, "calendar.day=1m")
+    assert "shorten" not in note(template, "calendar.day=1m")
+    shortened = chainsim("run", template, "--set", "calendar.day=1m")
+    assert "An auction and a trade settled on time" in shortened.stdout
+
+
+@pytest.mark.parametrize("override", ["duration=41h", "faults[0].at=10h"])
+def test_shorter_days_are_not_advised_where_they_do_not_work(template, override):
+    assert "To shorten it, lower duration" in note(template, override)
+
+
+def test_the_opening_of_a_day_is_not_the_beginning_of_business(template):
+    said = business_note(build(load(template), Recorder()))
+    assert said == "Business begins after 9 h 30 min, at 2027-03-01 09:30 in the scenario."
