@@ -8,7 +8,7 @@ from typing import Final
 from chainsim.explore.sweep.reach import Reach
 from chainsim.text.quantities import plural
 
-PLACES_SHOWN: Final = 6
+PLACES_SHOWN: Final = 20
 NO_ROUNDS: Final = (
     "no message had a round, so the search could not treat rounds differently. Name the field "
     "round, view, term or ballot, or pass term= to send (in the pipe: the field term)"
