@@ -162,12 +162,11 @@ bench:
 	@$(INSTALL) run
 	@$(PY) -m chainsim bench $(ARGS)
 
-# Needs Chromium (Debian's package of that name). The last step also times the README's stress test.
+# Needs Chromium (Debian's package of that name).
 pictures:
 	@$(INSTALL) dev
 	$(PY) -m tests.browser.pictures
 	$(PY) -m tests.live.pictures
-	$(PY) -m tests.docs.wall_times
 
 golden-update:
 	@$(INSTALL) test

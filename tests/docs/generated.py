@@ -116,26 +116,18 @@ def unseen_bugs() -> str:
     return f"{table(heading, saved_figures.unseen_bugs())}\n{saved_figures.origin('unseen')}\n"
 
 
-MAIN_BENCH_ROWS = (
-    *("decide-4", "decide-16", "decide-64", "decide-256", "decide-16-tcp", "decide-16-ed25519"),
-    *("replicas-16", "explore", "explore-etcd", "ledger-10000", "sovereign-day", "quiet-day"),
-    *("transactions", "retail-10000-once", "log-7000", "log-sparse", "start-quick"),
-)
-
-
 def bench_rows() -> str:
-    """Tabulates the main saved benchmark results."""
+    """Tabulates the saved benchmark results."""
 
     def cells(row: Row) -> Iterable[str]:
         yield f"`{row.name}`"
         yield f"{row.ms_each:,.0f}" if row.ms_each >= 100 else f"{row.ms_each:g}"
-        yield f"{row.heap_events_each:,.0f}"
         yield f"{row.delivered_per_s:,}" if row.delivered_per_s else ""
         yield f"{row.peak_mb:,}"
 
     saved = runner.read(saved_figures.MEASURED / "bench.json")
-    heading = ("row", "ms each", "loop events", "delivered a second", "peak MB")
-    rows = [cells(row) for row in saved.rows if row.name in MAIN_BENCH_ROWS]
+    heading = ("row", "ms each", "delivered a second", "peak MB")
+    rows = [cells(row) for row in saved.rows]
     origin = f"These are the results of version {saved.chainsim}, on Python {saved.python}."
     return f"{table(heading, rows)}\n{origin}\n"
 
@@ -264,6 +256,7 @@ GENERATED: dict[str, Callable[[], str]] = {
     "disk-example": disk_example,
     "unseen-bugs": unseen_bugs,
     "false-alarms": lambda: saved_table("false-alarms", ("runs", "seeds with an alarm")),
+    "thresholds-tried": lambda: saved_table("thresholds"),
     "worst-starts": lambda: saved_table("worst-starts"),
     "screening": lambda: saved_table("screening"),
     "sampled-totals": lambda: f"{table(sampled.HEADING, sampled.totals())}\n{sampled.source()}\n",
