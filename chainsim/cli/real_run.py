@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from contextlib import suppress
+from math import ceil
 from pathlib import Path
 from typing import Final
 
@@ -50,13 +51,16 @@ def length_note(scenario: Scenario, source: str, overrides: Sequence[str]) -> st
     if length_us <= LONG_US:
         return note
     # Only times that are written as dates shrink with the day, so the advice is tried first.
-    with suppress(Refused):
-        shorter_us = _length_us(loading.load(source, [*overrides, SHORT_DAYS]))
-        if shorter_us < length_us:
-            return (
-                f"{note}\nTo shorten it to {long_duration(shorter_us)}, add --set {SHORT_DAYS}. "
-                'Rates, time-outs and the "for" of faults are not scaled, so results may differ.'
-            )
+    scaled = f"duration={ceil(60 * scenario.duration / scenario.calendar.day)}s"
+    for settings in ([SHORT_DAYS], [SHORT_DAYS, scaled]):
+        with suppress(Refused):
+            shorter_us = _length_us(loading.load(source, [*overrides, *settings]))
+            if shorter_us < length_us:
+                flags = " ".join(f"--set {setting}" for setting in settings)
+                return (
+                    f"{note}\nTo shorten it to {long_duration(shorter_us)}, add {flags}. Rates, "
+                    'time-outs and the "for" of faults are not scaled, so results may differ.'
+                )
     return f"{note}\nTo shorten it, lower duration, and move the workloads and faults before it."
 
 

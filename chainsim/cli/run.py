@@ -243,7 +243,11 @@ class Runner:
         """Runs a scenario from ``load``, and writes its run folder."""
         from chainsim.api.loading import keep_inputs
 
-        summary = self._recorded(source, loaded)
+        try:
+            summary = self._recorded(source, loaded)
+        except SystemExit:  # from SIGTERM or SIGHUP
+            output.note("The run was stopped, and nothing of it was kept.")
+            raise
         folder = Path(summary.run_dir)
         try:
             with removed_if_cut(folder):

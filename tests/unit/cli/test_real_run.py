@@ -30,9 +30,12 @@ def test_the_template_gets_advice_that_shortens_it(chainsim, template):
     assert "An auction and a trade settled on time" in shortened.stdout
 
 
-@pytest.mark.parametrize("override", ["duration=41h", "faults[0].at=10h"])
-def test_shorter_days_are_not_advised_where_they_do_not_work(template, override):
-    assert "To shorten it, lower duration" in note(template, override)
+def test_a_duration_in_hours_is_shortened_with_the_days(template):
+    assert "add --set calendar.day=1m --set duration=120s." in note(template, "duration=48h")
+
+
+def test_shorter_days_are_not_advised_where_they_do_not_work(template):
+    assert "To shorten it, lower duration" in note(template, "faults[0].at=10h")
 
 
 def test_the_opening_of_a_day_is_not_the_beginning_of_business(template):

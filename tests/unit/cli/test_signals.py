@@ -56,6 +56,12 @@ def test_a_signal_leaves_no_folder(signal_before, small, tmp_path, command, stag
     assert not list((tmp_path / "out").iterdir())
 
 
+def test_a_terminated_run_says_so(signal_before, small, tmp_path, capsys):
+    signal_before("chainsim.processes.local.run.RealRun", signal.SIGTERM)
+    assert exit_code("run", "--real", tmp_path / small, "--out", tmp_path / "out") == 143
+    assert capsys.readouterr().err.endswith("The run was stopped, and nothing of it was kept.\n")
+
+
 def test_ctrl_c_during_start_up_exits_130(signal_before):
     signal_before("chainsim.cli.installation.problem", signal.SIGINT)
     assert exit_code("list") == 130
