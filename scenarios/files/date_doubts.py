@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import re
+from collections.abc import Iterator, Sequence
 from datetime import date
 from itertools import pairwise
 from typing import Final
@@ -10,33 +11,51 @@ from typing import Final
 from scenarios.errors import quoted
 from scenarios.files.formats import date_and_weekdays, year_last
 from scenarios.files.locales.cldr import Codes
+from scenarios.files.locales.moments import weekdays_named
 from scenarios.files.records import Entry, Table
 from scenarios.files.summary import FileSummary
 from scenarios.short_lists import listed
 
 _MANY: Final = 8
 """This many dates are seldom in order by chance, or in two formats that part at the 12th."""
+WEEKDAY_HEADER: Final = re.compile(
+    r"(?i)(week|wochen|uge|uke|vecko)?.?(days?|tag|dag)(.?name|.?of.*week)?|jour|d[ií]a|giorno"
+)
 
 
 def doubt_dates(found: Table, summary: FileSummary) -> None:
     """Check each column of dates that has been read."""
     for column in found.read_dates.values():
         dated = sorted(column.values(), key=lambda pair: pair[0].line)
-        for doubt in (_wrong_weekdays(dated, found.codes), _swap(dated, found.codes)):
+        for doubt in (_wrong_weekdays(dated, found), _swap(dated, found.codes)):
             if doubt:
                 summary.warn(doubt)
                 summary.date_doubt = doubt
 
 
-def _wrong_weekdays(dated: Sequence[tuple[Entry, date]], codes: Codes) -> str:
-    wrong = []
+def _wrong_weekdays(dated: Sequence[tuple[Entry, date]], found: Table) -> str:
+    wrong = list(_wrong_weekdays_beside(dated, found))
     for cell, day in dated:
-        _, weekdays = date_and_weekdays(cell.text, codes)
+        _, weekdays = date_and_weekdays(cell.text, found.codes)
         if weekdays and day.weekday() not in weekdays:
             wrong.append(f"{quoted(cell.text)} on line {cell.line} is read as {day:%A}, {day}")
     if not wrong:
         return ""
     return f"a weekday contradicts its date: {listed(wrong, 3)}; correct the weekday or the date"
+
+
+def _wrong_weekdays_beside(dated: Sequence[tuple[Entry, date]], found: Table) -> Iterator[str]:
+    """Compare any column of weekdays with the first row of each of the table's main dates."""
+    days = {(cell.line, cell.column): day for cell, day in dated}
+    for index in (n for n, header in found.unread.items() if WEEKDAY_HEADER.fullmatch(header)):
+        for record in found.records:
+            cell = record.cells.get("date") or record.cells.get("time")
+            day = days.get((cell.line, cell.column)) if cell else None
+            word = record.at(index)
+            if day is None or word.isdecimal() or f"{day:%A}".startswith(word.title()):
+                continue  # this spares loading all languages
+            if (meant := weekdays_named(word)) and day.weekday() not in meant:
+                yield f"line {record.line} says {quoted(word)}, but {day} is a {day:%A}"
 
 
 def _swap(dated: Sequence[tuple[Entry, date]], codes: Codes) -> str:

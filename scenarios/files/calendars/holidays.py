@@ -12,8 +12,10 @@ from msgspec.structs import replace
 
 from scenarios.files import table
 from scenarios.files.calendars import regions
+from scenarios.files.date_doubts import WEEKDAY_HEADER
 from scenarios.files.formats import AmbiguousOrder, Dates, Unclear
 from scenarios.files.header import Column, Header, find
+from scenarios.files.locales.moments import weekdays_named
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.records import SECTION, Record, Table
 from scenarios.files.remedies import converted
@@ -106,6 +108,8 @@ def _doubt_flag(found: Table, index: int, options: Reading) -> None:
     values = sorted({it.casefold() for it, _ in rows})
     repeats_date = all(it.title() in f"{day:%Y %B %b %A %a}".split() for it, day in rows)
     if len(values) == 2 < len(rows) and not repeats_date:
+        if WEEKDAY_HEADER.fullmatch(header) and all(map(weekdays_named, values)):
+            return  # these are compared with their dates instead
         cause = f'every row closes the market, whether "{header}" is "{values[0]}" or "{values[1]}"'
         question = f"select the holidays with where = {inline({header: 'VALUE'})}; if all rows are"
         options.warn(cause, f"{question} holidays", found.records[0].line, ignore=[header])

@@ -149,6 +149,12 @@ def _weekdays(codes: Codes | None) -> dict[str, set[int]]:
     return dict(weekdays)
 
 
+def weekdays_named(word: str) -> set[int]:
+    """The days that a word may mean in any language. An initial such as "T" means none."""
+    is_initial = len(word) == 1 and word.isascii()
+    return set() if is_initial else _weekdays(None).get(_letters(word), set())
+
+
 @lru_cache(maxsize=1024)
 def without_weekday(text: str, codes: Codes) -> tuple[str, set[int]]:
     """A date without the weekday before or after it, and the days that this word may mean. Any
@@ -213,4 +219,15 @@ def _hours_meant(shown: int, words: str, scope: Codes | None) -> set[int]:
         return {shown}
     if scope is None and _ZONE_LIKE.fullmatch(_NUMBER.sub("", words)):
         return set()  # "9:30 CH" is in the evening in Vietnam, but may be Swiss time elsewhere
-    return _hours(scope).get((letters, shown), set())
+    hours = _hours(scope).get((letters, shown), set())
+    # Only its capitals tell the German Saturday, "Sa", from the Vietnamese morning, "SA".
+    if hours - {shown} and len(letters) > 1 and letters in _weekdays(scope):
+        return hours if re.sub(r"[\W\d]", "", words) in _day_parts(scope) else set()
+    return hours
+
+
+@cache
+def _day_parts(scope: Codes | None) -> set[str]:
+    """The names of the parts of the day, with their capitals but without punctuation."""
+    tables = (it for locale in _locales(scope) for it in locale.day_periods["format"].values())
+    return {re.sub(r"\W", "", name) for it in tables for name in it.values()}

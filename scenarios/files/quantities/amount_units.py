@@ -79,18 +79,19 @@ def asset_and_scale(
         named = title_currency(found, key, own, usual, asks=key not in options.units)
     scale = next((place.scale for place in places if place.scale is not None), None)
     scale = title_scale(found, key, options) if scale is None else scale
+    mark = "" if places[1].scale is None else record.cells["unit"].text
+    mark = mark if places[0].scale is None else beside
     if cell.format and not is_declined:
         shown = _format_unit(found, cell, key, (own,) if own else named, options)
         named = named or shown.currency
         if key not in options.units or places[2].scale is None:
             scale = _stored_scale(cell, key, scale, shown.scale, options)
-    is_stated = any(place.currency for place in places) or (own and own == asset)
-    if not is_stated:
-        named = header_currency(found, key, (own,) if own else named, options)
+    if not any(place.currency for place in places):
+        named = header_currency(found, key, (own,) if own else named, asset, options)
     meant = asset or usual
     if named and not asset:
         meant = currency_of_amount(named, beside, key, default, options)
-    _note(options, key, scale, "" if named or own else meant)
+    _note(options, key, scale, mark, "" if named or own else meant)
     if is_bare:
         found.settled[key, asset, default] = meant, scale
     return meant, scale
@@ -190,8 +191,9 @@ def _format_unit(
     return _NO_UNIT
 
 
-def _note(options: Reading, key: str, scale: int | None, assumed: str) -> None:
-    summary, column = options.summary, PLURALS[key]
+def _note(options: Reading, key: str, scale: int | None, mark: str, assumed: str) -> None:
+    summary = options.summary
+    column = f'{PLURALS[key]} marked "{mark}"' if mark else PLURALS[key]
     if scale is None:
         summary.note(f"default: {column} without a scale are in major units")
     elif key == "quantity" and options.units.get(key, "").isdecimal():
@@ -229,9 +231,10 @@ def _column_units(found: Table, key: str, options: Reading, *, is_divided: bool)
         if is_credit:
             cause = f'"{header}" may mean crores or credits, and is taken for crores'
             options.doubt(cause, 'for credits write "ones"; if so', units={key: "crore"})
-        if not is_clear and own == _NO_UNIT:  # a shared sign leaves only the currency open
-            sign, _ = local_sign(header, found.codes)
-            _, is_clear = _header_unit(re.sub(rf"(?i)\b{sign}\b", "", header), found.codes)
+        if not is_clear and not own.currency:  # a shared sign leaves only the currency open
+            sign, users = local_sign(header, found.codes)
+            if own.scale is None or found.codes.issuperset(users):
+                _, is_clear = _header_unit(re.sub(rf"(?i)\b{sign}\b", "", header), found.codes)
         if not is_clear:
             text = f'the unit in "{header}" is unclear; name the scale: "thousand", "million", '
             text += '"billion", or "ones" if there is none'

@@ -20,10 +20,11 @@ from scenarios.files.quantities.money_words import (
     MINOR,
     MONEY,
     is_unit,
+    local_sign,
     titles,
 )
 from scenarios.files.records import NIL, Column, Entry, Record, Table
-from scenarios.files.sheets import FileError, words
+from scenarios.files.sheets import FileError, Remedy, words
 from scenarios.syntax.minor_units import from_minor
 from scenarios.units import (
     CURRENCIES,
@@ -93,6 +94,11 @@ def in_notation(cell: Entry, options: Reading) -> str | None:
         if amount.asset not in options.series_places:
             return None
         options.summary.warn(f'"{amount.asset}" after an amount is read as the series, not a unit')
+    elif not is_declared and len(amount.asset) <= 3 and not amount.asset.isupper():
+        _, users = local_sign(f"({amount.asset})", options.codes)
+        if users and options.codes.isdisjoint(users):
+            text = f'"{amount.asset}" is a sign of {" or ".join(users)}; add the right code '
+            raise FileError(f"{text}to genesis.currencies", cell.line, cell.column, Remedy.STATED)
     return show_amount(amount, options.decimals)
 
 

@@ -58,12 +58,14 @@ def currency_of_amount(
 
 
 def header_currency(
-    found: Table, key: str, stated: tuple[str, ...], options: Reading
+    found: Table, key: str, stated: tuple[str, ...], asset: str, options: Reading
 ) -> tuple[str, ...]:
     """The currencies that fit a local sign in a column's header, among any that are ``stated``
     elsewhere. Raises ``OptionNeeded`` if none does."""
     header = found.headers.get(key, "")
     sign, users = local_sign(header, found.codes)
+    if asset in stated and len(found.codes.intersection(users)) < 2:
+        return stated  # the row's own currency outweighs a word that may be no sign at all
     fitting = tuple(code for code in users if code in (stated or found.codes))
     if users and not fitting:
         cause = f"{quoted(sign)} in {quoted(header)} is a sign of {' or '.join(users)}, "

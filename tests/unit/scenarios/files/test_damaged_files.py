@@ -11,8 +11,9 @@ from scenarios.files.formats import Dates
 from scenarios.loader import ScenarioErrors, load_text
 from scenarios.syntax.toml_writer import inline
 from tests.unit.scenarios.files.local_logs import market
-from tests.unit.scenarios.files.readings import BASE
+from tests.unit.scenarios.files.readings import BASE, cash_summary
 from tests.unit.scenarios.payment_logs import rows_of
+from tests.unit.scenarios.registers import AUCTION, MARKET
 
 
 def log(rows, codes="EUR", header="Amount", **options):
@@ -22,8 +23,8 @@ def log(rows, codes="EUR", header="Amount", **options):
     return market(Path(), codes.split(), options)
 
 
-def holiday_warnings(cells):
-    file = {"file": "days.csv", "text": "\n".join(["Date", *map(str, cells)])}
+def holiday_warnings(cells, header="Date"):
+    file = {"file": "days.csv", "text": "\n".join([header, *map(str, cells)])}
     return " ".join(load_text(f"{BASE}genesis.calendar = {inline(file)}").warnings or ())
 
 
@@ -37,6 +38,48 @@ def test_sign_in_a_header_becomes_only_a_currency_that_uses_it(header):
         amount("EUR SEK NOK")
     with pytest.raises(ScenarioErrors, match="SEK, but not of EUR"):
         amount("EUR")
+
+
+def test_shared_sign_leaves_the_scale_clear():
+    file = [("09:00", 5)], "DKK SEK", "Amount (mio. kr.)"
+    with pytest.raises(ScenarioErrors, match="may mean DKK or SEK"):
+        log(*file)
+    assert rows_of(log(*file, units={"amount": "SEK"}))[0].amount == "5000000.00 SEK"
+
+
+def test_foreign_sign_in_a_cell_is_not_advised_as_a_code():
+    with pytest.raises(ScenarioErrors, match=r'"kr" is a sign of DKK or .*SEK; add the right code'):
+        log([("09:00", "5 kr")])
+
+
+def test_scale_of_one_cell_is_not_reported_for_all(tmp_path):
+    notes = cash_summary(tmp_path, ["5", "3 mio."]).notes
+    assert [it for it in notes if "millions" in it] == ['amounts marked "mio." are in millions']
+
+
+def with_crowns(field, text, codes):
+    file = {"file": "t.csv", "text": text, "meanings": {"Amount (kr)": "amount"}}
+    settings = [f"{field}={inline(file)}", f"genesis.currencies={inline(['PKR', *codes.split()])}"]
+    return load_text(MARKET + AUCTION if "bids" in field else MARKET, overrides=settings)
+
+
+def test_sign_in_a_register_becomes_only_a_currency_that_uses_it():
+    field, text = "genesis.balances", "Account;Amount (kr)\nbank-a/cash;5\n"
+    assert with_crowns(field, text, "SEK").genesis.balances[-1].amount == "5.00 SEK"
+    for codes, message in (("SEK NOK", "may mean NOK or SEK"), ("EUR", "but not of PKR")):
+        with pytest.raises(ScenarioErrors, match=message):
+            with_crowns(field, text, codes)
+    with pytest.raises(ScenarioErrors, match="but not of PKR"):
+        with_crowns(field, "Account;Amount (kr);Currency\nbank-a/cash;5;PKR\n", "SEK NOK")
+
+
+@pytest.mark.parametrize(
+    ("codes", "message"),
+    [("EUR", "but not of PKR"), ("SEK", "SEK, but .* PKR"), ("SEK NOK", "may mean NOK or SEK")],
+)
+def test_bids_in_crowns_are_refused_for_a_series_in_rupees(codes, message):
+    with pytest.raises(ScenarioErrors, match=message):
+        with_crowns("workload[1].bids", "Amount (kr);Price\n500000000;99.5\n", codes)
 
 
 @pytest.mark.parametrize(("sign", "code"), [("Fr.", "CHF"), ("Nkr", "NOK"), ("net", "EUR")])
@@ -67,6 +110,23 @@ def test_weekday_is_read_and_compared_with_its_date(code, cell):
 
 def test_word_for_the_afternoon_is_not_taken_for_a_weekday():
     assert rows_of(log([("2027. 03. 16. du. 2:05", 5)], "HUF"))[0].time == "14:05:00"
+
+
+@pytest.mark.parametrize("word", ["Sa", "Sa.", "sa", "SA"])
+def test_saturday_is_not_taken_for_the_vietnamese_morning(word):
+    scenario = log([(f"19.03.2027 {word} 12:07", 5)])
+    assert rows_of(scenario)[0].time == "12:07:00"
+    assert "is read as Friday" in scenario.warnings[0]
+    with pytest.raises(ScenarioErrors):
+        log([(f"{word} 12:07", 5)])
+
+
+def test_column_of_weekdays_is_compared_with_the_dates():
+    rows = ["2027-01-01;fredag", "2027-05-07;fredag"]
+    assert not holiday_warnings([*rows, "2027-05-06;torsdag"], "Date;Weekday")
+    warnings = holiday_warnings([*rows, "2027-06-05;torsdag"], "Date;Weekday")
+    assert 'line 4 says "torsdag", but 2027-06-05 is a Saturday' in warnings
+    assert "ignore" not in warnings
 
 
 DAYS = [date(2027, 1, 4) + timedelta(19 * n) for n in range(19)]
