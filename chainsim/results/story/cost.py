@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
-from typing import Final
+from typing import Final, NamedTuple
 
-from msgspec import UNSET
+from msgspec import UNSET, UnsetType
 from msgspec.structs import replace
 
 from chainsim.results.changes.values import Cause, joint
@@ -16,7 +16,7 @@ from chainsim.results.money.summary.obligations import Kind, business_minutes
 from chainsim.results.money.summary.row_wording import FULL_DAY_US, LIMITS, hours
 from chainsim.results.money.summary.setback_values import Ground, Origin, Parties, Setback
 from chainsim.results.money.summary.subjects import in_turns
-from chainsim.results.money.summary.values import Breach, Settlements, Sum
+from chainsim.results.money.summary.values import Breach, HoldUp, Settlements, Sum
 from chainsim.results.story.business import NOUNS, counted, noun_of
 from chainsim.results.story.facts import Story
 from chainsim.text.prose import MAX_NAMED, first_few, listed
@@ -167,14 +167,13 @@ def _rest(groups: Sequence[Sequence[Setback]]) -> str:
 def _what(story: Story, group: Sequence[Setback]) -> str:
     """A clause such as "5.00 EUR failed to settle (2 transfers, 10 % of the day's value)"."""
     money = story.money
-    first = group[0]
     sums: dict[str, Sum] = {}
     for setback in group:
         part = Sum(setback.count, setback.value, setback.unknown)
         sums[setback.asset] = sums.get(setback.asset, Sum()) + part
     notes = [_business(money, group)]
-    if len(sums) == 1 and len({(setback.day, setback.day_value) for setback in group}) == 1:
-        notes.append(_share(money, sums[first.asset].value, first.day_value, first.asset))
+    if share := _group_share(money, group):
+        notes.append(_share(story, share))
     note = ", ".join(filter(None, notes))
     return f"{wording.in_assets(money, sums)} {_result(story, group)} ({note})"
 
@@ -242,12 +241,56 @@ def _business(money: Settlements, group: Sequence[Setback]) -> str:
     return listed(words)
 
 
-def _share(money: Settlements, value: int, day_value: int, asset: str) -> str:
-    """An amount as a share of its real day's value; empty below 1 %."""
-    if money.details.day_us != FULL_DAY_US or not 0 < value <= day_value <= 100 * value:
-        return ""
-    scope = f" in {asset}" if asset and len(money.totals) > 1 else ""
-    return f"{percent(value, day_value)} of the day's value{scope}"
+class _Share(NamedTuple):
+    """A part of one day's value. ``asset`` is empty if the story need not name it."""
+
+    value: int
+    day_value: int
+    day: int | UnsetType
+    asset: str = ""
+
+    @property
+    def is_told(self) -> bool:
+        """Whether the share is from 1 % to 100 %."""
+        return 0 < self.value <= self.day_value <= 100 * self.value
+
+
+def _group_share(money: Settlements, group: Sequence[Setback]) -> _Share | None:
+    """The share of setbacks that are all of one asset and one real day."""
+    wholes = {(setback.day_value, setback.day, setback.asset) for setback in group}
+    if money.details.day_us != FULL_DAY_US or len(wholes) > 1:
+        return None
+    day_value, day, asset = wholes.pop()
+    value = sum(setback.value for setback in group)
+    share = _Share(value, day_value, day, asset if len(money.totals) > 1 else "")
+    return share if share.is_told else None
+
+
+def _held_share(story: Story, held: HoldUp) -> _Share | None:
+    """The share of a hold-up whose value is all of one real day."""
+    if not story.clock.is_real or held.peak_us is None or held.carried_over:
+        return None
+    day = story.clock.timetable.number_at(held.peak_us)
+    share = _Share(held.value_held_up, held.day_value, day)
+    return share if share.is_told else None
+
+
+def _has_shares_of_several_days(story: Story) -> bool:
+    money = story.money
+    groups = _grouped(_of_origin(money, "anyway", "unknown"))[:MAX_SETBACKS]
+    groups += _grouped(_of_origin(money, "faults"))[:MAX_SETBACKS]
+    shares = [_group_share(money, group) for group in groups]
+    shares += [_held_share(story, held) for held in _hold_ups(money.shown)]
+    return len({share.day for share in shares if share} - {UNSET}) > 1
+
+
+def _share(story: Story, share: _Share) -> str:
+    """A phrase for a share, which names the day if the story also gives a share of another."""
+    scope = f" in {share.asset}" if share.asset else ""
+    if share.day is not UNSET and _has_shares_of_several_days(story):
+        day = story.clock.timetable.date_of(share.day)
+        scope += f" on {day:%A} {day.day} {day:%B}"
+    return f"{percent(share.value, share.day_value)} of the day's value{scope}"
 
 
 def ledger_reason(money: Settlements, setback: Setback) -> str:
@@ -304,14 +347,17 @@ def _because_of(cause: Cause | None) -> str:
     return f"because {brief_cause(cause)}"
 
 
+def _hold_ups(money: Settlements) -> list[HoldUp]:
+    return [each for each in money.hold_ups if each.value_held_up][: wording.MAX_ASSETS]
+
+
 def _held_up(story: Story) -> Iterator[str]:
     money = story.money.shown
     opening = "at the worst moment, the faults"
-    for held in [each for each in money.hold_ups if each.value_held_up][: wording.MAX_ASSETS]:
+    for held in _hold_ups(money):
         words = f"{opening} held up {wording.rounded(money, held.value_held_up, held.asset)}"
-        share = _share(money, held.value_held_up, held.day_value, "")
-        if share and not held.carried_over:
-            words += f", {share}"
+        if share := _held_share(story, held):
+            words += f", {_share(story, share)}"
         yield words
         length = wording.waits(held)
         opening = "in another asset, they"

@@ -36,6 +36,7 @@ from chainsim.results.story.sites import (
 from chainsim.results.summary import RunSummary
 from chainsim.results.summary_parts.highlight_values import HeldBack
 from chainsim.results.verdict import coming_stop
+from chainsim.text.moments import Clock
 from chainsim.text.prose import first_few
 from scenarios.schema import Scenario
 
@@ -45,6 +46,7 @@ class Story(msgspec.Struct, frozen=True, kw_only=True):
     the size doesn't grow with that of the run."""
 
     outcome: Outcome
+    clock: Clock
     alarms: tuple[str, ...]
     """The broken rules and missed expectations, and an early end of the run."""
     is_cut_short: bool
@@ -130,6 +132,7 @@ def story_of(
     escapes = (replace(each, order=names.in_order(each.order)) for each in money.escapes or ())
     return Story(
         outcome=outcome,
+        clock=summary.clock,
         alarms=tuple(alarms(summary, outcome)),
         is_cut_short=summary.is_cut_short,
         business=tuple(settled(summary, outcome)),

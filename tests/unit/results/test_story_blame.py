@@ -93,6 +93,21 @@ def test_a_share_is_of_one_day_even_if_the_ledger_opens_no_days(hours):
     assert "held up 75.00 EUR, 75 % of the day's value" in story
 
 
+@pytest.mark.parametrize("is_compared", [True, False])
+def test_shares_of_different_days_name_their_days(is_compared):
+    monday = pay("1T10:00", "elm", "oak", 25, "TRANSFER") + pay("1T11:00", "oak", "ash", 25)
+    tuesday = pay("2T11:00", "oak", "ash", 25) + pay("2T14:00", "ash", "oak", 225)
+    story = told(run(monday, tuesday, crash("2T10:30", "oak", "1h"), is_compared=is_compared))
+    assert "50 % of the day's value on Monday 1 March" in story
+    assert "10 % of the day's value on Tuesday 2 March" in story
+
+
+def test_a_day_whose_share_is_too_small_to_tell_leaves_the_other_unnamed():
+    monday = pay("1T10:00", "elm", "oak", 1, "TRANSFER") + pay("1T11:00", "oak", "ash", 500)
+    story = told(run(monday, pay("2T11:00", "oak", "ash", 25), crash("2T10:30", "oak", "1h")))
+    assert "held up 25.00 EUR, 100 % of the day's value. " in story
+
+
 def test_setbacks_of_two_days_with_equal_totals_are_no_share_of_one_day():
     steps = pay("1T10:00", "elm", "oak", 25, "TRANSFER") + pay("1T11:00", "oak", "ash", 75)
     summary = run(steps, pay("2T11:00", "ash", "oak", 100), is_compared=False)
