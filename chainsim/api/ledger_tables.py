@@ -19,9 +19,8 @@ from chainsim.api.table import Table
 from chainsim.exit_codes import Refused
 from chainsim.export.chain import decoded_body, opened
 from chainsim.results.log_table import LogLine
-from chainsim.text.amounts import OUNCES
 from consensus.protocol import without_users_code
-from nodes.ledger.currencies import PKR
+from nodes.ledger.currencies import COMMODITY_UNITS, PKR
 from scenarios.keys import Keys
 from scenarios.market.genesis import make_genesis
 from scenarios.schema import Scenario
@@ -90,7 +89,7 @@ class Ledger:
                 cash = (*self._amount(amount, currency), currency)
                 day = due and datetime.date.fromisoformat(due)
                 split = (*self._amount(tax, currency), *self._amount(net, currency))
-                places = places_of(unit, {}) if unit == OUNCES else self._places.get(unit)
+                places = places_of(unit, {}) if unit in COMMODITY_UNITS else self._places.get(unit)
                 major = None if places is None else Decimal(f"{quantity}E-{places}")
                 yield (*row[: len(head)], *cash, quantity, day, *rest, *split, major, unit)
 

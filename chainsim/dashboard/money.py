@@ -16,10 +16,10 @@ import msgspec
 from chainsim.checks.results import all_receipts
 from chainsim.results.money.summary.market import DVP_STEPS, cancelled_by
 from chainsim.results.transactions.request_log import Position, refusals_in
+from chainsim.text.amounts import unit_of
 from chainsim.text.scales import spoken
 from nodes.block import Block
 from nodes.ledger.closed_days import ClosedDays
-from nodes.ledger.currencies import commodity_unit
 from nodes.ledger.execution import Ledger
 from nodes.ledger.instruments.schedule import schedule
 from nodes.ledger.kinds import DAY, PARTY, PROGRAMME, SERIES, UPCOMING
@@ -153,11 +153,10 @@ def ledger_status(
 
 def _series(ledger: Ledger, series: Series) -> SeriesStatus:
     upcoming = ledger.get(UPCOMING, series.id)
-    unit = commodity_unit(series.metal) or series.currency
     if upcoming is None:
-        return SeriesStatus(series.id, series.maturity_date, 0, None, unit)
+        return SeriesStatus(series.id, series.maturity_date, 0, None, unit_of(series))
     pays = _payment_date(series, ledger.closed, upcoming.number)
-    return SeriesStatus(series.id, series.maturity_date, upcoming.number, pays, unit)
+    return SeriesStatus(series.id, series.maturity_date, upcoming.number, pays, unit_of(series))
 
 
 @lru_cache(maxsize=256)

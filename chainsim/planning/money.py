@@ -33,7 +33,6 @@ from chainsim.results.transactions.requests import Requests
 from chainsim.runs.recorded import summarise
 from chainsim.text.quantities import long_duration
 from chainsim.text.scales import Scale, scale_of, spoken
-from nodes.ledger.currencies import Commodities
 from scenarios.units import places_of
 
 Harm = Literal["failed", "late", "owed overnight", "changed", "open", "after hours"]
@@ -75,8 +74,7 @@ class Money(msgspec.Struct, frozen=True, kw_only=True):
     """The closing line's phrases on those harms."""
     totals: tuple[Line, ...] = ()
     units: dict[str, str] = {}
-    """For each series in the totals: the currency of its face value, or fine ounces."""
-    commodities: Commodities = msgspec.UNSET
+    """For each series in the totals: the currency of its face value, or a commodity's unit."""
     decimals: dict[str, int] = {}
     """The decimal places of the chain's tokens."""
     impacts: tuple[Impact, ...] = ()
@@ -107,7 +105,7 @@ class Money(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def settlements(self) -> Settlements:
         """The run's ``Settlements``, with only what is needed to format amounts and impacts."""
-        details = Obligations(decimals=self.decimals, commodities=self.commodities)
+        details = Obligations(decimals=self.decimals)
         return Settlements(
             units=self.units,
             details=details,
@@ -162,11 +160,11 @@ class Money(msgspec.Struct, frozen=True, kw_only=True):
 
     def scale(self, amounts: Iterable[int], asset: str) -> Scale:
         """The scale for a table of these amounts."""
-        return scale_of(amounts, asset, self.settlements.shown_unit(asset), self.decimals)
+        return scale_of(amounts, asset, self.units.get(asset, ""), self.decimals)
 
     def spoken(self, minor: int, asset: str) -> str:
         """Format a rounded amount for a sentence."""
-        return spoken(minor, asset, self.settlements.shown_unit(asset), self.decimals)
+        return spoken(minor, asset, self.units.get(asset, ""), self.decimals)
 
     def places(self, asset: str) -> int:
         """The decimal places of an asset's amounts."""
@@ -198,7 +196,6 @@ def money_of(result: RunResult, valuation: Valuation) -> Money:
         text="; ".join(verdict.money(result)),
         totals=found.totals,
         units=found.units,
-        commodities=found.details.commodities,
         decimals=found.details.decimals,
         impacts=found.impacts,
         total_harm=found.total_harm,

@@ -4,17 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from msgspec import UNSET
-
-from nodes.ledger.currencies import (
-    CURRENCIES,
-    OUNCES,
-    PLAIN_UNITS,
-    Commodities,
-    Units,
-    amount,
-    commodity_unit,
-)
+from nodes.ledger.currencies import CURRENCIES, OUNCES, Units, amount, commodity_unit
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.records import Series
 from nodes.ledger.transactions import SeriesDefine
@@ -29,13 +19,8 @@ __all__ = ["OUNCES", "Units", "amount", "genesis_units", "scenario_units", "toke
 
 
 def unit_of(series: Series | SeriesDefine) -> str:
-    """The recorded unit of a series' quantities: the currency of its face value, or ``OUNCES``."""
-    return OUNCES if series.metal else series.currency
-
-
-def commodities_in(series: Iterable[Series]) -> Commodities:
-    """The series whose recorded unit is ``OUNCES``, although they are no precious metal."""
-    return tuple(each.id for each in series if commodity_unit(each.metal) == PLAIN_UNITS) or UNSET
+    """The unit of a series' quantities: the currency of its face value, or a commodity's unit."""
+    return commodity_unit(series.metal) or series.currency
 
 
 def tokens_of(genesis: Genesis) -> Decimals:
@@ -49,8 +34,7 @@ def _tokens(currencies: Iterable[str], stated: Decimals) -> Decimals:
 
 def genesis_units(genesis: Genesis) -> Units:
     """The units of the assets that exist when a chain begins."""
-    series = {it.id: commodity_unit(it.metal) or it.currency for it in genesis.series}
-    return Units(series, tokens_of(genesis))
+    return Units({it.id: unit_of(it) for it in genesis.series}, tokens_of(genesis))
 
 
 def scenario_units(scenario: Scenario) -> Units:
@@ -63,5 +47,5 @@ def scenario_units(scenario: Scenario) -> Units:
     }
     defined = (it for workload in scenario.workload for it in workload.definitions(keys))
     for it in sorted(defined, key=lambda it: it.at_us):
-        series.setdefault(it.series.id, commodity_unit(it.series.metal) or it.series.currency)
+        series.setdefault(it.series.id, unit_of(it.series))
     return Units(series, _tokens(spec.currencies or (), decimals_of(scenario)))

@@ -8,9 +8,8 @@ from typing import Final
 
 from msgspec.structs import asdict
 
-from chainsim.text.amounts import Units, scenario_units
+from chainsim.text.amounts import Units, scenario_units, unit_of
 from nodes.ledger import details
-from nodes.ledger.currencies import commodity_unit
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.instruments.validation import explained_problems
 from nodes.ledger.issuance.series import from_body
@@ -59,7 +58,7 @@ class Refusals:
 
     def _learn(self, body: Body | None) -> None:
         if isinstance(body, SeriesDefine):
-            self._series.setdefault(body.id, commodity_unit(body.metal) or body.currency)
+            self._series.setdefault(body.id, unit_of(body))
         elif isinstance(body, AuctionOpen):
             self._auctioned.setdefault(body.id, body.series)
         elif isinstance(body, DvpPropose):

@@ -15,7 +15,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 from types import MappingProxyType
-from typing import Final, TypeAlias
+from typing import Final
 
 import msgspec
 
@@ -47,14 +47,11 @@ CURRENCIES: Final[dict[str, int]] = {
 """Decimal places of each currency; anything else is an asset counted in whole minor units."""
 
 OUNCES: Final = "fine ounces"
-"""The unit of a precious metal, which the ledger counts in thousandths. Results record it for
-every commodity, because programs rely on that."""
+"""The unit of a precious metal, which the ledger counts in thousandths."""
 PLAIN_UNITS: Final = "units"
-"""The unit shown for any other commodity, since the ledger knows no tonnes or barrels."""
+"""The unit of any other commodity, since the ledger knows no tonnes or barrels."""
+COMMODITY_UNITS: Final = (OUNCES, PLAIN_UNITS)
 _PRECIOUS: Final = re.compile(r"(?<![a-z])(gold|silver|platinum|palladium|xau|xag|xp[td])(?![a-z])")
-
-Commodities: TypeAlias = tuple[str, ...] | msgspec.UnsetType
-"""The series that are shown in ``PLAIN_UNITS``; unset if there are none."""
 
 Decimals = Mapping[str, int]
 """Token -> its decimal places. A token is a currency of the ledger that ISO 4217 doesn't list."""
@@ -68,18 +65,13 @@ def minor_per_unit(currency: str) -> int:
 
 
 def commodity_unit(name: str) -> str:
-    """The unit shown for the commodity that a series' ``metal`` names; empty without a name."""
+    """The unit of the commodity that a series' ``metal`` names; empty without a name."""
     return name and (OUNCES if _PRECIOUS.search(name.lower()) else PLAIN_UNITS)
-
-
-def shown_unit(asset: str, units: Mapping[str, str], commodities: Commodities) -> str:
-    """The unit shown for a series, given the ``units`` that a result records; empty for cash."""
-    return PLAIN_UNITS if asset in (commodities or ()) else units.get(asset, "")
 
 
 def places_of(asset: str, decimals: Decimals, default: int = 0) -> int:
     """The decimal places of a currency, a token or a commodity's unit; otherwise ``default``."""
-    if asset in (OUNCES, PLAIN_UNITS):
+    if asset in COMMODITY_UNITS:
         return 3
     return CURRENCIES.get(asset, decimals.get(asset, default))
 
@@ -103,10 +95,9 @@ class Units(msgspec.Struct, frozen=True):
     """The units of a chain's assets."""
 
     series: Mapping[str, str] = {}
-    """Series -> the currency of its face value, or ``OUNCES``."""
+    """Series -> the currency of its face value, or a commodity's unit."""
     decimals: Decimals = {}
     """The decimal places of every token, including those in whole units."""
-    commodities: Commodities = msgspec.UNSET
 
     def knows(self, asset: str) -> bool:
         """Whether ``asset`` is a currency, ``OUNCES``, or a token or series of the chain."""
@@ -114,5 +105,5 @@ class Units(msgspec.Struct, frozen=True):
 
     def text(self, minor: int, asset: str) -> str:
         """Formats an amount of any asset, and marks one whose unit is unknown."""
-        text = amount(minor, asset, shown_unit(asset, self.series, self.commodities), self.decimals)
+        text = amount(minor, asset, self.series.get(asset, ""), self.decimals)
         return text if self.knows(asset) else f"{text.rstrip()} (in minor units)"

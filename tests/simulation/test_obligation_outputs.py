@@ -104,10 +104,15 @@ def test_the_terminal_and_the_report_show_tax_and_both_legs(summary: RunSummary)
     assert paid in " ".join(console.export_text().split())
 
 
-def test_wheat_is_shown_in_plain_units_and_keeps_its_recorded_unit(tmp_path: Path) -> None:
+def test_wheat_is_shown_and_exported_in_plain_units(tmp_path: Path) -> None:
     scenario = market("wheat")
     summary = from_json(to_json(run_recorded(scenario, tmp_path, "off")).encode())
-    assert "fine ounces" in {total.unit for total in summary.obligations.totals}
+    assert "fine ounces" not in to_json(summary)
+    write_tables(chain_of(summary), tmp_path)
+    rows = csv.DictReader((tmp_path / "obligations.csv").read_text().splitlines())
+    assert [row["unit"] for row in rows if row["kind"] == "allotment"] == ["units"]
+    table = Ledger(chain_of(summary), scenario).obligations()
+    assert str(table["quantity_major"][table["unit"].index("units")]) == "1.500"
     console = Console(width=200, record=True)
     print_summary(console, summary)
     for text in (console.export_text(), page(observe(scenario, Path(summary.run_dir)))):

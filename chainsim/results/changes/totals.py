@@ -51,7 +51,6 @@ def compare(
         balance_count=len(balances),
         cost_count=len(costs),
         units={id_: unit for id_, unit in table.units.items() if id_ in assets},
-        commodities=table.commodities,
         decimals=dict(table.decimals),
     )
 

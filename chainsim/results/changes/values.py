@@ -10,7 +10,6 @@ from msgspec.structs import replace
 
 from chainsim.results.service.periods import Period
 from chainsim.trace.entry_access import Troubles
-from nodes.ledger.currencies import Commodities
 
 Kind = Literal[
     "deadline",
@@ -155,8 +154,7 @@ class Changes(msgspec.Struct, frozen=True, kw_only=True):
     balance_count: int = 0
     cost_count: int = 0
     units: dict[str, str] = {}
-    """For each series in the lists: the currency of its face value, or fine ounces."""
-    commodities: Commodities = msgspec.UNSET
+    """For each series in the lists: the currency of its face value, or a commodity's unit."""
     decimals: dict[str, int] = {}
     """The decimal places of the chain's tokens."""
 

@@ -11,7 +11,6 @@ from chainsim.text.names import NODES_NAMED, names
 from chainsim.text.prose import first_few, listed
 from chainsim.text.quantities import long_duration, plural
 from chainsim.text.scales import spoken
-from nodes.ledger.currencies import shown_unit
 
 KINDS: Final[dict[Kind, str]] = {
     "deadline": "a missed deadline",
@@ -86,9 +85,7 @@ def entry_failure(states: Mapping[str, str], *, is_present: bool = False) -> str
 
 def money(changes: Changes, minor: int, asset: str) -> str:
     """Formats an amount of cash or of a series that occurs in ``changes``."""
-    return amount(
-        minor, asset, shown_unit(asset, changes.units, changes.commodities), changes.decimals
-    )
+    return amount(minor, asset, changes.units.get(asset, ""), changes.decimals)
 
 
 def headline(changes: Changes) -> str:
@@ -115,8 +112,7 @@ def results(receipt: ChangedReceipt) -> tuple[str, str]:
 
 def difference(changes: Changes, effect: Cost) -> str:
     """A difference in final holdings: ``5.00 EUR more`` or ``5.00 EUR less of B31``."""
-    unit = shown_unit(effect.asset, changes.units, changes.commodities)
-    direction = "more" if effect.difference > 0 else "less"
+    unit, direction = changes.units.get(effect.asset), "more" if effect.difference > 0 else "less"
     size = spoken(abs(effect.difference), unit or effect.asset, decimals=changes.decimals)
     return f"{size} {direction} of {effect.asset}" if unit else f"{size} {direction}"
 
@@ -127,7 +123,7 @@ def cost(changes: Changes, found: Cost) -> str:
     if found.difference:
         parts.append(f"ends with {difference(changes, found)}")
     if found.delayed:
-        unit = shown_unit(found.asset, changes.units, changes.commodities)
+        unit = changes.units.get(found.asset, "")
         received = spoken(found.delayed, found.asset, unit, changes.decimals)
         delay = long_duration(found.longest_delay_us)
         parts.append(f"received {received} up to {delay} later")

@@ -20,7 +20,7 @@ from chainsim.results.fork.values import (
 )
 from chainsim.results.money.valuation import Valuation
 from chainsim.results.run_result import receipts_of
-from chainsim.text.amounts import Units, commodities_in, tokens_of, unit_of
+from chainsim.text.amounts import Units, tokens_of, unit_of
 from consensus.messages import Batch
 from nodes.block import Block
 from nodes.byzantine.coalition import PAYMENTS
@@ -59,9 +59,7 @@ def differences_of(
     shared = _changes(tree.lineage(split - 1, rivals[0].parent), tree)
     shared.update(opening_balances(books.genesis))
     series = {id_: unit_of(security.terms) for id_, security in books.securities.items()}
-    commodities = commodities_in(security.terms for security in books.securities.values())
-    units = Units(series, tokens_of(books.genesis), commodities)
-    valuation = Valuation(scenario, books.genesis)
+    units, valuation = Units(series, tokens_of(books.genesis)), Valuation(scenario, books.genesis)
     balances = _balances(shared, [_changes(blocks, tree) for blocks in compared], books)
     return Differences(
         branches=tuple(branch.name for branch in branches),

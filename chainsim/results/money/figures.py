@@ -26,8 +26,7 @@ def money_figure(name: str, money: Settlements, asset: str = "") -> Measured | N
     known = MONEY_FORMULAS[name](money, asset)
     if known is None:
         return None
-    units = Units(money.units, money.details.decimals, money.details.commodities)
-    return Measured(name, *known, asset=asset, units=units)
+    return Measured(name, *known, asset=asset, units=Units(money.units, money.details.decimals))
 
 
 def valued_assets(money: Settlements) -> list[str]:

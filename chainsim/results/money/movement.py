@@ -36,7 +36,7 @@ class Goods(msgspec.Struct, frozen=True, gc=False):
 
     quantities: Mapping[str, int] = _EMPTY
     unit: str = ""
-    """The currency of the face value, "fine ounces", or the currency that an exchange delivers."""
+    """The currency of the face value, a commodity's unit, or the currency an exchange delivers."""
     legs: Mapping[str, Leg] = _EMPTY
     """The deliveries that can't be derived from the accounts of the cash."""
 

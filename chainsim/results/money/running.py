@@ -75,7 +75,7 @@ class RunningTable:
         rest = condense(table, with_parties=False)
         money = Settlements(
             totals=_merged((*self._totals, *rest.totals)),
-            details=table.valued.details,
+            details=replace(Settlements().details, decimals=rest.details.decimals),
             units=dict(table.units),
             exchanges=rest.exchanges,
             credit=rest.credit,

@@ -37,11 +37,10 @@ from chainsim.results.money.summary.values import (
     Valued,
 )
 from chainsim.results.transactions.requests import Requests
-from chainsim.text.amounts import commodities_in, tokens_of, unit_of
+from chainsim.text.amounts import tokens_of, unit_of
 from chainsim.text.moments import clock_of
 from consensus.lazy import lazy
 from consensus.types import Digest
-from nodes.ledger.currencies import Commodities
 from nodes.ledger.records import Account
 from scenarios.plan.openings import hours_of, real_weeks_of
 from scenarios.schema import Scenario
@@ -64,8 +63,7 @@ class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     accounts: Mapping[str, Account] = {}
     currencies: Sequence[str] = ()
     units: Mapping[str, str] = {}
-    """For each series: the currency of its face value, or fine ounces."""
-    commodities: Commodities = msgspec.UNSET
+    """For each series: the currency of its face value, or a commodity's unit."""
     decimals: Mapping[str, int] = {}
     liquidity: Peaks = {}
     baseline_liquidity: Peaks | None = None
@@ -114,14 +112,14 @@ class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     @lazy
     def owed(self) -> Obligations:
         """The summary of the obligations."""
-        return summarise(self.obligations, self.clock.day_us, self.decimals, self.commodities)
+        return summarise(self.obligations, self.clock.day_us, self.decimals)
 
     @property
     def valued(self) -> Settlements:
         """The part of the table's summary that has the figures of money."""
         return Settlements(
             units=dict(self.units),
-            details=Obligations(decimals=dict(self.decimals), commodities=self.commodities),
+            details=Obligations(decimals=dict(self.decimals)),
             impacts=self.impacts,
             total_harm=self.total_harm,
             hold_ups=self.hold_ups,
@@ -223,7 +221,6 @@ class SettlementLog:
             accounts=books.accounts,
             currencies=books.genesis.currencies,
             units={id_: unit_of(security.terms) for id_, security in books.securities.items()},
-            commodities=commodities_in(security.terms for security in books.securities.values()),
             decimals=dict(tokens_of(books.genesis)),
             liquidity=dict(self.liquidity.peaks),
             credit=self._credit_days(requests.end_us, is_idle),

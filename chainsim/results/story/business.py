@@ -17,12 +17,12 @@ from chainsim.results.story.alarms import breaks_only_users_rules, has_only_fals
 from chainsim.results.story.names import Names
 from chainsim.results.summary import RunSummary
 from chainsim.results.summary_parts.highlight_values import Highlights
-from chainsim.text.amounts import OUNCES
 from chainsim.text.prose import MAX_NAMED, first_few, listed
 from chainsim.text.quantities import plural
 from chainsim.text.refusals import refusal
 from chainsim.text.scales import spoken
 from nodes.ledger.codes import E_DUP, E_NONCE, E_STATE, OK
+from nodes.ledger.currencies import OUNCES, PLAIN_UNITS
 
 MAX_REASONS: Final = 5
 
@@ -154,7 +154,7 @@ def _deals(summary: RunSummary, totals: Iterable[Total]) -> list[str]:
             noun = "auction"
         elif is_exchange(total):
             noun = "currency exchange"
-        elif total.series in (summary.money.details.commodities or ()):
+        elif total.unit == PLAIN_UNITS:
             noun = f"commodity {noun}"
         elif total.unit == OUNCES:
             noun = f"metal {noun}"
@@ -197,11 +197,8 @@ def rulings(summary: RunSummary, names: Names) -> Iterator[str]:
 
 def _effects(money: Settlements, highlights: Highlights) -> Iterator[str]:
     """Yield clauses on the sizes of the authorities' acts, and on why trades were cancelled."""
-    details = money.details
-    frozen = [
-        spoken(each.amount, each.asset, details.shown_unit(each.asset, each.unit), details.decimals)
-        for each in highlights.frozen
-    ]
+    decimals = money.details.decimals
+    frozen = [spoken(each.amount, each.asset, each.unit, decimals) for each in highlights.frozen]
     if frozen:
         yield f"orders for stated amounts froze {listed(first_few(frozen))}"
     seized = Counter[str]()

@@ -157,7 +157,6 @@ class Undisturbed:
             totals=tuple(lines),
             queue_overflow=totals.queue_overflow,
             units=totals.units,
-            commodities=self.table.commodities,
             decimals=totals.details.decimals,
             impacts=impacts(table, requests, scenario, self._valuation),
             total_harm=total_harm(whole, self._valuation),

@@ -10,7 +10,6 @@ import msgspec
 from chainsim.results.changes.values import Cause
 from chainsim.results.money.ending import Ending, stored_failure
 from chainsim.results.money.summary.orders import AuthorityOrder
-from nodes.ledger.currencies import Commodities, shown_unit
 
 Kind: TypeAlias = Literal[
     "coupon",
@@ -186,7 +185,6 @@ class Obligations(msgspec.Struct, frozen=True, kw_only=True):
     longest_delays: tuple[Obligation, ...] = ()
     decimals: dict[str, int] = {}
     """The decimal places of the chain's tokens, from ``genesis.decimals``."""
-    commodities: Commodities = msgspec.UNSET
     never_binding: int = 0
     """The number of unpaid and failed obligations that only the plan has, such as lost trades."""
 
@@ -194,10 +192,6 @@ class Obligations(msgspec.Struct, frozen=True, kw_only=True):
     def listed(self) -> tuple[Obligation, ...]:
         """The obligations that the summary lists individually, worst first."""
         return (*self.worst, *self.longest_delays)
-
-    def shown_unit(self, series: str, unit: str) -> str:
-        """The unit to show for a series whose recorded unit is ``unit``."""
-        return shown_unit(series, {series: unit}, self.commodities)
 
     def count(self, *outcomes: Outcome) -> int:
         return sum(self.counts.get(outcome, 0) for outcome in outcomes)

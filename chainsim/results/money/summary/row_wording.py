@@ -16,10 +16,11 @@ from chainsim.results.money.summary.obligations import (
     Outcome,
     Total,
 )
-from chainsim.text.amounts import OUNCES, amount
+from chainsim.text.amounts import amount
 from chainsim.text.moments import Clock
 from chainsim.text.quantities import long_duration, plural, seconds
 from chainsim.text.scales import spoken
+from nodes.ledger.currencies import COMMODITY_UNITS
 
 MAX_NAMED: Final = 3
 """The number of totals that a sentence names for each outcome; the rest are counted."""
@@ -57,8 +58,7 @@ def money(
     """Format an obligation's amount, or that of ``part``, with its currency: ``1,000.00 PKR``."""
     minor, shown = (part or item).amount, amount if is_exact else spoken
     if not item.currency:  # securities or a commodity, free of payment
-        unit = owed.shown_unit(item.series, item.unit)
-        return item.series if part else shown(item.quantity, "", unit, owed.decimals)
+        return item.series if part else shown(item.quantity, "", item.unit, owed.decimals)
     if minor is None:
         return f"unknown {item.currency}"
     return shown(minor, item.currency, decimals=owed.decimals)
@@ -70,8 +70,8 @@ def amounts(owed: Obligations, item: Obligation | Total, *, is_exact: bool = Tru
     shown = partial(amount if is_exact else spoken, decimals=owed.decimals)
     if item.tax and item.net is not None:
         words += [f"tax {shown(item.tax, item.currency)}", f"net {shown(item.net, item.currency)}"]
-    if item.unit == OUNCES and item.currency:
-        words.append(f"for {shown(item.quantity, '', owed.shown_unit(item.series, item.unit))}")
+    if item.unit in COMMODITY_UNITS and item.currency:
+        words.append(f"for {shown(item.quantity, '', item.unit)}")
     elif is_exchange(item):
         words.append(f"for {shown(item.quantity, item.unit)}")
     return words

@@ -9,8 +9,6 @@ from heapq import nsmallest
 from itertools import chain, islice, zip_longest
 from typing import Final, TypeVar
 
-import msgspec
-
 from chainsim.results.money.movement import Movement
 from chainsim.results.money.summary.obligations import (
     BREACHES,
@@ -27,7 +25,6 @@ from chainsim.results.money.summary.obligations import (
 )
 from nodes.ledger import details
 from nodes.ledger.codes import E_CAP
-from nodes.ledger.currencies import Commodities
 from scenarios.units import NO_DECIMALS, Decimals
 
 T = TypeVar("T")
@@ -41,7 +38,6 @@ def summarise(
     rows: Sequence[Movement],
     day_us: int,
     decimals: Decimals = NO_DECIMALS,
-    commodities: Commodities = msgspec.UNSET,
     *,
     by_value: bool = False,
 ) -> Obligations:
@@ -72,7 +68,6 @@ def summarise(
         day_us=day_us,
         delayed=sum(total.delayed.count for total in totals if total.delayed),
         decimals=dict(decimals),
-        commodities=commodities,
         never_binding=sum(not row.is_binding and row.outcome in FAILURES for row in rows),
     )
 

@@ -70,9 +70,7 @@ def condense(table: SettlementTable, *, with_parties: bool = True) -> Settlement
         totals=tuple(_line(asset, "", group) for asset, group in entries.items()),
         payers=tuple(_by_party(table, entries, 0)) if with_parties else (),
         payees=tuple(_by_party(table, entries, 1)) if with_parties else (),
-        details=summarise(
-            due, table.clock.day_us, table.decimals, table.commodities, by_value=True
-        ),
+        details=summarise(due, table.clock.day_us, table.decimals, by_value=True),
         missed_close=_has_missed_close(table),
         causes=_causes(table),
         liquidity=_largest_usage(table) if with_parties else (),

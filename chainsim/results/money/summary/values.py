@@ -252,7 +252,7 @@ class Settlements(msgspec.Struct, frozen=True, kw_only=True):
     liquidity: tuple[Usage, ...] = ()
     """The largest extra needs of liquidity, and then the largest needs."""
     units: dict[str, str] = {}
-    """For each series in the lines: the currency of its face value, or fine ounces."""
+    """For each series in the lines: the currency of its face value, or a commodity's unit."""
     exchanges: dict[Part, int] = {}
     """For each part, the trades of two currencies; each counts in the lines of both."""
     missed_bids: int = 0
@@ -290,10 +290,6 @@ class Settlements(msgspec.Struct, frozen=True, kw_only=True):
         if not self.unconverted:
             return self
         return msgspec.structs.replace(self, **msgspec.structs.asdict(self.unconverted))
-
-    def shown_unit(self, asset: str) -> str:
-        """The unit to show for a series; empty for cash."""
-        return self.details.shown_unit(asset, self.units.get(asset, ""))
 
     def count(self, part: Part) -> int:
         """The number of rows of one part, in all assets."""

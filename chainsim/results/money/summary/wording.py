@@ -46,17 +46,17 @@ MAX_ASSETS: Final = 2
 
 def money(summary: Settlements, minor: int, asset: str) -> str:
     """Format an amount of a currency, or of a series that occurs in ``summary``."""
-    return amount(minor, asset, summary.shown_unit(asset), summary.details.decimals)
+    return amount(minor, asset, summary.units.get(asset, ""), summary.details.decimals)
 
 
 def rounded(summary: Settlements, minor: int, asset: str) -> str:
     """Like ``money``, but rounded for a sentence."""
-    return spoken(minor, asset, summary.shown_unit(asset), summary.details.decimals)
+    return spoken(minor, asset, summary.units.get(asset, ""), summary.details.decimals)
 
 
 def scale(summary: Settlements, amounts: Iterable[int], asset: str) -> Scale:
     """The scale for a table of these amounts."""
-    return scale_of(amounts, asset, summary.shown_unit(asset), summary.details.decimals)
+    return scale_of(amounts, asset, summary.units.get(asset, ""), summary.details.decimals)
 
 
 def scaled(part: Sum, unit: Scale) -> str:
