@@ -19,7 +19,7 @@ from msgspec import inspect
 
 from nodes.ledger.calendar import is_business_day
 from nodes.ledger.codes import OK
-from nodes.ledger.currencies import OUNCES, PLAIN_UNITS
+from nodes.ledger.currencies import COMMODITY_UNITS
 from nodes.ledger.instruments.validation import LATEST_YEAR
 from nodes.ledger.transactions import BODIES
 from scenarios.calendar import default_times
@@ -128,7 +128,7 @@ class Notation:
         if not self._faces or not whole(scenario.genesis):
             return
         units = RawGenesis(self._document).series_units()
-        currencies = {id_: "" if it in (OUNCES, PLAIN_UNITS) else it for id_, it in units.items()}
+        currencies = {id_: "" if it in COMMODITY_UNITS else it for id_, it in units.items()}
         for (series, stated), path in self._faces.items():
             yield from unknown(path, "series", series, currencies)
             if (currency := currencies.get(series, stated)) != stated:
@@ -145,6 +145,8 @@ class Notation:
                     f'{path} = {value} means {value} %; write "{(value * 100).normalize():f}%" if '
                     f'you meant a fraction, or "{value}%" to confirm it'
                 )
+        if Meanings.of(self._document).strict_units:  # release 0.4.0 could not load such a file
+            return
         for series, (path, text, minor) in self._points.items():
             if self._places[series] and not path.startswith(rows):
                 yield (

@@ -163,6 +163,14 @@ def test_metal_with_a_decimal_point_is_in_ounces_except_in_a_stored_scenario() -
     assert any('write "2000 GOLD" to confirm' in it for it in warnings_of(text, []))
 
 
+@pytest.mark.parametrize("schema", [2, 3, 4])
+def test_a_decimal_point_is_doubted_only_in_a_schema_that_once_read_it_otherwise(
+    schema: int,
+) -> None:
+    found = warnings_of(TEXT + SCRIPT.format(amount="2.000 GOLD"), [f"schema={schema}"])
+    assert any("read minor units" in it for it in found) == (schema == 2)
+
+
 def test_log_gives_the_quantity_of_metal_in_ounces(tmp_path: Path) -> None:
     rows = "time,seller,buyer,asset,quantity,amount\n09:00,a/cash,a/file,B,1.5,900\n"
     (tmp_path / "log.csv").write_text(rows, encoding="utf-8")
