@@ -115,6 +115,17 @@ def test_rule_17_a_forged_status_does_not_end_back_off(bench: Bench) -> None:
     assert "r0" not in backed_off(bench)
 
 
+def test_rule_17_idle_replica_asks_for_a_proposal_that_a_peers_status_shows(bench: Bench) -> None:
+    bench.crash("r2")  # so the block needs r3's votes
+    isolate(bench, "r3")
+    bench.submit(1)
+    bench.settle()
+    repair(bench)
+    bench.run_for(SECOND)
+    assert bench["r3"].replica.executed == 1
+    assert bench["r3"].replica.view == 0
+
+
 def test_rule_17_a_member_that_missed_its_removal_is_notified(bench: Bench) -> None:
     isolate(bench, "r3")
     bench.observe("r4").start()

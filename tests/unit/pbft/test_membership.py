@@ -281,6 +281,21 @@ def test_rule_27_pending_epoch_boundary_survives_a_restart(bench: Bench) -> None
     assert {host.replica.committee.epoch for host in bench.hosts.values()} == {1}
 
 
+def test_rule_29_block_of_the_next_epoch_that_arrives_early_needs_no_resend(bench: Bench) -> None:
+    bench.rule = lambda _from, to, m: (
+        not (to == "r1" and isinstance(m, Checkpoint) and m.sequence == 6)
+    )
+    order(bench, *old(bench)[::-1])
+    bench.submit(4, to="r3")
+    bench.run_for(10)
+    late = bench["r1"]
+    assert (late.replica.committee.epoch, late.replica.executed) == (0, 6)
+    (ended,) = bench["r0"].replica.states_since(0)
+    for vote in ended.proof:
+        late.receive(vote)
+    assert (late.replica.committee.epoch, late.replica.executed) == (1, 7)
+
+
 def test_rule_32_early_messages_of_the_next_epoch_are_capped_per_sender(bench: Bench) -> None:
     bench.rule = lambda _from, _to, m: not (isinstance(m, Checkpoint) and m.sequence == 6)
     order(bench, *old(bench)[::-1])

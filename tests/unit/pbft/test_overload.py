@@ -7,7 +7,8 @@ import pytest
 from consensus.common.pacing import MIN_IN_FLIGHT, MIN_RESTART, Pacer
 from consensus.common.timeouts import CROWD
 from consensus.encoding import digest_of
-from consensus.messages import Request
+from consensus.events import LeaveView
+from consensus.messages import Message, Prepare, PrePrepare, Request
 from consensus.protocol import Parameters
 from tests.unit.pbft.bench import Bench
 
@@ -63,6 +64,56 @@ def test_rule_7_new_leader_derives_its_block_size_limit_from_recent_throughput(
     pacer.executed(executed, SECOND)
     pacer.restart()
     assert pacer.limit == limit
+
+
+def test_rule_7_primary_overlaps_blocks_only_up_to_its_limit_on_requests_in_flight() -> None:
+    bench = Bench(4, block_max_txs=2, block_interval_us=1)
+    bench.submit(1)
+    bench.settle()
+    # After so little throughput, the next primary starts with the limit MIN_RESTART.
+    for host in bench.hosts.values():
+        host.handle(LeaveView(bench.now_us, 1))
+    bench.settle()
+    for number in range(2, 2 * MIN_RESTART):
+        bench.submit(number, to="r1")
+    batches = [m.batch for _, to, m in bench.queue if to == "r2" and isinstance(m, PrePrepare)]
+    in_flight = sum(len(batch.requests) for batch in batches if batch is not None)
+    assert MIN_RESTART - bench.parameters.block_max_txs < in_flight <= MIN_RESTART
+
+
+def test_rule_7_primary_throttles_under_overload_despite_a_lost_vote_and_recovers_after() -> None:
+    bench = Bench(4, block_max_txs=4, checkpoint_interval=4, window=8, block_interval_us=0)
+    link: dict[int, PrePrepare] = {}
+
+    def hold(source: str, to: str, message: Message) -> bool:
+        if isinstance(message, PrePrepare):
+            link[message.sequence] = message
+            return False
+        # One PREPARE is lost when blocks are already slow.
+        return not (
+            isinstance(message, Prepare) and (source, to, message.sequence) == ("r2", "r0", 10)
+        )
+
+    def size(proposal: PrePrepare) -> int:
+        assert proposal.batch is not None
+        return len(proposal.batch.requests)
+
+    def in_flight_after(blocks: int, request_us: int) -> int:
+        """The link carries one proposal at a time, and takes ``request_us`` for each request."""
+        for _ in range(blocks):
+            proposal = link.pop(min(link))
+            bench.now_us += size(proposal) * request_us
+            for backup in ("r1", "r2", "r3"):
+                bench[backup].receive(proposal)
+            bench.settle()
+        return sum(map(size, link.values()))
+
+    bench.rule = hold
+    for number in range(1, 300):
+        bench.submit(number)
+    bench.settle()
+    assert in_flight_after(40, 100 * MS) * 100 * MS <= SECOND
+    assert in_flight_after(12, MS) == bench.parameters.window * bench.parameters.block_max_txs
 
 
 @pytest.mark.parametrize(("served", "left_after_s"), [(3 * CROWD, 6), (CROWD - 1, 2)])

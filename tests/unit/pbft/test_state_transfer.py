@@ -313,6 +313,59 @@ def test_rule_22_transfer_abandons_a_state_that_only_one_slow_source_serves() ->
     assert [i.header.height for i in host.installed] == [100]
 
 
+def test_rule_22_transfer_from_distant_sources_finishes_while_the_chain_grows(
+    bench: TransferBench,
+) -> None:
+    """Each piece takes four status intervals, and each interval brings a newer checkpoint."""
+    behind(bench, 10)
+    host = bench["r3"]
+    under_way: list[tuple[int, State]] = []
+
+    def delay(_from: str, _to: str, message: Message) -> bool:
+        if isinstance(message, State):
+            under_way.append((bench.now_us + 4 * SECOND, message))
+            return False
+        return True
+
+    bench.rule = delay
+    while not host.installed and bench.now_us < 60 * SECOND:
+        tip = bench["r0"].height
+        bench.blocks(tip + 1, tip + 2)
+        bench.run_for(SECOND)
+        while under_way and under_way[0][0] <= bench.now_us:
+            _, piece = under_way.pop(0)
+            host.receive(piece)
+    assert host.installed
+
+
+def test_rule_22_replica_that_slowly_gains_on_the_chain_fetches_no_second_state(
+    bench: TransferBench,
+) -> None:
+    behind(bench, 10)
+    host = bench["r3"]
+    pieces: list[State] = []
+
+    def hold(_from: str, _to: str, message: Message) -> bool:
+        if isinstance(message, State):
+            pieces.append(message)
+            return False
+        return True
+
+    # Each source is asked for the state at 10, and so retains it while the chain grows.
+    bench.rule = hold
+    bench.run_for(4 * SECOND)
+    bench.blocks(11, 40)
+    for piece in pieces:
+        host.receive(piece)
+    # Two of the blocks after that state get through each second.
+    bench.rule = lambda _from, _to, m: (
+        not isinstance(m, CertifiedBatch) or m.sequence <= 4 + 2 * (bench.now_us // SECOND)
+    )
+    bench.run_for(20 * SECOND)
+    assert host.height == 40
+    assert [i.header.height for i in host.installed] == [10]
+
+
 def test_rule_22_pieces_in_flight_are_bounded(bench: TransferBench) -> None:
     behind(bench)
     host = bench["r3"]
