@@ -46,6 +46,8 @@ def totals() -> list[tuple[str, ...]]:
     rows = []
     for package in (*AREAS, ""):
         fates = _fates(package)
+        if not fates:
+            continue
         counts = (str(fates.count(harm)) for harm in HARMS)
         name = f"`{package}`" if package else "**total**"
         rows.append((name, str(len(fates)), *counts, score(package)))
