@@ -46,7 +46,8 @@ class Story(msgspec.Struct, frozen=True, kw_only=True):
     the size doesn't grow with that of the run."""
 
     outcome: Outcome
-    clock: Clock
+    clock: Clock = Clock()
+    """It has no dates in the stories that releases up to 0.10.0 stored."""
     alarms: tuple[str, ...]
     """The broken rules and missed expectations, and an early end of the run."""
     is_cut_short: bool
