@@ -23,8 +23,7 @@ from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.node_lines import NodeLines
 from chainsim.explore.sweep.outcome import Outcome
 from chainsim.explore.sweep.reach import Reach
-from chainsim.explore.sweep.shares import PROTOCOL
-from chainsim.explore.sweep.strategies import DEFAULT, STRATEGIES, scenario_of
+from chainsim.explore.sweep.strategies import STRATEGIES, scenario_of
 from chainsim.external import commands
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.stopping import Abandoned, abandonable, time_limit
@@ -100,7 +99,7 @@ def run_chunk(
     """
     start_ns, children_ns = wall_clock.cpu_ns(), commands.cpu_ns()
     node_lines = NodeLines()
-    lists_lines = job.strategy in (DEFAULT, PROTOCOL)
+    lists_lines = STRATEGIES[job.strategy].lists_lines
     watch = node_lines.watch(job.base.consensus.protocol) if lists_lines else nullcontext()
     try:
         with time_limit(limit_s), gc_disabled(), planted(job.mutant), watch, abandonable():

@@ -77,6 +77,8 @@ class Strategy(msgspec.Struct, frozen=True):
     has_ledger: bool = True
     mixes: bool = False
     """Whether its seeds run other strategies."""
+    lists_lines: bool = False
+    """Whether a sweep lists the lines of a user's ``Node`` that no run executed."""
     is_long: bool = False
     """Whether seeds are handed out singly, so that an interruption loses little."""
     feedback: Callable[[Job], Feedback[Any]] | None = None
@@ -161,7 +163,7 @@ def _run_with_states(job: Job, seed: int, scenario: Scenario) -> Outcome:
 
 STRATEGIES: Final[dict[str, Strategy]] = {
     "random": Strategy(timed.random, hits_all_nodes=True),
-    DEFAULT: Strategy(timed.swarm, _run_swarm, hits_all_nodes=True, mixes=True),
+    DEFAULT: Strategy(timed.swarm, _run_swarm, hits_all_nodes=True, mixes=True, lists_lines=True),
     TWINS: Strategy(twins, kinds=lambda _base, _model: ("mangle", BYZANTINE), crashes=False),
     BYZZFUZZ: Strategy(byzzfuzz, kinds=byzzfuzz_kinds, crashes=False),
     "pct": Strategy(pct, kinds=pct_kinds),
@@ -185,7 +187,9 @@ STRATEGIES: Final[dict[str, Strategy]] = {
         _run_ledger,
         has_network=False,
     ),
-    PROTOCOL: Strategy(protocol_base, run_schedules, has_network=False, has_ledger=False),
+    PROTOCOL: Strategy(
+        protocol_base, run_schedules, has_network=False, has_ledger=False, lists_lines=True
+    ),
     WORST: Strategy(lambda base, _model, _seed: base, run_attack, is_long=True, feedback=Search),
 }
 """The strategies by name."""
