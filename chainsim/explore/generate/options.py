@@ -7,12 +7,10 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.explore.generate.model import cast_of, table_of
-from consensus.parameters import Parameters
 from scenarios.faults.membership import RotateKey
 from scenarios.qbft_spec import Qbft
 from scenarios.rng import PPM, Stream
-from scenarios.schema import Scenario, declared
-from scenarios.syntax.settings import settings_of
+from scenarios.schema import Scenario, conduct, declared
 
 CHANCE: Final = 300_000
 """Probability (ppm) that a seed departs from the default rules."""
@@ -53,8 +51,8 @@ def with_drawn_rules(scenario: Scenario) -> Scenario:
 def with_drawn_cap(scenario: Scenario) -> Scenario:
     """In half of the seeds, let time-outs double only once or twice. The network must be fast."""
     stream, consensus = Stream(scenario.seed, "explore/cap"), scenario.consensus
-    rules = settings_of(Parameters, consensus).qbft
-    may_meet = rules.early_round_change and rules.resend  # in capped rounds (QBFT rule 10)
+    rules = conduct(scenario)
+    may_meet = rules.joins_early and rules.resends  # in capped rounds (QBFT rule 10)
     if consensus.max_view_timeout or not may_meet or stream.chance(PPM // 2):
         return scenario
     cap_us = cast_of(scenario).timeout_us * stream.between(2, 4)
