@@ -11,6 +11,7 @@ the owner of each child process or unfinished folder removes it.
 from __future__ import annotations
 
 import signal
+import sys
 import threading
 import traceback
 from collections.abc import Callable, Iterator
@@ -85,6 +86,8 @@ def termination_signals() -> tuple[signal.Signals, ...]:
 def terminable() -> Iterator[None]:
     """Make the ``termination_signals`` raise ``SystemExit`` with 128 plus their number."""
     raised_s = -inf
+    usual_hook = sys.unraisablehook
+    retries: list[threading.Timer] = []
 
     def terminate(number: int, _frame: FrameType | None) -> None:
         nonlocal raised_s
@@ -94,14 +97,32 @@ def terminable() -> Iterator[None]:
             _terminated_by.set(number)
             raise_if_terminated()
 
+    def on_unraisable(unraisable: sys.UnraisableHookArgs) -> None:
+        nonlocal raised_s
+        number = _terminated_by.get()
+        if number is None or unraisable.exc_type is not SystemExit:
+            usual_hook(unraisable)
+            return
+        # The handler ran in a finalizer or a weak reference's callback, whose exceptions Python
+        # drops. It would drop one from this hook too, so the signal is repeated a moment later.
+        raised_s = -inf
+        retry = threading.Timer(POLL_S, signal.pthread_kill, (threading.get_ident(), number))
+        retries.append(retry)
+        retry.start()
+
     before = {}
     with _set(_terminated_by, None):
         try:
             if threading.current_thread() is threading.main_thread():
+                sys.unraisablehook = on_unraisable
                 for number in termination_signals():
                     before[number] = signal.signal(number, terminate)
             yield
         finally:
+            for retry in retries:
+                retry.cancel()
+            if sys.unraisablehook is on_unraisable:
+                sys.unraisablehook = usual_hook
             for number, handler in before.items():
                 # A dashboard that has lost its terminal ignores SIGHUP for good.
                 if signal.getsignal(number) is terminate:

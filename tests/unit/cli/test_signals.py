@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import pkgutil
 import signal
+import threading
 
 import pytest
 
 from chainsim.cli import main
+from chainsim.stopping import terminable
 
 
 @pytest.fixture
@@ -80,3 +82,20 @@ def test_a_run_under_nohup_ignores_sighup(signal_before, small, tmp_path):
     signal.signal(signal.SIGHUP, signal.SIG_IGN)
     signal_before("chainsim.runs.recorded.build", signal.SIGHUP)
     assert exit_code("run", tmp_path / small, "--out", tmp_path / "out") == 0
+
+
+def test_a_signal_during_a_finalizer_still_ends_the_work():
+    class Signalling:
+        def __del__(self):
+            signal.raise_signal(signal.SIGTERM)
+
+    finished = []
+
+    def work():
+        Signalling()
+        threading.Event().wait(5)
+        finished.append(True)
+
+    with pytest.raises(SystemExit, match="143"), terminable():
+        work()
+    assert not finished
