@@ -6,6 +6,7 @@ import gzip
 import json
 import os
 import pty
+import re
 import signal
 from collections.abc import AsyncIterator
 from pathlib import Path
@@ -286,8 +287,13 @@ def test_frames_after_the_first_are_incremental_and_never_clear_the_screen(tmp_p
     assert all(b"\x1b[?2026l" in frame for frame in frames)
     # Only the first frame clears the screen; later frames contain only changes.
     assert [number for number, frame in enumerate(frames) if b"\x1b[2J" in frame] == [0]
-    later = sorted(len(frame) for frame in frames[2:])
-    assert later[len(later) // 2] < 2 * len(frames[0]) // 3
+    shown, repeats = {}, []
+    for frame in frames:
+        _, *parts = re.split(rb"\x1b\[(\d+;\d+)H", frame)
+        for position, row in zip(parts[::2], parts[1::2], strict=True):
+            repeats.append(shown.get(position) == row)
+            shown[position] = row
+    assert sum(repeats) < len(repeats) / 10  # two different rows may be painted alike
 
 
 def test_the_dashboard_shows_node_states_in_ascii_without_colour(tmp_path: Path) -> None:
