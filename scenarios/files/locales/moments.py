@@ -184,7 +184,7 @@ def plain_moment(text: str, codes: Codes) -> str | None:
         for day, words in _splits(text, clock):
             if not _is_date(without_weekday(day, codes)[0] if has_weekday else day, scope):
                 continue
-            hours = _hours_meant(int(clock["h"]), words, scope)
+            hours = _hours_meant(int(clock["h"]), words, scope, codes)
             # Without a date or a word, 14.05 may be a number, and 14.05.09 a date.
             if len(hours) == 1 and (day or _letters(words)):
                 return f"{day} {min(hours)}:{clock['m']}:{clock['s'] or '00'}".strip()
@@ -212,14 +212,18 @@ def _is_date(text: str, scope: Codes | None) -> bool:
     return len(_NUMBER.findall(text)) == 3 or not text
 
 
-def _hours_meant(shown: int, words: str, scope: Codes | None) -> set[int]:
-    """The hours of the day that a time may mean, by its hour and its ``words``."""
+def _hours_meant(shown: int, words: str, scope: Codes | None, codes: Codes) -> set[int]:
+    """The hours of the day that a time may mean, by its hour and its ``words``, in the languages
+    of ``scope``. The scenario's own languages are those of ``codes``."""
     letters = _letters(words)
     if letters in ("", "h"):
         return {shown}
     if scope is None and _ZONE_LIKE.fullmatch(_NUMBER.sub("", words)):
         return set()  # "9:30 CH" is in the evening in Vietnam, but may be Swiss time elsewhere
     hours = _hours(scope).get((letters, shown), set())
+    # Few languages abbreviate a weekday like another's afternoon, so only the scenario's count.
+    if shown + 12 in hours and letters not in _weekdays(codes):
+        return hours
     # Only its capitals tell the German Saturday, "Sa", from the Vietnamese morning, "SA".
     if hours - {shown} and len(letters) > 1 and letters in _weekdays(scope):
         return hours if re.sub(r"[\W\d]", "", words) in _day_parts(scope) else set()

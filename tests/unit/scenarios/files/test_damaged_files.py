@@ -108,8 +108,16 @@ def test_weekday_is_read_and_compared_with_its_date(code, cell):
     assert "on line 2 is read as Wednesday, 2027-03-17" in warning
 
 
-def test_word_for_the_afternoon_is_not_taken_for_a_weekday():
-    assert rows_of(log([("2027. 03. 16. du. 2:05", 5)], "HUF"))[0].time == "14:05:00"
+@pytest.mark.parametrize("code", ["HUF", "EUR", "USD"])
+@pytest.mark.parametrize(
+    "cell", ["2027. 03. 16. du. 2:05", "2027. 03. 15. Du. 2:05", "Du. 2:05", "16/03/2027 2:05 Ch"]
+)
+def test_word_for_the_afternoon_is_not_taken_for_a_weekday(cell, code):
+    assert rows_of(log([(cell, 5)], code))[0].time == "14:05:00"
+
+
+def test_weekday_in_a_language_of_the_scenario_is_not_taken_for_the_afternoon():
+    assert rows_of(log([("15.03.2027 Du 9:05", 5)], "UZS"))[0].time == "09:05:00"
 
 
 @pytest.mark.parametrize("word", ["Sa", "Sa.", "sa", "SA"])
