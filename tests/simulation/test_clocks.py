@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+import chainsim
 from chainsim.exit_codes import ExitCode
+from chainsim.results.story.facts import story_of
 from chainsim.simulation.swaps import swapped
 from consensus.elapsed import Elapsed
 from consensus.pbft.normal_case import NormalCase
@@ -88,3 +90,19 @@ def test_without_monotonic_time_a_clock_set_back_delays_finality() -> None:
     with swapped((Elapsed, "at", reading)):
         run = Run(SET_BACK)
     assert run.result.metrics["finality_max"] > 300_000
+
+
+def test_story_does_not_round_a_small_drift_away() -> None:
+    drift = {"kind": "drift", "node": "v0", "rate": 1.000001}
+    validators = [{"id": f"v{index}"} for index in range(4)]
+    scenario = chainsim.load(
+        {
+            "schema": 4,
+            "name": "drift",
+            "duration": "2s",
+            "validators": validators,
+            "faults": [drift],
+        }
+    )
+    story = story_of(chainsim.run(scenario).summary, scenario)
+    assert "running at 100.0001 % speed" in " ".join(story.faults)

@@ -199,7 +199,7 @@ def _deed(line: FaultLine, names: Names, scenario: Scenario | None) -> str:
         case Skew() | Jump():
             detail = f" ({seconds(abs(fault.by))} {'ahead' if fault.by > 0 else 'behind'})"
         case Drift():
-            detail = f" (running at {100 * fault.rate / PPM:g} % speed)"
+            detail = f" (running at {100 * fault.rate / PPM:.10g} % speed)"
         case Crash(mode="amnesia"):
             detail = " and lost all stored data"
         case Restart() if not conduct(scenario).remembers_votes and names.are_validators(
