@@ -93,15 +93,14 @@ def test_without_monotonic_time_a_clock_set_back_delays_finality() -> None:
 
 
 def test_story_does_not_round_a_small_drift_away() -> None:
-    drift = {"kind": "drift", "node": "v0", "rate": 1.000001}
-    validators = [{"id": f"v{index}"} for index in range(4)]
     scenario = chainsim.load(
         {
             "schema": 4,
             "name": "drift",
-            "duration": "2s",
-            "validators": validators,
-            "faults": [drift],
+            "duration": "5s",
+            "validators": [{"id": f"v{index}"} for index in range(4)],
+            "workload": [{"kind": "transfers", "rate": "2/s", "stop": "3s"}],
+            "faults": [{"kind": "drift", "node": "v0", "rate": 1.000001}],
         }
     )
     story = story_of(chainsim.run(scenario).summary, scenario)
