@@ -17,7 +17,8 @@ from scenarios.files.summary import FileSummary
 from scenarios.short_lists import listed
 
 _MANY: Final = 8
-"""This many dates are seldom in order by chance, or in two formats that part at the 12th."""
+"""This many dates are seldom in order by chance. Half as many are seldom in two formats that part
+at the 12th."""
 WEEKDAY_HEADER: Final = re.compile(
     r"(?i)(week|wochen|uge|uke|vecko)?.?(days?|tag|dag)(.?name|.?of.*week)?|jour|d[ií]a|giorno"
 )
@@ -68,14 +69,16 @@ def _swap(dated: Sequence[tuple[Entry, date]], codes: Codes) -> str:
     days = [day for _, day in dated]
     restored = list(map(_swapped, days))
     before, after = _disorder(days), _disorder(restored)
-    is_text_left = all(year_last(cell.text, codes) for cell in late)
-    if is_text_left and not any(year_last(cell.text, codes) for cell, _ in early):
-        evidence, remedy = "only days above 12 are written with the year last", "write them alike"
+    late_formats = {_separator(cell, codes) for cell in late}
+    early_formats = {_separator(cell, codes) for cell, _ in early}
+    if None not in late_formats and late_formats.isdisjoint(early_formats):
+        evidence = f"only days above 12 are written like {quoted(late[0].text)}"
+        remedy = "write them alike"
         # Two exports may also meet at the 12th, but then a swap scatters their dates.
         is_swapped = (after, _distance(restored)) <= (before, _distance(days))
         if len(days) < _MANY // 2:
             is_swapped = 4 * _distance(restored) < _distance(days)
-        elif len(days) >= _MANY and before:
+        elif before:
             is_swapped = after <= 2 * before  # an unsorted list says nothing against the formats
     else:
         evidence, remedy = "swapping them back puts the dates in order", "sort them"
@@ -90,6 +93,12 @@ def _swap(dated: Sequence[tuple[Entry, date]], codes: Codes) -> str:
         f"different dates in column {cell.column}, because {evidence}: {day} on line {cell.line} "
         f"may mean {_swapped(day)}; use the original file or, if the dates are right, {remedy}"
     )
+
+
+def _separator(cell: Entry, codes: Codes) -> str | None:
+    """The separator of a date in numbers whose year is last; None for any other format."""
+    numbers = year_last(cell.text, codes)
+    return numbers[2] if numbers else None
 
 
 def _swapped(day: date) -> date:

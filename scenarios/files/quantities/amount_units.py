@@ -32,9 +32,12 @@ from scenarios.files.quantities.money_words import (
 )
 from scenarios.files.quantities.shared_signs import (
     currency_of_amount,
+    doubt_last_letter,
     doubt_scale_or_sign,
     foreign_currency,
+    has_ambiguous_scale,
     header_currency,
+    may_mean_thousands,
 )
 from scenarios.files.quantities.title_units import title_currency, title_scale
 from scenarios.files.records import Entry, Record, Table
@@ -91,6 +94,10 @@ def asset_and_scale(
     meant = asset or usual
     if named and not asset:
         meant = currency_of_amount(named, beside, key, default, options)
+    if not any(place.currency for place in places):
+        doubt_last_letter(found, key, own or meant, options)
+    if scale == 10**6:
+        scale = _million_or_thousand(found, key, mark, own or meant, places, options)
     _note(options, key, scale, mark, "" if named or own else meant)
     if is_bare:
         found.settled[key, asset, default] = meant, scale
@@ -151,6 +158,22 @@ def _credit_or_crore(cell: Entry, key: str, places: list[MoneyUnit], options: Re
         raise OptionNeeded(f"{cause}; {question}", cell.line, cell.column, units={key: "ones"})
     options.doubt(f"{cause}, and is taken for crores", "if so", cell.line, units={key: "crore"})
     return places[0]
+
+
+def _million_or_thousand(
+    found: Table, key: str, mark: str, currency: str, places: list[MoneyUnit], options: Reading
+) -> int:
+    """The scale of an amount that its row's ``mark``, its header or a title puts in millions."""
+    source = mark or found.headers.get(key, "")
+    if all(place.scale is None for place in places):
+        source = " ".join(row.text for row in found.remarks)
+    if may_mean_thousands(source, [currency]):
+        if key in options.units and places[2].scale is not None:
+            return places[2].scale
+        cause = '"M$" is taken for millions, but means thousands of pesos in Chile'
+        question = 'for millions write "million"; for thousands'
+        options.doubt_unit(cause, question, 0, units={key: "CLP thousand"})
+    return 10**6
 
 
 def _format_unit(
@@ -253,7 +276,8 @@ def _column_units(found: Table, key: str, options: Reading, *, is_divided: bool)
     other_currency = stated.currency and own.currency and not {*stated.currency} & {*own.currency}
     # The option may overrule a header with a local sign, as it may a cell with one.
     _, is_binding = _header_unit(header, found.codes)
-    if is_binding and ((other_scale and not (is_credit or is_divided)) or other_currency):
+    is_scale_open = is_credit or is_divided or has_ambiguous_scale(header, found.codes)
+    if is_binding and ((other_scale and not is_scale_open) or other_currency):
         raise FileError(
             f'the header "{header}" contradicts units.{key} = "{options.units[key]}"',
             remedy=Remedy.OPTION,

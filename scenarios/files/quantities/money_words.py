@@ -123,9 +123,13 @@ def is_unit(text: str, codes: Codes = frozenset()) -> bool:
 
 _PREFIXED_SIGN: Final = re.compile(rf"(?<![^\W_])[A-Za-z]{{1,3}}[{CURRENCY_SIGNS}]")
 """Matches a sign such as R$ or HK$."""
+_SLASHED_CODES: Final = {"S": "PEN", "B": "PAB"}
+_SLASHED_SIGN: Final = re.compile(r"(?<![^\W_])([SB])/\.?(?=\s*([^\W\d_]*))")
+"""Matches the signs S/ and B/., and captures the next word. Without its slash, which ``words``
+drops, the first would be no sign and the second would mean billions."""
 _BRACKETED_WORD: Final = re.compile(r"[^\s\d()\[\],'\u2019]+(?=[^(\[]*[)\]])")
-_LAST_WORD: Final = re.compile(r"(?<=\s)[^\W\d_]{2,}$")
-"""Matches the end of "Kwota w zł", but not a single letter, as in "Amount R"."""
+_LAST_WORD: Final = re.compile(r"(?<=\s)(?![A-Za-z]\W*$)[^\s\d()\[\]]{2,}$")
+"""Matches the end of "Kwota w zł" or "Monto Bs.S", but not a single letter, as in "Amount R"."""
 
 
 def _code_for(sign: str, codes: Codes, *, or_foreign: bool = False) -> str:
@@ -138,10 +142,18 @@ def _code_for(sign: str, codes: Codes, *, or_foreign: bool = False) -> str:
     return f" {users[0]} " if len(users) == 1 else sign
 
 
+def _code_for_slashed(sign: re.Match[str]) -> str:
+    letter, next_word = sign.groups()
+    if next_word and next_word.lower() not in SCALES:
+        return sign[0]  # an abbreviation, as in "S/ IVA" (without tax) or "B/F" (brought forward)
+    return f" {_SLASHED_CODES[letter]} "
+
+
 @lru_cache(maxsize=32)
 def with_codes(header: str, codes: Codes) -> str:
     """A header with currency codes in place of local signs, which ``MONEY`` lacks."""
     header = _PREFIXED_SIGN.sub(lambda sign: _code_for(sign[0], codes, or_foreign=True), header)
+    header = _SLASHED_SIGN.sub(_code_for_slashed, header)
     if CURRENCY_WORDS.keys() & words(header).split():
         return header
     # Letters such as "R" or "kr" may mean anything, so they count only where a unit stands.

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterable
-from typing import Any
+from typing import Any, Final
 
 from scenarios.errors import quoted
-from scenarios.files.locales.cldr import signs_of
+from scenarios.files.locales.cldr import Codes, is_sign, signs_of
 from scenarios.files.options import OPEN, OptionNeeded, Reading
 from scenarios.files.quantities.money_words import (
+    SCALES,
     USUAL_CURRENCIES,
     MoneyUnit,
     is_unit,
@@ -17,6 +19,8 @@ from scenarios.files.quantities.money_words import (
 )
 from scenarios.files.records import Table
 from scenarios.files.summary import Proposal
+
+_LAST_LETTER: Final = re.compile(r"[\s(\[]([A-Z]\$?)\.?[)\]]?$")
 
 
 def chosen_currency(
@@ -70,7 +74,8 @@ def header_currency(
     if users and not fitting:
         cause = f"{quoted(sign)} in {quoted(header)} is a sign of {' or '.join(users)}, "
         cause += f"but not of {(stated or (options.currencies[''],))[0]}"
-        question = f'name one of genesis.currencies and the scale, like "{users[0]} ones"'
+        question = "add the right code to genesis.currencies, and name it with the scale, "
+        question += f'like "{users[0]} ones"'
         options.doubt(cause, question, units={key: OPEN})
     return fitting or stated
 
@@ -90,6 +95,42 @@ def foreign_currency(
     text = f"{quoted(beside)} is read as {code}, because other amounts have no sign, but may also "
     options.summary.warn(f"{text}mean {stated[0]}; write the currency's code in those cells")
     return code
+
+
+def doubt_last_letter(found: Table, key: str, assumed: str, options: Reading) -> None:
+    """Warn if a header ends in a sign of one letter that was not read as its currency, as in
+    "Monto Q" or "Amount (K)". Such a letter has too many meanings to decide the currency."""
+    header = found.headers.get(key, "")
+    ending = _LAST_LETTER.search(header)
+    if ending is None:
+        return
+    sign = ending[1]
+    users = sorted(code for code in found.codes if sign in signs_of(code))
+    if not users:
+        return
+    stated = options.units.get(key, "")
+    if sign.lower() in SCALES and not stated:
+        cause = f"{quoted(sign)} in {quoted(header)} is read as a scale, but is also"
+        unit = f"{users[0]} ones"
+    elif assumed not in users:
+        cause = f"the amounts under {quoted(header)} are read as {assumed}, but {quoted(sign)} is"
+        unit = f"{stated} {users[0]}".strip()
+    else:
+        return
+    cause += f" the sign of {users[0]}"
+    options.summary.propose(Proposal(cause, "if it means that", {"units": {key: unit}}))
+
+
+def has_ambiguous_scale(header: str, codes: Codes) -> bool:
+    """Whether the scale in a header may mean something else, so that ``units`` may overrule it."""
+    ending = _LAST_LETTER.search(header)
+    return may_mean_thousands(header, codes) or bool(ending and is_sign(ending[1], codes))
+
+
+def may_mean_thousands(text: str, codes: Iterable[str]) -> bool:
+    """Whether a text has "M$" for Chilean pesos. Chile writes that for thousands, and "MM$" for
+    millions."""
+    return "CLP" in codes and bool(re.search(r"(?i)(?<![a-z])m ?\$", text))
 
 
 def doubt_scale_or_sign(letter: str, key: str, options: Reading) -> None:

@@ -40,6 +40,58 @@ def test_sign_in_a_header_becomes_only_a_currency_that_uses_it(header):
         amount("EUR")
 
 
+@pytest.mark.parametrize(
+    ("header", "cell"), [("Monto (M$)", 5), ("Monto M$", 5), ("Monto", "M$ 5")]
+)
+def test_m_before_the_sign_of_chilean_pesos_needs_a_scale(header, cell):
+    def amount(code, **options):
+        return rows_of(log([("09:00", cell)], code, header, **options))[0].amount
+
+    with pytest.raises(ScenarioErrors, match="thousands of pesos in Chile"):
+        amount("CLP")
+    assert amount("CLP", units={"amount": "thousand"}) == "5000 CLP"
+    assert amount("CLP", units={"amount": "million"}) == "5000000 CLP"
+    assert amount("CAD") == "5000000.00 CAD"
+
+
+@pytest.mark.parametrize(
+    ("header", "codes", "amount"),
+    [
+        ("Monto (MM$)", "CLP", "5000000 CLP"),
+        ("Monto S/", "USD PEN", "5.00 PEN"),
+        ("Monto en S/.", "USD PEN", "5.00 PEN"),
+        ("Monto S/ millones", "USD PEN", "5000000.00 PEN"),
+        ("Monto (B/.)", "USD PAB", "5.00 PAB"),
+        ("VALOR S/ IVA", "BRL PEN", "5.00 BRL"),
+    ],
+)
+def test_latin_american_sign_in_a_header_is_read(header, codes, amount):
+    assert rows_of(log([("09:00", 5)], codes, header))[0].amount == amount
+
+
+def test_soles_are_refused_in_a_scenario_without_them():
+    with pytest.raises(ScenarioErrors, match="PEN is not in genesis"):
+        log([("09:00", 5)], "BRL", "Monto S/")
+
+
+@pytest.mark.parametrize(
+    ("codes", "header", "read_as", "unit"),
+    [
+        ("USD ZAR", "Amount R", "5.00 USD", "ZAR"),
+        ("ZMW", "Amount (K)", "5000.00 ZMW", "ZMW ones"),
+        ("USD LSL", "Amount M", "5000000.00 USD", "LSL ones"),
+    ],
+)
+def test_letter_that_may_be_a_sign_gets_a_warning_with_a_remedy(codes, header, read_as, unit):
+    scenario = log([("09:00", 5)], codes, header)
+    assert rows_of(scenario)[0].amount == read_as
+    assert f'units = {{ amount = "{unit}" }}' in scenario.warnings[0]
+    corrected = log([("09:00", 5)], codes, header, units={"amount": unit})
+    assert rows_of(corrected)[0].amount == f"5.00 {unit[:3]}"
+    assert not corrected.warnings
+    assert not log([("09:00", 5)], "USD", header).warnings
+
+
 def test_shared_sign_leaves_the_scale_clear():
     file = [("09:00", 5)], "DKK SEK", "Amount (mio. kr.)"
     with pytest.raises(ScenarioErrors, match="may mean DKK or SEK"):
@@ -146,6 +198,18 @@ def test_dates_get_a_warning_only_if_they_were_swapped(late, days):
     for early, is_swapped in (("%Y-%d-%m", True), ("%Y-%m-%d", False)):
         cells = [day.strftime(late if day.day > 12 else early) for day in days]
         assert ("swapped day and month" in holiday_warnings(cells)) == is_swapped
+
+
+@pytest.mark.parametrize(
+    "cells",
+    [
+        "1/1/2027 26.03.2027 21.04.2027 5/1/2027 9/7/2027 25.12.2027",
+        "2027-01-01 2027-01-05 2027-07-09 21/04/2027 25/12/2027 26/03/2027",
+    ],
+    ids=["another separator", "sorted by the spreadsheet"],
+)
+def test_short_list_of_swapped_dates_gets_a_warning(cells):
+    assert "may mean 2027-05-01" in holiday_warnings(cells.split())
 
 
 @pytest.mark.parametrize("days", [[1], [1, 15], [1, 2, 3, 5, 8, 10, 25]])

@@ -156,7 +156,8 @@ def test_plain_log_is_read_without_importing_babel():
         ("EUR PLN", "Kwota w zł", "", "5.00 PLN"),
         ("USD PEN", "Monto (S/)", "ones", "5.00 PEN"),
         ("ZAR USD", "Amount (USD) (R)", "ones", "5.00 USD"),
-        ("USD ZAR", "Amount R", "", "5.00 USD"),
+        ("USD VES", "Monto Bs.S", "", "5.00 VES"),
+        ("USD AED", "Amount د.إ.", "", "5.00 AED"),
     ],
 )
 def test_sign_in_a_header_gives_the_currency(currencies, header, unit, amount):
