@@ -73,7 +73,10 @@ def _unknown_blame(story: Story) -> Iterator[str]:
     grounds = {setback.ground for setback in _of_origin(story.money, "unknown")}
     if story.faults and grounds - {"no-step", "planned-late"}:  # no fault changes the plan
         yield "it is unknown how much of the following the faults caused, directly or indirectly"
-        yield "to find out, run again with --set expect.beside=undisturbed"
+        if story.is_cut_short:  # the comparison may have been asked for, but never reached
+            yield "to find out, let a run with expect.beside=undisturbed finish"
+        else:
+            yield "to find out, run again with --set expect.beside=undisturbed"
 
 
 def added_by_faults(story: Story) -> Iterator[str]:
@@ -197,7 +200,10 @@ def _result(story: Story, group: Sequence[Setback]) -> str:
         case "delayed":
             delay = _up_to(group) + long_duration(longest_us)
             return f"met its deadline, but settled {delay} later than planned"
-    verb = "missed the close and settled" if story.money.missed_close else "settled"
+    verb = "settled"
+    # What the faults only made later would have missed the close without them too.
+    if story.money.missed_close and first.result != "later":
+        verb = "missed the close and settled"
     # The faults may have added to a lateness that an older summary records as shared.
     if first.origin == "anyway" or not longest_us:
         return f"{verb} late"
@@ -393,7 +399,10 @@ def _bearers(story: Story) -> Iterator[str]:
     if unpaid := _payees(story, "failed"):
         yield f"the shortfall fell on {unpaid}"
     if waiting := _payees(story, "late"):
-        yield f"the late payments went to {waiting}"
+        if story.money.count("late_anyway"):
+            yield f"the payments that were late only with the faults went to {waiting}"
+        else:
+            yield f"the late payments went to {waiting}"
     yield from _balances(story)
     if need := story.need:
         extra = wording.rounded(story.money, need.extra, need.currency)

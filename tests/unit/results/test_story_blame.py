@@ -178,10 +178,23 @@ def test_the_needed_extension_leaves_out_what_is_as_late_without_the_fault():
 def test_a_fault_that_makes_a_late_payment_later_is_blamed_for_that():
     steps = pay("1T12:00", "elm", "oak", 50) + pay("1T17:05", "ash", "elm", 50)
     summary = run(steps, crash("1T16:00", "ash", "20h"))
-    assert "ash was absent, 50.00 EUR missed the close and settled 19 h late" in told(summary)
+    assert "ash was absent, 50.00 EUR settled 19 h late" in told(summary)
     for each in (summary, as_stored_by_an_older_release(summary)):
         assert "Without the faults, it settles 5 min late." in told(each)
         assert "not because of the faults" not in full_verdict(each) + told(each)
+
+
+def test_list_of_payees_says_that_it_leaves_out_what_is_late_anyway():
+    steps = pay("1T12:00", "elm", "oak", 50) + pay("1T17:05", "ash", "elm", 50)
+    summary = run(steps, pay("1T16:30", "ash", "oak", 7), crash("1T16:00", "ash", "20h"))
+    assert "The payments that were late only with the faults went to oak" in told(summary)
+
+
+def test_interrupted_run_is_advised_to_finish_its_comparison():
+    outage = crash("1T16:00", NETWORK, "90m")
+    summary = run(pay("1T16:30", "ash", "oak", 100), outage, is_compared=False)
+    assert "run again with --set expect.beside" in told(summary)
+    assert "let a run with expect.beside" in told(replace(summary, ended="interrupted"))
 
 
 def test_each_of_two_faults_has_its_time_and_its_own_part_of_the_lateness():
