@@ -23,7 +23,7 @@ from chainsim.results.summary import RunSummary
 from chainsim.runs.build import Simulation
 from chainsim.runs.recorded import Played, RunFailed, run_recorded
 from chainsim.text.moments import clock_of
-from chainsim.text.quantities import long_duration, seconds
+from chainsim.text.quantities import long_duration, plural, seconds
 from chainsim.trace.recorder import Level, Recorder
 from scenarios.schema import Scenario
 
@@ -54,14 +54,28 @@ def length_note(scenario: Scenario, source: str, overrides: Sequence[str]) -> st
     scaled = f"duration={ceil(60 * scenario.duration / scenario.calendar.day)}s"
     for settings in ([SHORT_DAYS], [SHORT_DAYS, scaled]):
         with suppress(Refused):
-            shorter_us = _length_us(loading.load(source, [*overrides, *settings]))
+            shorter = loading.load(source, [*overrides, *settings])
+            shorter_us = _length_us(shorter)
             if shorter_us < length_us:
                 flags = " ".join(f"--set {setting}" for setting in settings)
                 return (
                     f"{note}\nTo shorten it to {long_duration(shorter_us)}, add {flags}. Rates, "
                     'time-outs and the "for" of faults are not scaled, so results may differ.'
+                    f"{_unscaled_fault(shorter)}"
                 )
     return f"{note}\nTo shorten it, lower duration, and move the workloads and faults before it."
+
+
+def _unscaled_fault(shorter: Scenario) -> str:
+    """Warns of a fault that would last for days, because its length doesn't shrink with them."""
+    longest_us = max((fault.for_ or 0 for fault in shorter.faults), default=0)
+    days = longest_us // shorter.calendar.day
+    if not days:
+        return ""
+    return (
+        f" A fault of {long_duration(longest_us)} would then span {plural(days, 'day')}, "
+        'unless you write its end as "until" with a date and time.'
+    )
 
 
 def _length_us(scenario: Scenario) -> int:

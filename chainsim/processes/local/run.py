@@ -13,6 +13,8 @@ from functools import partial
 from pathlib import Path
 from typing import Final, TypeVar
 
+from msgspec.structs import replace
+
 from chainsim import wall_clock
 from chainsim.checks.context import RunEnd
 from chainsim.exit_codes import Interrupted
@@ -26,7 +28,7 @@ from chainsim.results.run_result import RunResult
 from chainsim.results.summary import Ending
 from chainsim.runs.baseline import undisturbed
 from chainsim.runs.build import Simulation
-from chainsim.simulation.status import Progress
+from chainsim.simulation.status import BaselineProgress, Progress
 from chainsim.trace.recorder import Recorder
 from scenarios.schema import Scenario
 
@@ -62,6 +64,8 @@ class RealRun:
         self.world: Final = self.simulation.world
         self.result: RunResult | None = None
         self._interrupted = False
+        self._undisturbed: RealRun | None = None
+        """The run without faults, once it has started."""
         self._calm_us = 0
         """The time after which the checks have seen the last fault and the last boot."""
         self._steps: Final = self._play()
@@ -76,7 +80,7 @@ class RealRun:
             wall_clock.sleep(POLL_S)
             try:
                 if count % 10 == 0:
-                    progress(self.world.progress())
+                    progress(self._progress())
             except Interrupted:
                 self._interrupted = True
         assert self.result is not None
@@ -90,6 +94,12 @@ class RealRun:
     def close(self) -> None:
         self._steps.close()
         self.world.processes.close()
+
+    def _progress(self) -> Progress:
+        if self._undisturbed is None:
+            return self.world.progress()
+        progress = self._undisturbed.world.progress()
+        return replace(progress, baseline=BaselineProgress(0, progress.now_us, "last"))
 
     def _play(self) -> Steps[None]:
         """Like ``Simulation.run``: runs for the duration, then until the checks reach a verdict."""
@@ -182,6 +192,7 @@ class RealRun:
         if scenario.expect.beside is None:
             return None
         with started(undisturbed(scenario), Recorder()) as other:
+            self._undisturbed = other
             while other.result is None and not self._interrupted:
                 yield
                 other.step()

@@ -41,3 +41,8 @@ def test_shorter_days_are_not_advised_where_they_do_not_work(template):
 def test_the_opening_of_a_day_is_not_the_beginning_of_business(template):
     said = business_note(build(load(template), Recorder()))
     assert said == "Business begins after 9 h 30 min, at 2027-03-01 09:30 in the scenario."
+
+
+def test_advice_warns_of_a_fault_that_would_outlast_the_short_days(template):
+    assert "A fault of 30 min would then span 30 days" in note(template)
+    assert "would then span" not in note(template, "faults[0].for=5s")
