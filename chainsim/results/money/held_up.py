@@ -37,8 +37,8 @@ BRIEF_US: Final = 60_000_000
 FAR_LONGER: Final = 3
 """A wait outside the peak is reported if it is this many times the longest wait at the peak."""
 
-_Flow = list[tuple[int, int]]
-"""(time, amount) of each settlement of one business in one asset."""
+_Flow = list[tuple[int, int, int]]
+"""(time, amount, ``Wait.intended_us``) of each settlement of one business in one asset."""
 
 
 class Wait(NamedTuple):
@@ -48,6 +48,8 @@ class Wait(NamedTuple):
     until_us: int
     asset: str
     minor: int
+    intended_us: int = NEVER_US
+    """A time on the day for which it was meant. Even without the faults, it may settle later."""
 
     @property
     def length_us(self) -> int:
@@ -93,10 +95,9 @@ class DayValues:
         self._valuation: Final = valuation
         self._values: Final = defaultdict[tuple[int, str], Counter[str]](Counter)
         for row in table.rows:
-            at_us = row.settled_us or row.plan.at_us or row.ended_us or row.due.at_us
-            if at_us is None or row.is_void:
+            day = table.day_of(row)
+            if day is None or row.is_void:
                 continue
-            day = self.day_of(at_us)
             for account in row.amounts:
                 for asset, minor in valuation.amounts(row, account, row.value(account)):
                     self._values[day, valuation.unit_of(asset)][asset] += minor or 0
@@ -146,12 +147,13 @@ def _flows(
     for row in table.rows:
         for account, twin in row.comparisons.items():
             business = business_of(row, next(positions))
+            intended_us = table.intended_us(row)
             if twin.settled_us is not None:
                 for asset, minor in valuation.amounts(row, account, twin.value):
-                    expected[business, asset].append((twin.settled_us, minor or 0))
+                    expected[business, asset].append((twin.settled_us, minor or 0, intended_us))
             if row.settled_us is not None:
                 for asset, minor in valuation.amounts(row, account, row.value(account)):
-                    actual[business, asset].append((row.settled_us, minor or 0))
+                    actual[business, asset].append((row.settled_us, minor or 0, intended_us))
     return expected, actual
 
 
@@ -159,14 +161,14 @@ def _waits(asset: str, expected: _Flow, actual: _Flow) -> Iterator[Wait]:
     """Pair what a business was to settle with what it did settle, first with first."""
     arrivals = iter(sorted(actual))
     arrived_us = available = 0
-    for expected_us, amount in sorted(expected):
+    for expected_us, amount, intended_us in sorted(expected):
         missing = amount
         while missing > 0:
             if not available:
-                arrived_us, available = next(arrivals, (NEVER_US, missing))
+                arrived_us, available, _ = next(arrivals, (NEVER_US, missing, NEVER_US))
             part = min(missing, available)
             if part:
-                yield Wait(expected_us, arrived_us, asset, part)
+                yield Wait(expected_us, arrived_us, asset, part, intended_us)
             missing -= part
             available -= part
 
@@ -180,7 +182,10 @@ def _hold_up(
     at_peak = [wait for wait in waits if wait.from_us + rule.after_us <= peak_us < wait.until_us]
     endless = [wait for wait in at_peak if wait.until_us == NEVER_US]
     settled = [wait for wait in at_peak if wait.until_us != NEVER_US]
-    carried = [wait for wait in at_peak if days.day_of(wait.from_us) != days.day_of(peak_us)]
+    peak_day = days.day_of(peak_us)
+    carried = [
+        wait for wait in at_peak if days.day_of(min(wait.from_us, wait.intended_us)) != peak_day
+    ]
     hold_up = HoldUp(
         asset=unit,
         value_held_up=_value(at_peak, valuation),

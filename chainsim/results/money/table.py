@@ -36,6 +36,7 @@ from chainsim.results.money.summary.values import (
     TotalHarm,
     Valued,
 )
+from chainsim.results.spans import NEVER_US
 from chainsim.results.transactions.requests import Requests
 from chainsim.text.amounts import tokens_of, unit_of
 from chainsim.text.moments import clock_of
@@ -93,6 +94,20 @@ class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         assets.update(day.currency for day in self.credit)
         used = assets.intersection(self.currencies)
         return used.pop() if len(used) == 1 else ""
+
+    def intended_us(self, row: Movement) -> int:
+        """A time on the day for which a row is meant: its value date, or else its day in the plan.
+        It is ``NEVER_US`` if the row has neither, or if the run never opens that date."""
+        at_us = row.plan.at_us or row.ended_us or row.due.at_us
+        if row.due.date is not None:
+            at_us = self.clock.start_of(row.due.date)
+        return NEVER_US if at_us is None else at_us
+
+    def day_of(self, row: Movement) -> int | None:
+        """The number of the day, if any, whose value includes a row. Settling late doesn't move a
+        row to another day, but settling early does."""
+        at_us = min(self.intended_us(row), row.settled_us or NEVER_US)
+        return None if at_us == NEVER_US else self.clock.day_number(at_us)
 
     def owner(self, account: str) -> str:
         """The party that owns an account; the account itself if the ledger doesn't have it."""

@@ -61,7 +61,8 @@ class Punctual:
             is_held_up = shift_us > self._tolerance_us
             self._delayed[payment.step] = asset, payment.amount, delay_us, not is_held_up
             if is_held_up:
-                self.waits.append(Wait(undisturbed_us, settled_us, asset, payment.amount))
+                wait = Wait(undisturbed_us, settled_us, asset, payment.amount, payment.planned_us)
+                self.waits.append(wait)
         elif payment.step in self._delayed:
             del self._delayed[payment.step]
 

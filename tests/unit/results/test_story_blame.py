@@ -81,6 +81,15 @@ def test_money_held_up_since_an_earlier_day_is_no_share_of_the_day_of_the_peak()
     assert "the faults held up 87.00 EUR. It waited" in told(summary)
 
 
+def test_payment_that_is_late_anyway_counts_on_the_day_when_it_was_due():
+    overnight = pay("1T12:00", "elm", "oak", 60) + pay("2T10:00", "ash", "elm", 200)
+    story = told(run(overnight, pay("1T16:30", "ash", "oak", 40), crash("1T16:00", NETWORK, "90m")))
+    assert "held up 40.00 EUR, 40 % of the day's value" in story
+    assert "(a queued payment, 40 % of the day's value)" in story
+    held = run(overnight, crash("2T09:30", NETWORK, "1h")).money.hold_up()
+    assert (held.value_held_up, held.day_value, held.carried_over) == (260_00, 200_00, 60_00)
+
+
 @pytest.mark.parametrize("hours", [', hours = "09:00-17:00"', ""])
 def test_a_share_is_of_one_day_even_if_the_ledger_opens_no_days(hours):
     base = MARKET.replace('[[workload]]\nkind = "days"\n', "")

@@ -67,7 +67,7 @@ def setbacks_of(table: SettlementTable) -> tuple[Setback, ...]:
     for row in table.rows:
         if row.outcome in COLUMN_OF:
             value = sum(row.value(account) or 0 for account in row.amounts)
-            day_values[_day_number(row, table), row.asset] += value
+            day_values[table.day_of(row), row.asset] += value
     setbacks = [_setback(group, table, day_values) for group in groups.values()]
     setbacks.sort(key=lambda setback: (get_args(Result).index(setback.result), -setback.value))
     return tuple(setbacks)
@@ -190,14 +190,6 @@ def _day(row: Movement, table: SettlementTable) -> date | None:
     return row.due.date or table.clock.today(row.plan.at_us or row.ended_us or 0)
 
 
-def _day_number(row: Movement, table: SettlementTable) -> int | None:
-    if row.due.date is None:
-        return table.clock.day_number(row.plan.at_us or row.ended_us or 0)
-    start_us = table.clock.start_of(row.due.date)
-    # A date that the run never opens must not add to the value of one that it does.
-    return None if start_us is None else table.clock.day_number(start_us)
-
-
 def _setback(
     group: Sequence[Portion], table: SettlementTable, day_values: Counter[tuple[int | None, str]]
 ) -> Setback:
@@ -208,7 +200,7 @@ def _setback(
         payer, payee = part.row.sides(part.account)
         payers[table.owner(payer)] += part.value or 0
         payees[table.owner(payee)] += part.value or 0
-    days = {_day_number(part.row, table) for part in group}
+    days = {table.day_of(part.row) for part in group}
     day = days.pop() if len(days) == 1 else None
     ground, code = _ground_of_portion(first, table)
     orders = list(filter(None, (part.row.blocked_by.get(part.account) for part in group)))
