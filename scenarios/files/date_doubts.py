@@ -20,7 +20,8 @@ _MANY: Final = 8
 """This many dates are seldom in order by chance. Half as many are seldom in two formats that part
 at the 12th."""
 WEEKDAY_HEADER: Final = re.compile(
-    r"(?i)(week|wochen|uge|uke|vecko)?.?(days?|tag|dag)(.?name|.?of.*week)?|jour|d[ií]a|giorno"
+    r"(?i)(week|wochen|uge|uke|vecko)?.?(days?|tag|dag)(.?name|.?of.*week)?"
+    r"|(jour|d[ií]a|giorno)(.*(semaine|semana|settimana))?"
 )
 
 

@@ -12,6 +12,7 @@ import msgspec
 from nodes.ledger.currencies import Units
 from scenarios.files import names, table
 from scenarios.files.absent_values import question_missing_balances
+from scenarios.files.copied_rows import copied_runs
 from scenarios.files.header import Column, find
 from scenarios.files.holdings.balance_assets import Assets
 from scenarios.files.holdings.holder_cities import city_column, place_holders
@@ -87,11 +88,21 @@ def balances(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
     balances = Counter((it["account"], it["amount"].split()[-1], "frozen_by" in it) for it in rows)
     if added := [f"{key[0]} ({count:,} rows)" for key, count in balances.items() if count > 1]:
         options.summary.note(f"rows added to one balance: {listed(added)}")
+        _warn_of_copies(rows, found, options)
     headers = {key: words(it) for key, it in found.headers.items()}
     options.earlier.add_register(headers, adds_parties=bool(holders.owners or holders.custodians))
     names.note_created("new holders", holders.owners, options)
     names.note_created("new custodians", holders.custodians, options)
     return rows, found
+
+
+def _warn_of_copies(rows: list[Raw], found: Table, options: Reading) -> None:
+    copies = copied_runs(rows, found, "account")
+    if pairs := [f"line {line} repeats line {first}" for _, line, first in copies]:
+        options.summary.warn(
+            f"a run of rows repeats earlier rows, and adds to their balances ({listed(pairs, 3)}); "
+            "delete the copies or, if they are meant, give each balance in one row"
+        )
 
 
 def check_denominations(rows: list[Raw], found: Table, options: Reading) -> None:

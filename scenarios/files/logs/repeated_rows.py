@@ -8,24 +8,15 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from itertools import groupby
-from typing import Any, Final
 
 from nodes.ledger.currencies import amount
-from scenarios.files.headerless import counts_rows
+from scenarios.files.copied_rows import Row, copied_runs
 from scenarios.files.options import Reading
 from scenarios.files.records import Table
 from scenarios.files.remedies import MAX_SKIPPED, abridged
 from scenarios.files.summary import Proposal
 from scenarios.short_lists import listed
 from scenarios.units import parse_amount
-
-Row = dict[str, Any]
-
-_LONG_RUN: Final = 5
-"""The fewest different rows in a run that is reported; three suffice if they are the whole log."""
-_MAX_CHANCE: Final = 0.001
-"""The accepted probability that a log has such a run by coincidence."""
 
 
 def warn_of_repeats(rows: Sequence[Row], table: Table, options: Reading) -> None:
@@ -34,7 +25,7 @@ def warn_of_repeats(rows: Sequence[Row], table: Table, options: Reading) -> None
     repeats = list(_repeats(rows, table))
     cause = "rows that equal an earlier row, reference included, are sent again: "
     referenced = {line for _, line, _ in repeats}
-    if copies := [it for it in _copied_runs(rows, table) if it[1] not in referenced]:
+    if copies := [it for it in copied_runs(rows, table, "from") if it[1] not in referenced]:
         repeats = sorted(repeats + copies, key=lambda it: it[1])
         cause = "a run of rows repeats earlier rows, as if exports overlap, and is sent again: "
     repeats = [it for it in repeats if options.lines.get(str(it[1])) != "record"]
@@ -73,32 +64,6 @@ def _repeats(rows: Sequence[Row], table: Table) -> Iterator[tuple[Row, int, int]
         first = first_lines.setdefault(content, record.line)
         if first != record.line:
             yield row, record.line, first
-
-
-def _copied_runs(rows: Sequence[Row], table: Table) -> Iterator[tuple[Row, int, int]]:
-    """Like ``_repeats``, for runs of rows that all occur again, in a block or sorted among them."""
-    records = table.records
-    # Any other unread column, such as a date, may tell standing orders apart.
-    serial = next((n for n in table.unread if counts_rows([it.at(n) for it in records])), None)
-    equals: dict[object, list[int]] = {}
-    for index, record in enumerate(records):
-        cells = record.row if serial is None else record.row[:serial] + record.row[serial + 1 :]
-        equals.setdefault((cells, rows[index]["from"]), []).append(index)
-    sizes = Counter(len(group) for group in equals.values() if len(group) > 1)
-    if not sizes:
-        return
-    [(times, _)] = sizes.most_common(1)
-    stretches = groupby(equals.values(), key=lambda group: len(group) % times == 0)
-    runs = [list(run) for is_copied, run in stretches if is_copied]
-    runs = [run for run in runs if len(run) >= _LONG_RUN or len(run) == len(equals) >= 3]
-    # The rest of the log shows how often its payments are equal by coincidence.
-    in_runs = sum(map(len, runs))
-    chance = (sizes.total() - in_runs) / max(1, len(equals) - in_runs)
-    for run in runs:
-        if len(equals) * chance ** len(run) < _MAX_CHANCE:
-            for group in run:
-                for index in group[len(group) // times :]:
-                    yield rows[index], records[index].line, records[group[0]].line
 
 
 def _references(table: Table) -> list[str]:

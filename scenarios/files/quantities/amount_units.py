@@ -19,6 +19,7 @@ from scenarios.files.formats import stray_symbol
 from scenarios.files.locales.cldr import Codes, is_sign
 from scenarios.files.number_formats import are_alike, format_text, format_unit, has_debits
 from scenarios.files.options import OPEN, OptionNeeded, Reading
+from scenarios.files.quantities.local_scales import CHILEAN_THOUSANDS, local_meaning
 from scenarios.files.quantities.money_words import (
     MINOR,
     MONEY,
@@ -27,6 +28,7 @@ from scenarios.files.quantities.money_words import (
     header_scale,
     is_unit,
     local_sign,
+    scale_word,
     unit_of,
     with_codes,
 )
@@ -37,7 +39,6 @@ from scenarios.files.quantities.shared_signs import (
     foreign_currency,
     has_ambiguous_scale,
     header_currency,
-    may_mean_thousands,
 )
 from scenarios.files.quantities.title_units import title_currency, title_scale
 from scenarios.files.records import Entry, Record, Table
@@ -96,8 +97,8 @@ def asset_and_scale(
         meant = currency_of_amount(named, beside, key, default, options)
     if not any(place.currency for place in places):
         doubt_last_letter(found, key, own or meant, options)
-    if scale == 10**6:
-        scale = _million_or_thousand(found, key, mark, own or meant, places, options)
+    if scale:
+        scale = _overruled_scale(found, key, mark, own or meant, places, options) or scale
     _note(options, key, scale, mark, "" if named or own else meant)
     if is_bare:
         found.settled[key, asset, default] = meant, scale
@@ -160,20 +161,30 @@ def _credit_or_crore(cell: Entry, key: str, places: list[MoneyUnit], options: Re
     return places[0]
 
 
-def _million_or_thousand(
+def _overruled_scale(
     found: Table, key: str, mark: str, currency: str, places: list[MoneyUnit], options: Reading
-) -> int:
-    """The scale of an amount that its row's ``mark``, its header or a title puts in millions."""
+) -> int | None:
+    """Question an abbreviation in a row's ``mark``, the header or a title if it means another scale
+    in the currency's country. Return the scale in ``units`` if that settles the question."""
     source = mark or found.headers.get(key, "")
     if all(place.scale is None for place in places):
         source = " ".join(row.text for row in found.remarks)
-    if may_mean_thousands(source, [currency]):
-        if key in options.units and places[2].scale is not None:
-            return places[2].scale
-        cause = '"M$" is taken for millions, but means thousands of pesos in Chile'
-        question = 'for millions write "million"; for thousands'
-        options.doubt_unit(cause, question, 0, units={key: "CLP thousand"})
-    return 10**6
+    local = local_meaning(source, currency)
+    if local is None:
+        return None
+    stated = places[2].scale if key in options.units else None
+    if stated == local.scale:
+        return stated
+    if stated is None:
+        word = scale_word(local.scale)
+        cause = (
+            f'"{local.abbreviation}" is read as in English, but locally means a {word} {currency}'
+        )
+        # Files in English do use the other abbreviations, so those only get a warning.
+        report = options.doubt_unit if local == CHILEAN_THOUSANDS else options.warn
+        question = "name the scale; for the local one"
+        report(cause, question, found.records[0].line, units={key: f"{currency} {word}"})
+    return None
 
 
 def _format_unit(
@@ -250,14 +261,14 @@ def _column_units(found: Table, key: str, options: Reading, *, is_divided: bool)
     header, unit = found.headers.get(key, ""), found.units.get(key, "")
     own, is_clear = _header_unit(with_codes(header, found.codes), found.codes)
     is_credit = "cr" in words(header).split() and not own.currency  # or crores
+    if not is_clear and not own.currency:  # a shared sign leaves only the currency open
+        sign, users = local_sign(header, found.codes)
+        if own.scale is None or found.codes.issuperset(users):
+            _, is_clear = _header_unit(re.sub(rf"(?i)\b{sign}\b", "", header), found.codes)
     if key not in options.units:
         if is_credit:
             cause = f'"{header}" may mean crores or credits, and is taken for crores'
             options.doubt(cause, 'for credits write "ones"; if so', units={key: "crore"})
-        if not is_clear and not own.currency:  # a shared sign leaves only the currency open
-            sign, users = local_sign(header, found.codes)
-            if own.scale is None or found.codes.issuperset(users):
-                _, is_clear = _header_unit(re.sub(rf"(?i)\b{sign}\b", "", header), found.codes)
         if not is_clear:
             text = f'the unit in "{header}" is unclear; name the scale: "thousand", "million", '
             text += '"billion", or "ones" if there is none'
@@ -282,6 +293,9 @@ def _column_units(found: Table, key: str, options: Reading, *, is_divided: bool)
             f'the header "{header}" contradicts units.{key} = "{options.units[key]}"',
             remedy=Remedy.OPTION,
         )
+    if not is_clear and stated.currency and stated.scale is None and own.scale is None:
+        cause = f'the unit in "{header}" is unclear, and units.{key} names no scale'
+        options.summary.warn(f'{cause}; add "thousand", "million", "billion" or "ones" to it')
     return [stated, own]
 
 

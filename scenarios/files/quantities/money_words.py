@@ -139,6 +139,10 @@ def _code_for(sign: str, codes: Codes, *, or_foreign: bool = False) -> str:
     users = _users_by_sign(codes).get(words(sign), [])
     if or_foreign and not users:
         users = currencies_with_sign(sign)
+    if or_foreign and not users:
+        # The letters of a sign that the CLDR lacks, such as E£, begin the currency's code.
+        name = {"£": "pound", "$": "dollar"}.get(sign[-1])
+        users = [code for code in codes if code.startswith(sign[:-1]) and name in signs_of(code)]
     return f" {users[0]} " if len(users) == 1 else sign
 
 
@@ -304,7 +308,11 @@ def header_scale(header: str, codes: Codes) -> str:
     scales |= {SCALES[word] for word in bare if word in SCALES}
     if len(scales) > 1:
         return "?"
-    (scale,) = scales
+    return scale_word(scales.pop())
+
+
+def scale_word(scale: int) -> str:
+    """A scale as the option ``units`` takes it."""
     return _SCALE_WORDS[scale].split()[0] if scale in _SCALE_WORDS else str(scale)
 
 

@@ -9,6 +9,7 @@ from typing import Any, Final
 from scenarios.errors import quoted
 from scenarios.files.locales.cldr import Codes, is_sign, signs_of
 from scenarios.files.options import OPEN, OptionNeeded, Reading
+from scenarios.files.quantities.local_scales import local_meaning
 from scenarios.files.quantities.money_words import (
     SCALES,
     USUAL_CURRENCIES,
@@ -124,13 +125,9 @@ def doubt_last_letter(found: Table, key: str, assumed: str, options: Reading) ->
 def has_ambiguous_scale(header: str, codes: Codes) -> bool:
     """Whether the scale in a header may mean something else, so that ``units`` may overrule it."""
     ending = _LAST_LETTER.search(header)
-    return may_mean_thousands(header, codes) or bool(ending and is_sign(ending[1], codes))
-
-
-def may_mean_thousands(text: str, codes: Iterable[str]) -> bool:
-    """Whether a text has "M$" for Chilean pesos. Chile writes that for thousands, and "MM$" for
-    millions."""
-    return "CLP" in codes and bool(re.search(r"(?i)(?<![a-z])m ?\$", text))
+    if ending and is_sign(ending[1], codes):
+        return True
+    return any(local_meaning(header, code) for code in codes)
 
 
 def doubt_scale_or_sign(letter: str, key: str, options: Reading) -> None:

@@ -7,6 +7,7 @@ from functools import lru_cache
 from typing import Final
 
 from scenarios.files.options import OptionNeeded, Reading
+from scenarios.files.quantities.local_scales import names_scale
 from scenarios.files.quantities.money_words import MONEY, is_unit, suggested_scale, titles
 from scenarios.files.records import Table
 from scenarios.files.sheets import FileError, Remedy, Row, words
@@ -35,6 +36,10 @@ def title_scale(found: Table, key: str, options: Reading) -> int | None:
         doubt_titles([row], key, options.doubt_unit if options.has_strict_units else options.warn)
     elif not rows and key not in options.units:
         doubt_titles([it for it in found.remarks if not is_unit(it.text)], key, options.warn)
+    elif not rows:  # the option names only a currency
+        doubt_titles(
+            [it for it in found.remarks if names_scale(it.text, found.codes)], key, options.warn
+        )
     own, other = (found.headers.get(it, "") for it in (key, _OTHER_COLUMN.get(key, "")))
     if rows and other and _names_only(rows[0].text, other, own):
         cause = f'the scale in "{rows[0].text[:80]}" is also applied to "{own}"'

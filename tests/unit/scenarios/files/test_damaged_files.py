@@ -23,8 +23,8 @@ def log(rows, codes="EUR", header="Amount", **options):
     return market(Path(), codes.split(), options)
 
 
-def holiday_warnings(cells, header="Date"):
-    file = {"file": "days.csv", "text": "\n".join([header, *map(str, cells)])}
+def holiday_warnings(cells, header="Date", **options):
+    file = options | {"file": "days.csv", "text": "\n".join([header, *map(str, cells)])}
     return " ".join(load_text(f"{BASE}genesis.calendar = {inline(file)}").warnings or ())
 
 
@@ -47,7 +47,7 @@ def test_m_before_the_sign_of_chilean_pesos_needs_a_scale(header, cell):
     def amount(code, **options):
         return rows_of(log([("09:00", cell)], code, header, **options))[0].amount
 
-    with pytest.raises(ScenarioErrors, match="thousands of pesos in Chile"):
+    with pytest.raises(ScenarioErrors, match="locally means a thousand CLP"):
         amount("CLP")
     assert amount("CLP", units={"amount": "thousand"}) == "5000 CLP"
     assert amount("CLP", units={"amount": "million"}) == "5000000 CLP"
@@ -90,6 +90,40 @@ def test_letter_that_may_be_a_sign_gets_a_warning_with_a_remedy(codes, header, r
     assert rows_of(corrected)[0].amount == f"5.00 {unit[:3]}"
     assert not corrected.warnings
     assert not log([("09:00", 5)], "USD", header).warnings
+
+
+@pytest.mark.parametrize(
+    ("code", "header"), [("IDR", "Nominal (Rp juta)"), ("BRL", "Valor (R$ mil)")]
+)
+def test_currency_alone_does_not_settle_an_unclear_scale(code, header):
+    [warning] = log([("09:00", 5)], code, header, units={"amount": code}).warnings
+    assert "names no scale" in warning
+    assert not log([("09:00", 5)], code, header, units={"amount": f"{code} ones"}).warnings
+
+
+@pytest.mark.parametrize(
+    ("title", "is_doubted"), [("Saldos em R$ milhões", True), ("Saldos", False)]
+)
+def test_currency_alone_does_not_settle_a_local_scale_in_a_title(title, is_doubted):
+    text = f"{title}\nTime;Sender;Receiver;Amount\n09:00;north;south;5\n"
+    file = {"file": "log.csv", "text": text, "units": {"amount": "BRL"}}
+    assert bool(market(Path(), ["BRL"], file).warnings) == is_doubted
+
+
+@pytest.mark.parametrize(("header", "cell"), [("Amount (Rp M)", 5), ("Amount", "Rp 5 M")])
+def test_abbreviation_with_another_local_scale_gets_a_warning(header, cell):
+    [warning] = log([("09:00", cell)], "IDR", header).warnings
+    assert "IDR billion" in warning
+    corrected = log([("09:00", cell)], "IDR", header, units={"amount": "IDR billion"})
+    assert rows_of(corrected)[0].amount == "5000000000.00 IDR"
+    assert not log([("09:00", 5)], "IDR", "Amount (IDR m)").warnings
+    assert not log([("09:00", 5)], "CHF", "Amount (bn)").warnings
+
+
+@pytest.mark.parametrize(("sign", "code"), [("E£", "EGP"), ("S$", "SGD")])
+def test_letters_before_a_shared_sign_name_the_country(sign, code):
+    scenario = log([("09:00", 5)], f"EUR GBP USD SEK {code}", f"Amount ({sign} m)")
+    assert rows_of(scenario)[0].amount == f"5000000.00 {code}"
 
 
 def test_shared_sign_leaves_the_scale_clear():
@@ -187,6 +221,8 @@ def test_column_of_weekdays_is_compared_with_the_dates():
     warnings = holiday_warnings([*rows, "2027-06-05;torsdag"], "Date;Weekday")
     assert 'line 4 says "torsdag", but 2027-06-05 is a Saturday' in warnings
     assert "ignore" not in warnings
+    column = "Dia da Semana"
+    assert "a Friday" in holiday_warnings(["2027-07-09;terça"], f"Date;{column}", ignore=[column])
 
 
 DAYS = [date(2027, 1, 4) + timedelta(19 * n) for n in range(19)]
@@ -232,6 +268,14 @@ ROWS = [(f"09:{n:02}", 1) for n in range(20)]
 def test_run_of_repeated_rows_gets_a_warning(rows, count):
     [warning] = log(rows).warnings
     assert f"sent again: {count}, worth {count}.00 EUR" in warning
+
+
+@pytest.mark.parametrize("times", [1, 2])
+def test_register_gets_a_warning_if_it_is_pasted_twice(times):
+    text = "Account;Amount\n" + "".join(f"bank-a/cash;{n}\n" for n in range(1, 7)) * times
+    setting = f"genesis.balances={inline({'file': 't.csv', 'text': text})}"
+    warnings = " ".join(load_text(MARKET, overrides=[setting]).warnings or ())
+    assert ("line 8 repeats line 2" in warnings) == (times == 2)
 
 
 def test_standing_orders_and_equal_payments_get_no_warning():

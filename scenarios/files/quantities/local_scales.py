@@ -1,0 +1,47 @@
+"""Recognises scales that a currency's country writes in another way than English does."""
+
+from __future__ import annotations
+
+import re
+from functools import lru_cache
+from typing import Final, NamedTuple
+
+from scenarios.files.locales.cldr import Codes, compact_scales, signs_of
+from scenarios.files.quantities.money_words import CURRENCY_WORDS, SCALES
+from scenarios.files.sheets import words
+from scenarios.units import CURRENCIES
+
+
+class LocalMeaning(NamedTuple):
+    """An abbreviation, and the scale that it stands for in one country."""
+
+    abbreviation: str
+    scale: int
+
+
+CHILEAN_THOUSANDS: Final = LocalMeaning("M$", 1000)
+"""Chile writes M$ for thousands of pesos and MM$ for millions, which the CLDR doesn't record."""
+
+
+@lru_cache(maxsize=256)
+def local_meaning(text: str, code: str) -> LocalMeaning | None:
+    """The other meaning, if any, of an English abbreviation of a scale beside a local sign.
+    In Indonesia, for example, the M of "Rp M" is a billion."""
+    if code == "CLP" and re.search(r"(?i)(?<![a-z])m ?\$", text):
+        return CHILEAN_THOUSANDS
+    written = words(text).split()
+    if code not in CURRENCIES or CURRENCY_WORDS.keys() & written:
+        return None  # an international code or sign goes with English abbreviations
+    for word in written:
+        if word not in SCALES or len(word) > 2:
+            continue
+        local_signs = {words(sign) for sign in signs_of(code)} - {word}
+        scales = compact_scales(frozenset([code])).get(word)
+        if scales and SCALES[word] not in scales and local_signs.intersection(written):
+            return LocalMeaning(word.upper(), min(scales))
+    return None
+
+
+def names_scale(title: str, codes: Codes) -> bool:
+    """Whether a title has a local word for a scale. Shorter words have too many other meanings."""
+    return any(len(word) > 2 and word in compact_scales(codes) for word in words(title).split())
