@@ -51,3 +51,15 @@ def test_a_locked_installation_resolves_no_dependencies(script):
     locked = [command for command in commands if "--require-hashes" in command]
     assert locked
     assert all("--no-deps" in command for command in locked)
+
+
+def test_tests_import_only_what_make_test_installs():
+    """CI installs more packages, so it would not notice that ``make test`` fails in a clone."""
+    lock = (ROOT / "requirements/test.lock").read_text("utf-8")
+    locked = set(re.findall(r"(?m)^([\w.-]+)==", lock))
+    providers = packages_distributions()
+    for path in (ROOT / "tests").rglob("test_*.py"):
+        unguarded, *_ = path.read_text("utf-8").split("\npytest.importorskip(")
+        modules = set(re.findall(r"(?m)^(?:import|from(?= \S+ import)) (\w+)", unguarded))
+        for module in (modules & providers.keys()) - PACKAGES - {"tests", "tools"}:
+            assert locked & set(map(canonicalize_name, providers[module])), f"{path}: {module}"

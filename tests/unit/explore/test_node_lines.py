@@ -5,7 +5,6 @@ from contextlib import nullcontext
 from importlib import import_module
 from pathlib import Path
 
-import coverage
 import pytest
 
 from chainsim.explore.generate.model import model_of
@@ -71,6 +70,7 @@ def marked(mark):
 
 def swept_under_coverage():
     """Import the protocol again and sweep it; return the chunk, missing lines and branch counts."""
+    coverage = pytest.importorskip("coverage", reason="coverage.py is in the extra `dev`")
     for module in MODULES:
         sys.modules.pop(module, None)
     oracle = coverage.Coverage(None, config_file=False, branch=True, include=list(map(str, FILES)))
