@@ -40,6 +40,11 @@ def harmless(text: str) -> str:
     return text if text.isprintable() else text.translate(_DELETIONS)
 
 
+def one_line(text: str) -> str:
+    """As ``harmless``, with spaces for tabs and newlines, so that a text cannot forge a row."""
+    return harmless(text).replace("\t", " ").replace("\n", " ")
+
+
 def harmless_json(text: str) -> str:
     """As ``harmless`` for the strings of a JSON text, in which ASCII control codes are escaped."""
     return harmless(re.sub(r"(\\\\)|\\(?:u00[01][0-9a-f]|[bfr])", r"\1", text))

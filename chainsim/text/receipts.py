@@ -8,13 +8,14 @@ from typing import Final
 
 from msgspec.structs import asdict
 
-from chainsim.text.amounts import Units, scenario_units, unit_of
+from chainsim.text.amounts import Units, scenario_units
+from chainsim.text.subjects import Subjects
 from nodes.ledger import details
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.instruments.validation import explained_problems
 from nodes.ledger.issuance.series import from_body
 from nodes.ledger.later_rules import advice
-from nodes.ledger.transactions import AuctionOpen, Body, DvpPropose, Money, SeriesDefine, decode
+from nodes.ledger.transactions import Body, SeriesDefine, decode
 from nodes.ledger.versions import LATEST_RULES
 from scenarios.keys import Keys
 from scenarios.market.genesis import (
@@ -42,42 +43,29 @@ def readable(detail: str, units: Units, subject: str = "") -> str:
     return wording.format_map(asdict(fields) | {"amount": first, "other": other})
 
 
+def explained(detail: str, body: Body | None, subjects: Subjects) -> str:
+    """The ``detail`` of a refusal of ``body`` in major units, with any terms that must change."""
+    if isinstance(body, SeriesDefine):
+        for problem in explained_problems(from_body(body)):
+            if problem.detail == detail:
+                return str(problem)
+    return readable(detail, subjects.units, subjects.asset_of(body))
+
+
 class Refusals:
     """Formats the details of a run's refused transactions, with amounts in major units."""
 
     def __init__(self, scenario: Scenario, plan: Iterable[Submission]) -> None:
         self._scenario: Final = scenario
-        known = scenario_units(scenario)
-        self._series: Final = dict(known.series)
-        self._units: Final = Units(self._series, known.decimals)
-        self._auctioned: Final[dict[str, str]] = {}
-        self._traded: Final[dict[str, str]] = {}
+        self._subjects: Final = Subjects(scenario_units(scenario))
         for submission in plan:
             if submission.type in ("SERIES_DEFINE", "AUCTION_OPEN", "DVP_PROPOSE"):
-                self._learn(_body(submission))
-
-    def _learn(self, body: Body | None) -> None:
-        if isinstance(body, SeriesDefine):
-            self._series.setdefault(body.id, unit_of(body))
-        elif isinstance(body, AuctionOpen):
-            self._auctioned.setdefault(body.id, body.series)
-        elif isinstance(body, DvpPropose):
-            self._traded.setdefault(body.id, body.delivery.amount.asset)
+                self._subjects.learn(_body(submission))
 
     def readable(self, detail: str, submission: Submission) -> str:
         """The ``detail`` with which the ledger refused ``submission``, in major units, and any
         change of terms or upgrade of the rules that it needs."""
-        body = _body(submission)
-        money = body.delivery.amount if isinstance(body, DvpPropose) else getattr(body, "amount", 0)
-        subject = (
-            (money.asset if isinstance(money, Money) else getattr(body, "series", ""))
-            or self._auctioned.get(getattr(body, "auction", ""))
-            or self._traded.get(getattr(body, "id", ""), "")
-        )
-        text = readable(detail, self._units, subject)
-        if isinstance(body, SeriesDefine):
-            problems = explained_problems(from_body(body))
-            text = next((str(problem) for problem in problems if problem.detail == detail), text)
+        text = explained(detail, _body(submission), self._subjects)
         return "; ".join(filter(None, (text, self.upgrade(detail, submission))))
 
     def upgrade(self, detail: str, submission: Submission) -> str:

@@ -5,17 +5,23 @@ from __future__ import annotations
 from typing import Final
 
 from nodes.ledger import codes
+from nodes.ledger.references import REPEAT
 
 REFUSALS: Final = {
     codes.E_ALLOT_MISMATCH: "the validators computed another allotment",
     codes.E_AMOUNT: "the amount was invalid or more than was there",
     codes.E_BACKING: "the backing was too small or already in use",
+    codes.E_CALENDAR: "the calendar did not cover that year",
     codes.E_CAP: "a limit of the ledger was reached",
+    codes.E_CHAIN: "the request was signed for another chain",
     codes.E_COUNTRY: "the holder's country was not allowed",
+    codes.E_CURRENCY: "the amount was in the wrong currency or unit",
     codes.E_CUSTODY: "the customer had not co-signed",
     codes.E_DATE: "the date was wrong",
     codes.E_DEADLINE: "the deadline had passed",
     codes.E_DENOM: "the amount was no multiple of the denomination",
+    codes.E_DUP: "it existed or had been done already",
+    codes.E_EDGE: "the licence could not change to that state",
     codes.E_EVIDENCE: "the evidence was invalid",
     codes.E_EXPIRED: "the request had expired",
     codes.E_FREE_BAL: "the available balance was too low",
@@ -25,11 +31,17 @@ REFUSALS: Final = {
     codes.E_ISSUER: "the sender was not trusted with that credential",
     codes.E_KEY: "the new key was not acceptable",
     codes.E_LATE: "the request came after the close",
+    codes.E_LEI: "the Legal Entity Identifier was invalid",
     codes.E_LICENCE: "a licence was missing",
     codes.E_MAXBAL: "the holder's limit was reached",
+    codes.E_NCB_CAP: "the limit on non-competitive bids was exceeded",
+    codes.E_NONCE: "the request number was used already or too old",
     codes.E_NOT_DUE: "the payment was not due yet",
+    codes.E_NOT_INCORPORATED: "the firm had not incorporated its subsidiary",
     codes.E_NOT_MATURE: "the security had not matured",
+    codes.E_NO_NOC: "the firm lacked a no-objection certificate",
     codes.E_NO_ORDER: "no legal order was cited",
+    codes.E_NO_REGULATION: "the regulations were not in force yet",
     codes.E_PAUSED: "the ledger was paused",
     codes.E_PRICE: "the price or rate was not acceptable",
     codes.E_QUORUM: "too few validators had signed",
@@ -43,10 +55,12 @@ REFUSALS: Final = {
     codes.E_TOPIC: "a required credential or approval was missing",
     codes.E_TRAVEL: "the travel-rule data was missing",
     codes.E_UNVERIFIED: "a holder's identity was not verified",
+    codes.E_WINDOW: "the holder's limit on transfers in a period was exceeded",
+    REPEAT: "the same transaction had been submitted before",
 }
-"""Phrases for the receipt codes with which settlements commonly fail."""
+"""The phrase for each code with which the ledger refuses a transaction."""
 
 
 def refusal(code: str) -> str:
-    """Says in words why the ledger refused a settlement."""
+    """Says in words why the ledger refused a transaction."""
     return REFUSALS.get(code, f"a rule of the ledger forbade it ({code})")

@@ -262,7 +262,7 @@ def test_figures_do_not_give_the_words_of_settlements_another_meaning(market: Ob
     [
         ("cancelled by cb", "cancelled by Central Bank"),
         ("E_DEADLINE", "the deadline had passed"),
-        ("E_LEI", "a rule of the ledger forbade it (E_LEI)"),
+        ("E_NEW", "a rule of the ledger forbade it (E_NEW)"),
     ],
 )
 def test_explanation_gives_the_recorded_reason_of_a_failed_settlement(

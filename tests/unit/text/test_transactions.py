@@ -1,0 +1,107 @@
+"""The business lines of transactions, system receipts and refusals."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import msgspec
+import pytest
+
+from chainsim.text.amounts import Units
+from chainsim.text.refusals import REFUSALS
+from chainsim.text.transactions import (
+    LINES,
+    SYSTEM_LINES,
+    Subjects,
+    refusal_line,
+    stored_transaction,
+    system_line,
+    transaction_line,
+)
+from nodes.ledger import codes
+from nodes.ledger.receipts import SYSTEM_TYPES
+from nodes.ledger.transactions import BODIES, Body, Transaction, body_of
+from tests.unit.ledger.samples import ALL
+from tests.unit.ledger.support import GENESIS, Desk, money
+
+SUBJECTS = Subjects(Units({"T1": "PKR"}), {"a/cash": "a", "a/own": "a", "b/cash": "b"})
+PAYMENT = {"source": "a/cash", "target": "b/cash", "amount": money(22755)}
+
+
+class LearningDesk(Desk):
+    """A ledger that keeps the subjects of the transactions that prepare a sample."""
+
+    def __init__(self) -> None:
+        self.subjects = Subjects.of(GENESIS)
+        super().__init__()
+
+    def send(self, sender: str, body: Any, *cosigners: str, **more: Any) -> Any:
+        self.subjects.learn(body)
+        return super().send(sender, body, *cosigners, **more)
+
+
+def stored(body: Body) -> str:
+    return msgspec.json.encode(msgspec.msgpack.decode(Transaction(body).encode())).decode()
+
+
+def test_every_type_and_code_has_its_words() -> None:
+    assert set(LINES) == set(BODIES)
+    assert set(SYSTEM_LINES) == set(SYSTEM_TYPES)
+    assert set(REFUSALS) == {name for name in vars(codes) if name.startswith("E_")} | {"REPEAT"}
+
+
+def test_the_stored_sample_of_every_type_reads_as_business(golden: Any) -> None:
+    lines = []
+    for type_name, make in ALL:
+        desk = LearningDesk()
+        sender, body, _ = make(desk)
+        assert stored_transaction(stored(body), type_name) == Transaction(body)
+        lines.append(transaction_line(sender, body, desk.subjects, is_accepted=True))
+    golden("transaction-lines.txt", "\n".join(lines) + "\n")
+
+
+@pytest.mark.parametrize(
+    ("changes", "line"),
+    [
+        ({}, "a pays b 227.55 PKR"),
+        ({"amount": money(10**17 - 1)}, "a pays b 999,999,999,999,999.99 PKR"),
+        ({"amount": money(5, "X")}, "a pays b 5 X (in minor units)"),
+        ({"amount": money(500, "T1")}, "a transfers 5.00 PKR of T1 to b"),
+        ({"source": "b/cash", "target": "a/own"}, "a pays a/own 227.55 PKR from b/cash"),
+        ({"target": ""}, 'a pays "" 227.55 PKR'),
+        ({"target": "\x1b[2J\n{amount}\u202e]"}, "a pays [2J {amount}] 227.55 PKR"),
+    ],
+)
+def test_a_transfer_is_exact_and_its_text_harmless(changes: dict[str, Any], line: str) -> None:
+    body = body_of("TRANSFER", PAYMENT | changes)
+    assert transaction_line("a", body, SUBJECTS, is_accepted=True) == line
+
+
+def test_a_refused_queued_or_expired_payment_does_not_read_as_paid() -> None:
+    refused = transaction_line("a", body_of("TRANSFER", PAYMENT), SUBJECTS, is_accepted=False)
+    assert refused == "a asks to pay b 227.55 PKR"
+    queued = transaction_line("a", body_of("PAYMENT_QUEUE", PAYMENT), SUBJECTS, is_accepted=True)
+    assert queued == "a queues a payment of 227.55 PKR to b"
+    data = {"source": "a/cash", "target": "b/cash", "asset": "PKR", "amount": "22755"}
+    expired = system_line("PAYMENT_EXPIRE", data, SUBJECTS)
+    assert expired == "the queued payment of 227.55 PKR from a to b expires"
+
+
+@pytest.mark.parametrize(
+    "body", ['"c1ff"', "", "[" * 5000, '{"body":{"type":"NOOP"}}'], ids=lambda body: body[:8]
+)
+def test_an_operation_that_the_ledger_could_not_read_says_so(body: str) -> None:
+    assert stored_transaction(body, "?") is None
+    line = transaction_line("a\n", None, SUBJECTS, is_accepted=False)
+    assert line == "a  sends an operation that the ledger cannot read"
+
+
+def test_a_refusal_gives_its_reason_and_amounts_in_major_units() -> None:
+    desk = LearningDesk()
+    sender, body, _ = dict(reversed(ALL))["TRANSFER"](desk)
+    body = body_of("TRANSFER", msgspec.to_builtins(body) | {"amount": money(10**17)})
+    receipt = desk.send(sender, body)
+    line = refusal_line(receipt.code, receipt.detail, body, desk.subjects)
+    assert line.startswith(REFUSALS[receipt.code])
+    assert "has 20,000,000,000.00 PKR free" in line
+    assert refusal_line("OK", "", body, desk.subjects) == ""
