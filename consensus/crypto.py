@@ -8,6 +8,7 @@ secret that only the signer and the scheme's own verifier hold, so a node that w
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from hashlib import blake2b, sha256
 from typing import Final, Protocol
 
@@ -172,18 +173,27 @@ class FastScheme:
 
     name = "fast"
 
-    def __init__(self) -> None:
-        self._secrets: dict[bytes, bytes] = {}
+    def __init__(self, secrets: Iterable[bytes] = ()) -> None:
+        """``secrets`` are those of another instance, whose signatures this one can then verify."""
+        self._secrets: Final = {_fast_public_key(secret): secret for secret in secrets}
         self._verifier: Final = _FastVerifier(self._secrets)
 
     def signer(self, seed: bytes) -> Signer:
         secret = sha256(b"chainsim/fast/secret" + seed).digest()
-        public_key = sha256(b"chainsim/fast/public" + secret).digest()
+        public_key = _fast_public_key(secret)
         self._secrets[public_key] = secret
         return _FastSigner(secret, public_key, self._verifier)
 
     def verifier(self) -> Verifier:
         return self._verifier
+
+    def secrets(self) -> tuple[bytes, ...]:
+        """The secrets of all keys that were derived so far."""
+        return tuple(sorted(self._secrets.values()))
+
+
+def _fast_public_key(secret: bytes) -> bytes:
+    return sha256(b"chainsim/fast/public" + secret).digest()
 
 
 SCHEMES: Final[dict[str, type[Ed25519Scheme] | type[FastScheme]]] = {

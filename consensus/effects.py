@@ -136,6 +136,8 @@ class Milestone(Effect, frozen=True):
     sequence: Sequence = 0
     digest: Digest = b""
     cause: str = ""
+    certified: CertifiedState | None = None
+    """With checkpoint-stable: the signed state, which a run then stores with its chain."""
 
 
 class Claim(Effect, frozen=True):

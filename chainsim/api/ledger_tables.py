@@ -7,17 +7,19 @@ Each amount appears as ``_minor``, an integer as in the exports, and as ``_major
 from __future__ import annotations
 
 import datetime
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from decimal import Decimal
 from functools import cached_property
 from pathlib import Path
-from typing import Any, Final
+from typing import Final, TypeVar
 
 import msgspec
 
 from chainsim.api.table import Table
+from chainsim.chain import queries
+from chainsim.chain.database import Database, opened
+from chainsim.chain.schema import Row
 from chainsim.exit_codes import Refused
-from chainsim.export.chain import decoded_body, opened
 from chainsim.results.log_table import LogLine
 from consensus.protocol import without_users_code
 from nodes.ledger.currencies import COMMODITY_UNITS, PKR
@@ -26,6 +28,7 @@ from scenarios.market.genesis import make_genesis
 from scenarios.schema import Scenario
 from scenarios.units import places_of
 
+_T = TypeVar("_T")
 _AMOUNT: Final = ("amount_minor", "amount_major")
 _PARTY_DAY: Final = ("date", "party", "currency")
 
@@ -41,11 +44,7 @@ class Ledger:
     def transactions(self) -> Table:
         """One row per ordered transaction, accepted or refused."""
         head = ("height", "position", "time_us", "sender", "number", "type", "code", "detail")
-        rows = self._select(
-            "SELECT height, position, b.time_us, t.sender, t.number, t.type, r.code, r.detail, "
-            "t.digest, t.body FROM transactions t JOIN blocks b USING (height) "
-            "LEFT JOIN receipts r USING (height, position) ORDER BY height, position"
-        )
+        rows = self._read(queries.transactions)
         return Table.of(
             (*head, "source", "target", "asset", *_AMOUNT, "digest", "body"),
             ((*row, *self._payment(body), digest, body) for *row, digest, body in rows),
@@ -54,11 +53,7 @@ class Ledger:
     def postings(self) -> Table:
         """One row per change of a balance."""
         head = ("height", "position", "time_us", "type", "account", "asset", "partition")
-        rows = self._select(
-            "SELECT height, position, b.time_us, r.type, account, asset, partition, delta "
-            "FROM postings p JOIN blocks b USING (height) "
-            "LEFT JOIN receipts r USING (height, position) ORDER BY p.rowid"
-        )
+        rows = self._read(queries.postings)
         return Table.of(
             (*head, "delta_minor", "delta_major"),
             ((*row[:-1], *self._amount(row[-1], row[-3])) for row in rows),
@@ -66,7 +61,7 @@ class Ledger:
 
     def balances(self) -> Table:
         """One row per account, asset and partition whose final balance isn't zero."""
-        rows = self._select("SELECT account, asset, partition, amount FROM balances")
+        rows = self._rows("balances")
         return Table.of(
             ("account", "asset", "partition", *_AMOUNT),
             ((*row[:-1], *self._amount(row[-1], row[1])) for row in rows),
@@ -115,7 +110,7 @@ class Ledger:
 
     def credit(self) -> Table:
         """One row per day, bank and currency with credit. A run without any stores no table."""
-        if self._select("PRAGMA table_info(credit)"):
+        if self._columns("credit"):
             return self._daily(self.table("credit"))
         return self._daily(Table.of((*_PARTY_DAY, "line", "peak_use", "overnight"), ()))
 
@@ -140,13 +135,10 @@ class Ledger:
     def table(self, name: str, columns: Sequence[str] = ()) -> Table:
         """Reads a stored table, or only its ``columns``; a column that an older database lacks is
         empty. Dates and local times become ``datetime`` objects."""
-        stored = [row[1] for row in self._select(f"PRAGMA table_info({name})")]
+        stored = self._columns(name)
         if not stored:
             raise not_recorded(name)
-        wanted = ", ".join(it if it in stored else "NULL" for it in columns or stored)
-        table = Table.of(
-            columns or stored, self._select(f"SELECT {wanted} FROM {name} ORDER BY rowid")
-        )
+        table = Table.of(columns or stored, self._rows(name, columns))
         for column in [it for it in table if it.endswith("_at")]:
             table[column] = [it and _local(it) for it in table[column]]
         return table
@@ -156,9 +148,7 @@ class Ledger:
         fields = LogLine.__struct_fields__
         cash, face = fields.index("amount"), fields.index("quantity")
         quantity = ("quantity_minor", "quantity_major")
-        stored = {row[1] for row in self._select("PRAGMA table_info(log)")}
-        columns = ", ".join(it if it in stored else "NULL" for it in fields)  # older runs lack some
-        rows = self._select(f"SELECT {columns} FROM log ORDER BY rowid") if stored else ()
+        rows = self._rows("log", fields) if self._columns("log") else ()
         return Table.of(
             (*fields[:cash], *_AMOUNT, "currency", *quantity, *fields[face + 1 :]),
             (
@@ -175,14 +165,20 @@ class Ledger:
             ),
         )
 
-    def _select(self, query: str) -> list[tuple[Any, ...]]:
-        with opened(self._path) as connection:
-            return connection.execute(query).fetchall()
+    def _read(self, query: Callable[[Database], Iterable[_T]]) -> list[_T]:
+        with opened(self._path) as database:
+            return list(query(database))
+
+    def _columns(self, table: str) -> list[str]:
+        return self._read(lambda database: database.columns(table))
+
+    def _rows(self, table: str, columns: Sequence[str] = ()) -> list[Row]:
+        return self._read(lambda database: database.rows(table, columns))
 
     def _payment(self, content: str) -> tuple[object, ...]:
         """Extracts (source, target, asset, minor units, major units) from a transaction's body."""
         try:
-            body = decoded_body(content)
+            body = queries.decoded_body(content)
         except (msgspec.MsgspecError, RecursionError):
             body = {}
         sides = (
@@ -206,11 +202,7 @@ class Ledger:
         with without_users_code():  # the units don't depend on the protocol
             genesis = make_genesis(self._scenario, Keys(self._scenario.seed, "fast"))
         series = [(it.id, it.instrument, it.currency) for it in genesis.series]
-        for (content,) in self._select(
-            "SELECT body FROM transactions JOIN receipts r USING (height, position) "
-            "WHERE r.type = 'SERIES_DEFINE' AND code = 'OK'"
-        ):
-            body = decoded_body(content)
+        for body in self._read(queries.defined_series):
             series.append((body["id"], body["instrument"], body.get("currency", PKR)))
         units = {code: code for code in genesis.currencies}
         units |= {name: code for name, instrument, code in series if instrument != "commodity"}

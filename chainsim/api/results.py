@@ -11,9 +11,9 @@ from typing import Final
 from chainsim.api.ledger_tables import Ledger, not_recorded
 from chainsim.api.table import Table, as_html, without_math
 from chainsim.api.varying import csv_lines, rank_cells
+from chainsim.chain.schema import NO_LEDGER
 from chainsim.exit_codes import ExitCode, decisive
 from chainsim.explore.sweep.report import SweepReport, caveats, headline
-from chainsim.export.sqlite import NO_LEDGER
 from chainsim.planning.medians import by_point, median_figure, seeds_down
 from chainsim.planning.money import PHRASES
 from chainsim.planning.variation import Point, Row

@@ -16,7 +16,7 @@ from chainsim.output_files import write_file
 from chainsim.results import run_folder
 
 if TYPE_CHECKING:
-    from chainsim.export.chain import Chain
+    from chainsim.chain.entries import Chain
     from nodes.ledger.genesis import Genesis
 
 FORMATS = ("beancount", "goaml", "csv", "xlsx")
@@ -80,7 +80,7 @@ class _Source(NamedTuple):
 
 @contextmanager
 def _of_run(run: str) -> Iterator[_Source]:
-    from chainsim.export.sqlite import NO_LEDGER
+    from chainsim.chain.schema import NO_LEDGER
     from consensus.protocol import without_users_code
     from scenarios.keys import Keys
     from scenarios.market.genesis import make_genesis
@@ -147,8 +147,8 @@ def _of_validator(path: Path, format_: str) -> Iterator[_Source]:
 
 
 def _write(format_: str, origin: _Source, target: Path | None, settings: Path | None) -> list[Path]:
+    from chainsim.chain.entries import read_chain
     from chainsim.export import beancount, goaml, tables, workbook
-    from chainsim.export.chain import read_chain
 
     folder, source, exports = origin.folder, origin.database, origin.folder / "export"
     if format_ == "csv":

@@ -112,7 +112,7 @@ def _account(folder: Path, target: Path) -> None:
 
 
 def _slides(folder: Path, target: Path) -> None:
-    from chainsim.export.sqlite import NO_LEDGER
+    from chainsim.chain.schema import NO_LEDGER
     from chainsim.report.slides import read_run, write
 
     with output.writing(target), output.drawing():

@@ -12,7 +12,7 @@ import re
 from collections.abc import Callable, Iterable, Iterator
 from decimal import Decimal
 
-from chainsim.export.chain import Chain, Entry, Taxed
+from chainsim.chain.entries import Chain, Entry, Taxed
 from chainsim.text.foreign import harmless
 from scenarios.units import NO_DECIMALS, Decimals, places_of
 

@@ -21,8 +21,8 @@ from urllib.parse import quote
 
 import msgspec
 
+from chainsim.chain.entries import Chain, Entry
 from chainsim.exit_codes import Refused
-from chainsim.export.chain import Chain, Entry
 from chainsim.export.goaml_settings import Settings, decimals
 from chainsim.output_files import write_private
 from nodes.ledger.calendar import ONE_DAY

@@ -13,7 +13,7 @@ from typing import Final
 from xml.etree import ElementTree
 from xml.etree.ElementTree import Element, SubElement
 
-from chainsim.export.chain import Entry
+from chainsim.chain.entries import Entry
 from chainsim.export.goaml import Report, minor_units
 from chainsim.text.foreign import harmless
 

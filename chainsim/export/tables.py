@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import csv
-import sqlite3
 from collections.abc import Iterator
 from contextlib import ExitStack
 from pathlib import Path
 from typing import Final
 
-from chainsim.export.chain import opened
-from chainsim.export.sqlite import RUN_TABLES
+from chainsim.chain.database import Database, opened
+from chainsim.chain.schema import RUN_TABLES, Row
 from chainsim.output_files import replacing
 from chainsim.text.foreign import as_cell
 
@@ -32,14 +31,12 @@ TABLES: Final = (
 )
 
 
-def tables(connection: sqlite3.Connection) -> Iterator[tuple[str, tuple[str, ...], sqlite3.Cursor]]:
+def tables(database: Database) -> Iterator[tuple[str, tuple[str, ...], Iterator[Row]]]:
     """The name, header and rows of each table that a chain is exported as."""
-    stored = {name for (name,) in connection.execute("SELECT name FROM sqlite_master")}
     for name in TABLES:
-        if name in ("obligations", *RUN_TABLES) and name not in stored:  # not every run has them
-            continue
-        rows = connection.execute(f"SELECT * FROM {name}")
-        yield name, tuple(column[0] for column in rows.description), rows
+        header = database.columns(name)
+        if header or name not in ("obligations", *RUN_TABLES):  # not every run has those
+            yield name, header, database.rows(name)
 
 
 def write_tables(chain: Path | None, folder: Path) -> list[Path]:
@@ -49,10 +46,10 @@ def write_tables(chain: Path | None, folder: Path) -> list[Path]:
     column's name. So only files with non-ASCII characters get the mark.
     """
     written = []
-    with opened(chain) as connection, ExitStack() as drafts:
-        plain = {name for name, _, rows in tables(connection) if all(map(_is_ascii, rows))}
+    with opened(chain) as database, ExitStack() as drafts:
+        plain = {name for name, _, rows in tables(database) if all(map(_is_ascii, rows))}
         folder.mkdir(parents=True, exist_ok=True)
-        for name, header, rows in tables(connection):
+        for name, header, rows in tables(database):
             path = folder / f"{name}.csv"
             encoding = "utf-8" if name in plain else "utf-8-sig"
             draft = drafts.enter_context(replacing(path))

@@ -6,7 +6,6 @@ Unlike CSV, a workbook has typed cells, so an account called ``3-4`` isn't read 
 from __future__ import annotations
 
 import datetime
-import sqlite3
 from collections.abc import Iterable, Iterator
 from io import BytesIO
 from itertools import chain, islice
@@ -14,7 +13,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, Final
 
-from chainsim.export.chain import opened
+from chainsim.chain.database import Database, opened
 from chainsim.export.tables import tables
 from chainsim.output_files import replacing
 from chainsim.text.foreign import harmless
@@ -40,14 +39,14 @@ class _OpenBuffer(BytesIO):
 
 def write_workbook(source: Path | None, path: Path) -> list[Path]:
     """Export a chain's tables as one Excel workbook. Raises ``Unreadable`` and ``OSError``."""
-    with opened(source) as connection:
+    with opened(source) as database:
         path.parent.mkdir(parents=True, exist_ok=True)
         with replacing(path) as draft:
-            draft.write_bytes(_packed(connection))
+            draft.write_bytes(_packed(database))
     return [path]
 
 
-def _packed(connection: sqlite3.Connection) -> memoryview:
+def _packed(database: Database) -> memoryview:
     """The content of the workbook's file."""
     from xlsxwriter import Workbook
     from xlsxwriter.exceptions import FileCreateError
@@ -58,7 +57,7 @@ def _packed(connection: sqlite3.Connection) -> memoryview:
         try:
             with Workbook(packed, options) as book:
                 book.set_properties({"created": _CREATED})
-                for table, header, rows in tables(connection):
+                for table, header, rows in tables(database):
                     for part, some in enumerate(_pages(rows), 1):
                         sheet = book.add_worksheet(table if part == 1 else f"{table} {part}")
                         _write_sheet(sheet, chain([header], some))

@@ -23,9 +23,9 @@ from chainsim.simulation.devices.cpu import CLIENTS, CONSENSUS, OWN, SENDER_LIMI
 from chainsim.simulation.effect_records import RECORDS, SignedMessages
 from chainsim.simulation.processor import OF_CLIENTS
 from chainsim.simulation.user import Answer, User
-from chainsim.trace.records import NodeChanged, Persisted, Reached, Record
+from chainsim.trace.records import Certified, NodeChanged, Persisted, Reached, Record
 from consensus.crypto import Signer
-from consensus.effects import Broadcast, Claim, Compact, Effect, Persist, Send, TimerKey
+from consensus.effects import Broadcast, Claim, Compact, Effect, Milestone, Persist, Send, TimerKey
 from consensus.encoding import encode
 from consensus.events import Boot, Event, Receive, Submit, TimerFired
 from consensus.limits import MAX_MESSAGE_BYTES
@@ -347,6 +347,8 @@ class Driver:
     def _emit(self, item: Effect | TimerKey) -> None:
         if not isinstance(item, Answer):
             self._record(RECORDS[type(item)](self.now_us(), self.id, item))
+            if isinstance(item, Milestone) and item.certified is not None:
+                self._record(Certified(self.now_us(), self.id, item.certified))
         elif record := self.user.record(self.now_us(), self.id, item):
             self._record(record)
 

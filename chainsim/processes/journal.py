@@ -21,6 +21,7 @@ from chainsim.trace.records import (
     Accused,
     AnyRecord,
     CertificatesShown,
+    Certified,
     Claimed,
     Executed,
     Installed,
@@ -206,7 +207,7 @@ class Reader:
         self._frames: Final = Frames(MAX_ENTRY_BYTES)
         self._entries: Final = msgspec.msgpack.Decoder(_Packed | Note)
         self._records: Final = msgspec.msgpack.Decoder(
-            AnyRecord | CertificatesShown | Claimed | _Proposed
+            AnyRecord | CertificatesShown | Certified | Claimed | _Proposed
         )
         certificate: Any = protocol.certificate
         message: Any = protocol.message

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from pathlib import Path
-from sqlite3 import Connection
 
 import msgspec
 
-from chainsim.export.chain import Unreadable, opened
+from chainsim.chain import queries
+from chainsim.chain.database import Database, Unreadable, opened
 from chainsim.results import run_folder
 from chainsim.text.amounts import Units, scenario_units
 from nodes.ledger.currencies import commodity_unit
@@ -16,19 +16,6 @@ from scenarios.schema import Scenario
 
 MAX_ROWS = 300
 """Limit on the balances that the report lists."""
-
-RECEIPTS = (
-    "SELECT receipts.type, code, count(*) FROM receipts LEFT JOIN transactions"
-    " USING (height, position) WHERE NOT instr(coalesce(body, ''), ?) GROUP BY 1, 2 ORDER BY 1, 2"
-)
-"""Counts the receipts by type and code, except those of the probes before an auction's close."""
-
-DEFINED = (
-    "SELECT json_extract(body, '$.body.id'), json_extract(body, '$.body.metal'),"
-    " json_extract(body, '$.body.currency') FROM transactions JOIN receipts"
-    " USING (height, position) WHERE receipts.type = 'SERIES_DEFINE' AND code = 'OK'"
-)
-"""Selects the series that transactions defined."""
 
 
 class LedgerMeasures(msgspec.Struct, frozen=True):
@@ -50,12 +37,10 @@ EMPTY = LedgerMeasures((), (), (), 0)
 def measures(folder: Path, scenario: Scenario) -> LedgerMeasures | None:
     """Summarises the chain in a run folder; None if it is missing or unreadable."""
     try:
-        with opened(folder / run_folder.CHAIN) as chain:
-            receipts = chain.execute(RECEIPTS, (str(PROBE_EXPIRY),)).fetchall()
-            rows = chain.execute(
-                "SELECT account, asset, partition, amount FROM balances"
-                " ORDER BY account, asset, partition"
-            ).fetchall()
+        with opened(folder / run_folder.CHAIN, ValueError, KeyError) as chain:
+            # The probes before an auction's close are no business.
+            receipts = list(queries.receipt_counts(chain, without=str(PROBE_EXPIRY)))
+            rows = list(chain.rows("balances"))
             units = _units(scenario, chain)
     except Unreadable:
         return None
@@ -77,8 +62,11 @@ def measures(folder: Path, scenario: Scenario) -> LedgerMeasures | None:
     )
 
 
-def _units(scenario: Scenario, chain: Connection) -> Units:
+def _units(scenario: Scenario, chain: Database) -> Units:
     """The units of the scenario's assets, and of the series that the chain has defined."""
     known = scenario_units(scenario)
-    defined = {id_: commodity_unit(metal or "") or it for id_, metal, it in chain.execute(DEFINED)}
-    return Units({**known.series, **{id_: it for id_, it in defined.items() if it}}, known.decimals)
+    series = dict(known.series)
+    for body in queries.defined_series(chain):
+        if unit := commodity_unit(body.get("metal") or "") or body.get("currency"):
+            series[body["id"]] = unit
+    return Units(series, known.decimals)

@@ -36,6 +36,7 @@ from chainsim.results.reference import Reference
 from chainsim.results.run_result import Receipts, RunResult
 from chainsim.results.service.periods import Service, spans_of
 from chainsim.results.service.tracker import ServiceTracker
+from chainsim.results.stable_checkpoints import StableCheckpoints
 from chainsim.results.summary import Baseline, Ending
 from chainsim.results.tables import Tables
 from chainsim.results.transactions.request_log import RequestLog
@@ -109,6 +110,7 @@ class Measurement:
         self.forks: Final = ForkFinder(
             scenario, suite, logs, self.history.divergences, self._on_switch
         )
+        self.checkpoints: Final = StableCheckpoints(context.honest)
         self._chain: Final = self.forks.tree.chain
         self._sealed: Tables | None = None
         """The tables at the end of the measured run; None unless the run continued."""
@@ -148,6 +150,7 @@ class Measurement:
         for each in (self._suite, self.history, self.log, self.service, evidence, self._watchers):
             each.listen(recorder)
         self.forks.listen(recorder)
+        self.checkpoints.listen(recorder)
 
     def seal(self, ended: Ending, at_us: int) -> None:
         """End the measured part of the run, and freeze its digest and tables. Later events serve
@@ -159,6 +162,7 @@ class Measurement:
         self._suite.listen(recorder)
         self.log.listen(recorder)
         self.forks.listen(recorder)
+        self.checkpoints.listen(recorder)
 
     def requests(self, at_us: int, service: Service | None = None) -> Requests:
         """The table of requests at the present time, ``at_us``."""

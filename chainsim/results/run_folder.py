@@ -8,15 +8,15 @@ from __future__ import annotations
 
 import json
 import shutil
-import sqlite3
 import tempfile
 from collections.abc import Collection, Iterable, Iterator
-from contextlib import closing, contextmanager, suppress
+from contextlib import contextmanager, suppress
 from difflib import get_close_matches
 from pathlib import Path
 from typing import Final
 
 from chainsim import __version__
+from chainsim.chain.database import locking_problem
 from chainsim.exit_codes import Refused
 from chainsim.output_files import valid_unicode, write_file
 from chainsim.stopping import Abandoned
@@ -104,13 +104,12 @@ def _require_database(folder: Path) -> None:
     # The suffix leaves room for the number that ``finish`` adds to a repeated run.
     trial = folder.absolute() / f"{CHAIN}.99"
     try:
-        with closing(sqlite3.connect(trial)) as connection:
-            connection.executescript("PRAGMA journal_mode = OFF; BEGIN EXCLUSIVE; ROLLBACK;")
-    except sqlite3.Error as error:
-        raise Unwritable(
-            f"can't write runs to {folder.parent}: SQLite can't use a database there ({error}). "
-            "Choose a folder on a local disk with free space, and a short absolute path."
-        ) from None
+        if problem := locking_problem(trial):
+            raise Unwritable(
+                f"can't write runs to {folder.parent}: SQLite can't use a database there "
+                f"({problem}). Choose a folder on a local disk with free space, and a short "
+                "absolute path."
+            )
     finally:
         with suppress(OSError):  # it may not have been created
             trial.unlink()

@@ -12,7 +12,6 @@ import msgspec
 
 from chainsim import __version__, wall_clock
 from chainsim.exit_codes import Interrupted
-from chainsim.export.sqlite import write_chain, write_empty_chain, write_table
 from chainsim.output_files import write_file
 from chainsim.results import run_folder
 from chainsim.results.fault_lines import fault_lines
@@ -21,14 +20,6 @@ from chainsim.results.misbehaviour.evidence import write_evidence
 from chainsim.results.money.summary.market import settlement
 from chainsim.results.outcome import outcome_of
 from chainsim.results.run_result import RunResult
-from chainsim.results.stored_tables import (
-    credit_rows,
-    liquidity_rows,
-    obligation_rows,
-    request_rows,
-    service_rows,
-    settlement_rows,
-)
 from chainsim.results.summary import (
     Messages,
     MisbehaviourLine,
@@ -41,6 +32,7 @@ from chainsim.runs.check_lines import check_line, first_violation
 from chainsim.runs.digest_guard import ForeignDigest
 from chainsim.runs.investigation import origin_of
 from chainsim.runs.memory import require_memory
+from chainsim.runs.run_database import write_database
 from chainsim.runs.schedule_run import ScheduledRun
 from chainsim.runs.stored_forks import store_forks
 from chainsim.simulation.scheduler import gc_disabled
@@ -108,7 +100,7 @@ def record_steps(scenario: Scenario, runs: Path, level: Level) -> tuple[RunSumma
                     collector.listen(recorder)
                 result = run.result(recorder)
             collector.save(folder / run_folder.TIMELINE)
-            write_empty_chain(folder / run_folder.CHAIN, _meta(scenario, result))
+            write_database(folder / run_folder.CHAIN, scenario, None, result)
             name = run_folder.run_name(scenario.name, scenario.seed, result.digest)
             final = run_folder.finish(folder, name)
             with run_folder.removed_if_cut(final):
@@ -224,21 +216,7 @@ def _save(folder: Path, played: Played, wall_s: float) -> RunSummary:
     scenario, simulation, result = played
     misbehaviour = write_evidence(folder, result.measures.evidence, origin_of(simulation))
     fork = store_forks(folder, simulation.measurement.forks.logs, result)
-    meta = _meta(scenario, result) | {"chain": simulation.genesis.hash.hex()}
-    tables, path = result.measures.tables, folder / run_folder.CHAIN
-    stamp = (result.calendar or result.clock).stamp
-    owed = obligation_rows(tables.obligations, scenario.calendar.day, stamp)
-    write_chain(path, result.chain, simulation.context.opening, meta, owed)
-    write_table(path, "requests", request_rows(tables, stamp))
-    write_table(path, "service", service_rows(tables.service, stamp))
-    write_table(path, "settlements", settlement_rows(tables.settlements, stamp))
-    write_table(path, "liquidity", liquidity_rows(tables.settlements, result.clock))
-    if tables.settlements.credit:
-        write_table(path, "credit", credit_rows(tables.settlements))
-    if names := obscured_names(merged(scenario).parties):
-        write_table(path, "party_names", names.items())
-    if result.log_delays is not None:
-        write_table(path, "log", map(msgspec.structs.astuple, result.log_lines))
+    write_database(folder / run_folder.CHAIN, scenario, simulation, result)
     name = run_folder.run_name(scenario.name, scenario.seed, result.digest)
     final = run_folder.finish(folder, name)
     try:
@@ -249,16 +227,6 @@ def _save(folder: Path, played: Played, wall_s: float) -> RunSummary:
     except Exception as error:
         raise RunFailed(final) from error
     return summary
-
-
-def _meta(scenario: Scenario, result: RunResult) -> dict[str, str]:
-    """The rows of the chain's table ``meta`` that identify the run."""
-    return {
-        "scenario": scenario.name,
-        "seed": str(scenario.seed),
-        "digest": result.digest,
-        "version": __version__,
-    }
 
 
 def _write_summary(folder: Path, summary: RunSummary) -> None:

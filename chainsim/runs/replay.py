@@ -14,9 +14,9 @@ from typing import Final
 import msgspec
 
 from chainsim import __version__
+from chainsim.chain.database import Unreadable, opened
 from chainsim.checks import ON_REQUEST
 from chainsim.exit_codes import ExitCode
-from chainsim.export.chain import Unreadable, opened
 from chainsim.results import run_folder
 from chainsim.results.summary import RunSummary
 from chainsim.runs.baseline import BaselineUse
@@ -257,7 +257,7 @@ def with_chain_checked(replayed: Replayed, folder: Path) -> Replayed:
         return replayed
     try:
         with opened(path) as connection:
-            [(blocks,)] = connection.execute("SELECT count(*) FROM blocks WHERE height > 0")
+            [(blocks,)] = connection.select("SELECT count(*) FROM blocks WHERE height > 0")
     except Unreadable as error:
         return msgspec.structs.replace(replayed, damage=str(error))
     has_all_blocks = replayed.recorded.ended != "interrupted" and not summary.schedule

@@ -14,7 +14,7 @@ from chainsim.simulation.cluster import Cluster
 from chainsim.simulation.effect_records import PROVEN, RECORDS, SignedMessages
 from chainsim.simulation.host import Host
 from chainsim.simulation.user import Answer
-from chainsim.trace.records import Proposed, Record, Routed
+from chainsim.trace.records import Certified, Proposed, Record, Routed
 from consensus.declaration import LEADER_ELECTED, Declaration
 from consensus.effects import Effect, Milestone, Report, TimerKey
 from consensus.messages import Message, Request
@@ -86,6 +86,8 @@ class TraceEmitter:
         host.outbox.emit(now_us, effect)
         event, view, sequence = effect.event, effect.view, effect.sequence
         if event == "checkpoint-stable":
+            if effect.certified is not None:
+                self._recorder.detail(Certified(now_us, host.id, effect.certified))
             host.occurrences.stable(sequence)
             if sequence > self._stable:
                 self._stable = sequence

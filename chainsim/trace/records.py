@@ -12,7 +12,7 @@ import msgspec
 from chainsim.trace.inability import Inability
 from consensus.effects import Claim, Effect
 from consensus.events import Event
-from consensus.messages import Message, Proposal
+from consensus.messages import CertifiedState, Message, Proposal
 from consensus.misbehaviour import Misbehaviour
 from consensus.promises import Promises
 from consensus.types import Digest, NodeId, Sequence, View
@@ -329,6 +329,12 @@ class CertificatesShown(Record, frozen=True, tag="certificates"):
     stable: Sequence
     prepared: tuple[tuple[Sequence, View], ...]
     """(sequence, view) of each certificate."""
+
+
+class Certified(Record, frozen=True, tag="certified"):
+    """The signatures that made a checkpoint stable at a node. For subscribers only."""
+
+    checkpoint: CertifiedState
 
 
 class Sent(Record, frozen=True, tag="sent"):

@@ -7,7 +7,7 @@ from typing import Any, Final
 from consensus.certificates import mask_of
 from consensus.checkpoint_state import CheckpointState
 from consensus.common.core import Core
-from consensus.effects import Compact, Settle
+from consensus.effects import Compact, Milestone, Settle
 from consensus.events import Executed
 from consensus.messages import CertifiedState, Checkpoint
 from consensus.records import (
@@ -200,7 +200,9 @@ class Checkpoints:
                 del table[passed]
         self._ahead = {s: c for s, c in self._ahead.items() if c.sequence > sequence}
         core.guard.forget(sequence)
-        core.milestone("checkpoint-stable", core.view, sequence, state.digest)
+        core.out.append(
+            Milestone("checkpoint-stable", core.view, sequence, state.digest, certified=certified)
+        )
         if core.store is not None:
             leased = core.catch_up.leases.heights(core.now_us)
             core.out.append(Settle(certified, core.configurations.until(sequence), leased))

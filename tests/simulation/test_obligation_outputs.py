@@ -11,8 +11,8 @@ from beancount import loader
 from rich.console import Console
 
 from chainsim.api.ledger_tables import Ledger
+from chainsim.chain.entries import read_chain
 from chainsim.export.beancount import journal
-from chainsim.export.chain import read_chain
 from chainsim.export.tables import write_tables
 from chainsim.report.observed import observe
 from chainsim.report.page import page

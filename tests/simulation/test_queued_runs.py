@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from pathlib import Path
 
-from chainsim.export.chain import read_chain
+from chainsim.chain.entries import read_chain
 from chainsim.results import run_folder
 from chainsim.results.money.summary.market_values import Liquidity
 from chainsim.results.summary import from_json, to_json

@@ -6,10 +6,13 @@ from collections import Counter
 from pathlib import Path
 
 from chainsim import __version__
-from chainsim.export.sqlite import BalanceKey, write_chain
+from chainsim.chain.origin import describe_chain
+from chainsim.chain.schema import BalanceKey
+from chainsim.chain.writer import write_chain
 from chainsim.processes.deployed.folder import DATA, Unusable
 from chainsim.processes.deployed.stored_chain import StoredChain
 from chainsim.results.validators.final_state import balances_of
+from consensus.crypto import Ed25519Scheme
 from nodes.ledger.execution import Ledger
 
 
@@ -18,11 +21,25 @@ def write_database(stored: StoredChain, path: Path) -> None:
     genesis, folder = stored.folder.spec.genesis, stored.folder.path
     if not stored.height and not (folder / DATA / stored.folder.id / "blocks").is_file():
         raise Unusable(f"{folder} has neither data/ nor archive/: export another validator's")
+    spec = stored.folder.spec
+    origin = describe_chain(genesis, spec.protocol, spec.declared, Ed25519Scheme(), is_seeded=False)
     meta = {"version": __version__, "chain": genesis.hash.hex()}
-    write_chain(path, stored.blocks(), balances_of(Ledger(genesis)), meta)
+    write_chain(
+        path,
+        origin,
+        ((block, None) for block in stored.blocks()),
+        balances_of(Ledger(genesis)),
+        meta,
+    )
     if stored.gaps:
         path.unlink()
-        write_chain(path, stored.blocks(), _balances_across_gaps(stored), meta)
+        write_chain(
+            path,
+            origin,
+            ((block, None) for block in stored.blocks()),
+            _balances_across_gaps(stored),
+            meta,
+        )
 
 
 def _balances_across_gaps(stored: StoredChain) -> dict[BalanceKey, int]:

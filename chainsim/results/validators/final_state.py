@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Container, Iterable, Mapping, Sequence
+from collections.abc import Callable, Container, Mapping, Sequence
 from functools import cache
 
 from msgspec.structs import replace
 
+from chainsim.chain.rows import by_partition
 from chainsim.checks.context import BalanceKey, LedgerStatus, NodeStatus, RunEnd
 from chainsim.results.run_result import receipts_of
 from chainsim.simulation.world import World
@@ -17,7 +18,7 @@ from nodes.block import Block
 from nodes.client import Client
 from nodes.ledger.execution import Ledger
 from nodes.ledger.kinds import Key
-from nodes.ledger.records import PARTITIONS, Balance
+from nodes.ledger.records import Balance
 from nodes.validator import Validator
 
 
@@ -70,7 +71,7 @@ def _ledgers(
             entries = node.ledger.entries()
             _correct(entries, corrections[id_])
             held = ((key[1], key[2], it) for key, it in entries.items() if isinstance(it, Balance))
-            status = replace(status, balances=_by_partition(held))
+            status = replace(status, balances=by_partition(held))
         found[id_] = next((other for other in found.values() if other == status), status)
     return found
 
@@ -137,13 +138,4 @@ def agreed_balance(
 
 def balances_of(ledger: Ledger) -> dict[BalanceKey, int]:
     """All balances of a ledger that are not zero."""
-    return _by_partition(ledger.holdings())
-
-
-def _by_partition(holdings: Iterable[tuple[str, str, Balance]]) -> dict[BalanceKey, int]:
-    return {
-        (account, asset, partition): amount
-        for account, asset, held in holdings
-        for partition, amount in zip(PARTITIONS, held.parts, strict=True)
-        if amount
-    }
+    return by_partition(ledger.holdings())

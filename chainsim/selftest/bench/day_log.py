@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import sqlite3
 import tempfile
-from contextlib import closing
 from pathlib import Path
 from typing import Final
 
 from msgspec.structs import replace
 
+from chainsim.chain.database import opened
 from chainsim.exit_codes import ExitCode
 from chainsim.results.run_folder import CHAIN
 from chainsim.runs.recorded import run_recorded
@@ -73,8 +72,8 @@ def replay(count: int, per_s: int) -> Work:
         scenario = loader.load_text(text, "benchmark", folder=folder)
         summary = run_recorded(scenario, folder, "milestones")
         work = stopwatch.work("payments", count)
-        with closing(sqlite3.connect(Path(summary.run_dir) / CHAIN)) as chain:
-            balances = dict(chain.execute("SELECT account, amount FROM balances"))
+        with opened(Path(summary.run_dir) / CHAIN) as chain:
+            balances = dict(chain.rows("balances", ("account", "amount")))
     if summary.exit_code != ExitCode.OK or balances != closing_balances:
         raise BenchmarkFailed("the benchmark's own run fails, or ends with other balances")
     return replace(work, detail={"digest": summary.digest[:16], "height": summary.height})

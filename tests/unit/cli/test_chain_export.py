@@ -8,9 +8,17 @@ from pathlib import Path
 
 import msgspec
 
-from chainsim.export.sqlite import write_chain
+from chainsim.chain.origin import describe_chain
+from chainsim.chain.writer import write_chain
+from consensus.protocol import declaration_of
+from scenarios import loader
+from scenarios.keys import Keys
+from scenarios.market.genesis import make_genesis
 from tests.unit.results.blocks import block
 
+KEYS = Keys(1, "fast")
+GENESIS = make_genesis(loader.load("quick"), KEYS)
+ORIGIN = describe_chain(GENESIS, "pbft", declaration_of("pbft"), KEYS.scheme, is_seeded=True)
 OPENING = {
     ("sbp/cash", "PKR", "free"): 500,
     ("sbp/cash", "PKR", "reserved"): 3,
@@ -26,8 +34,11 @@ def query(path: Path, sql: str) -> list[tuple[object, ...]]:
 def test_sqlite_export_writes_a_block_to_every_table(tmp_path: Path) -> None:
     path = tmp_path / "chain.sqlite"
     only = block(1, msgspec.msgpack.encode({"type": "TRANSFER", "amount": 5}))
-    write_chain(path, [only], OPENING, {"scenario": "quick"})
-    assert query(path, "SELECT * FROM meta") == [("scenario", "quick")]
+    write_chain(path, ORIGIN, [(only, None)], OPENING, {"scenario": "quick"})
+    assert query(path, "SELECT * FROM meta") == [
+        ("chain", GENESIS.hash.hex()),
+        ("scenario", "quick"),
+    ]
     assert query(path, "SELECT height, hash, view, transactions FROM blocks") == [
         (1, only.header.hash.hex(), 3, 1)
     ]
@@ -49,7 +60,7 @@ def test_sqlite_export_writes_a_block_to_every_table(tmp_path: Path) -> None:
 
 def test_sqlite_export_preserves_malformed_requests_and_64_bit_numbers(tmp_path: Path) -> None:
     path = tmp_path / "chain.sqlite"
-    write_chain(path, [block(1, b"\xc1\xff", number=2**64 - 1)], {}, {})
+    write_chain(path, ORIGIN, [(block(1, b"\xc1\xff", number=2**64 - 1), None)], {}, {})
     (row,) = query(path, "SELECT number, body FROM transactions")
     assert row[1] == '"c1ff"'
     assert row[0] == str(2**64 - 1)

@@ -19,9 +19,9 @@ from xml.etree import ElementTree
 import pytest
 import python_calamine as calamine
 
+from chainsim.chain.entries import Chain, read_chain
 from chainsim.export import workbook
 from chainsim.export.beancount import journal
-from chainsim.export.chain import Chain, read_chain
 from chainsim.export.tables import TABLES
 from chainsim.runs.recorded import run_recorded
 from scenarios.loader import load_text

@@ -2,20 +2,14 @@
 
 from __future__ import annotations
 
-import sqlite3
 from collections.abc import Iterator
-from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import Any, NamedTuple
 
 import msgspec
 
-from chainsim.exit_codes import Refused
-from chainsim.export.sqlite import EMPTY_SCHEMA
-
-
-class Unreadable(Refused):
-    """The chain database is missing or invalid."""
+from chainsim.chain.database import Database, opened
+from chainsim.chain.queries import decoded_body, final_balances
 
 
 class Entry(msgspec.Struct, frozen=True):
@@ -71,81 +65,39 @@ class Chain(msgspec.Struct, frozen=True):
         return {key: amount for key, amount in found.items() if amount}
 
 
-@contextmanager
-def opened(path: Path | None, *damage: type[Exception]) -> Iterator[sqlite3.Connection]:
-    """Opens the database read-only. SQLite errors and the exception types in ``damage`` become
-    ``Unreadable``, also inside the ``with`` block. Without a path, the tables are empty."""
-    if path is None:
-        with closing(sqlite3.connect(":memory:")) as connection:
-            connection.executescript(EMPTY_SCHEMA)
-            yield connection
-        return
-    if not path.is_file():
-        raise Unreadable(f"{path} is missing: the run was cut short or its file was removed")
-    uri = f"{path.absolute().as_uri()}?mode=ro"  # a path may hold what URIs give a meaning
-    errors: tuple[type[Exception], ...] = (sqlite3.Error, *damage)
-    try:
-        with closing(sqlite3.connect(uri, uri=True)) as connection:
-            _check_intact(connection, path)
-            yield connection
-    except errors as error:
-        raise Unreadable(f"{path} is not a run's chain database: {error}") from None
-
-
-def _check_intact(connection: sqlite3.Connection, path: Path) -> None:
-    """Raises ``sqlite3.DatabaseError`` for a damaged file. SQLite itself reads the missing end of
-    a last page as zeros, and returns wrong rows."""
-    [(pages,)] = connection.execute("PRAGMA page_count")
-    [(page_size,)] = connection.execute("PRAGMA page_size")
-    size = path.stat().st_size
-    if size < pages * page_size:
-        problem = f"it is cut short at {size:,} of {pages * page_size:,} bytes"
-    elif connection.execute("PRAGMA quick_check(1)").fetchone() != ("ok",):
-        problem = "it is damaged"
-    else:
-        return
-    raise sqlite3.DatabaseError(f"{problem}; copy it again, or run its scenario.toml again")
-
-
 def read_chain(path: Path | None) -> Chain:
     """Loads the receipts and balances of a chain database. Raises ``Unreadable``."""
     with opened(
         path, msgspec.MsgspecError, KeyError, TypeError, ValueError, RecursionError
-    ) as connection:
+    ) as database:
         return Chain(
-            tuple(_entries(connection)),
-            _balances(connection),
-            _taxed(connection),
-            _names(connection),
+            tuple(_entries(database)),
+            final_balances(database),
+            _taxed(database),
+            _names(database),
         )
 
 
-def _names(connection: sqlite3.Connection) -> dict[str, str]:
-    is_stored = connection.execute("PRAGMA table_info(party_names)").fetchall()
-    return dict(connection.execute("SELECT party, name FROM party_names")) if is_stored else {}
+def _names(database: Database) -> dict[str, str]:
+    return dict(database.rows("party_names")) if database.columns("party_names") else {}
 
 
-def _taxed(connection: sqlite3.Connection) -> tuple[Taxed, ...]:
-    if "tax" not in (row[1] for row in connection.execute("PRAGMA table_info(obligations)")):
+def _taxed(database: Database) -> tuple[Taxed, ...]:
+    if "tax" not in database.columns("obligations"):
         return ()  # an earlier release stored the run
     query = f"SELECT {', '.join(Taxed._fields)} FROM obligations WHERE tax ORDER BY rowid"
-    return tuple(map(Taxed._make, connection.execute(query)))
+    return tuple(map(Taxed._make, database.select(query)))
 
 
-def _balances(connection: sqlite3.Connection) -> dict[tuple[str, str, str], int]:
-    rows = connection.execute("SELECT account, asset, partition, amount FROM balances")
-    return {(account, asset, partition): amount for account, asset, partition, amount in rows}
-
-
-def _entries(connection: sqlite3.Connection) -> Iterator[Entry]:
+def _entries(database: Database) -> Iterator[Entry]:
     postings: dict[tuple[int, int], list[tuple[str, str, str, int]]] = {}
-    for height, position, *posting in connection.execute(
+    for height, position, *posting in database.select(
         "SELECT height, position, account, asset, partition, delta FROM postings ORDER BY rowid"
     ):
         postings.setdefault((height, position), []).append(tuple(posting))
     day = ""
     # Trades expire before a block's transactions, but all system receipts are stored after them.
-    rows = connection.execute(
+    rows = database.select(
         "SELECT r.height, r.position, r.sender, r.number, r.type, r.code, r.minted, t.body "
         "FROM receipts r LEFT JOIN transactions t USING (height, position) "
         "ORDER BY r.height, r.type != 'DVP_EXPIRE', r.position"
@@ -166,12 +118,3 @@ def _entries(connection: sqlite3.Connection) -> Iterator[Entry]:
             minted=tuple((asset, amount) for asset, amount in msgspec.json.decode(minted)),
             postings=tuple(postings.get((height, position), ())),
         )
-
-
-def decoded_body(content: str | None) -> dict[str, Any]:
-    """Decodes a transaction's body; empty if the operation is malformed."""
-    if content is None:
-        return {}
-    plain = msgspec.json.decode(content)
-    body = plain.get("body", {}) if isinstance(plain, dict) else {}
-    return body if isinstance(body, dict) else {}

@@ -1,0 +1,89 @@
+"""Opens a ``chain.sqlite`` for reading."""
+
+from __future__ import annotations
+
+import sqlite3
+from collections.abc import Iterator, Sequence
+from contextlib import closing, contextmanager
+from pathlib import Path
+from typing import Final, Literal
+
+from chainsim.chain.schema import EMPTY_SCHEMA, Row
+from chainsim.exit_codes import Refused
+
+FileCheck = Literal["quick_check", "integrity_check"] | None
+"""SQLite's test of a whole file: of its pages, or also of its indexes. None tests only its size."""
+
+
+class Unreadable(Refused):
+    """The stored chain is missing or invalid."""
+
+
+class Database:
+    """An open chain database. The names of tables and columns must not come from a user."""
+
+    def __init__(self, connection: sqlite3.Connection) -> None:
+        self._connection: Final = connection
+
+    def select(self, query: str, *values: object) -> sqlite3.Cursor:
+        """Runs a query. Only the modules of this package may call it."""
+        return self._connection.execute(query, values)
+
+    def columns(self, table: str) -> tuple[str, ...]:
+        """The names of a table's columns; empty if the file has no such table."""
+        return tuple(row[1] for row in self.select(f"PRAGMA table_info({table})"))
+
+    def rows(self, table: str, columns: Sequence[str] = ()) -> Iterator[Row]:
+        """Yields a table's rows in their stored order, or only these ``columns`` of them. A column
+        that an earlier release didn't store is None."""
+        stored = self.columns(table)
+        wanted = ", ".join(name if name in stored else "NULL" for name in columns)
+        return self.select(f"SELECT {wanted or '*'} FROM {table} NOT INDEXED")
+
+
+@contextmanager
+def opened(
+    path: Path | None, *damage: type[Exception], check: FileCheck = "quick_check"
+) -> Iterator[Database]:
+    """Opens the database read-only. SQLite errors and the exception types in ``damage`` become
+    ``Unreadable``, also inside the ``with`` block. Without a path, the tables are empty."""
+    if path is None:
+        with closing(sqlite3.connect(":memory:")) as connection:
+            connection.executescript(EMPTY_SCHEMA)
+            yield Database(connection)
+        return
+    if not path.is_file():
+        raise Unreadable(f"{path} is missing: the run was cut short or its file was removed")
+    uri = f"{path.absolute().as_uri()}?mode=ro"  # a path may hold what URIs give a meaning
+    errors: tuple[type[Exception], ...] = (sqlite3.Error, UnicodeDecodeError, *damage)
+    try:
+        with closing(sqlite3.connect(uri, uri=True)) as connection:
+            _check_intact(connection, path, check)
+            yield Database(connection)
+    except errors as error:
+        raise Unreadable(f"{path} is not a run's chain database: {error}") from None
+
+
+def _check_intact(connection: sqlite3.Connection, path: Path, check: FileCheck) -> None:
+    """Raises ``sqlite3.DatabaseError`` for a damaged file. SQLite itself reads the missing end of
+    a last page as zeros, and returns wrong rows."""
+    [(pages,)] = connection.execute("PRAGMA page_count")
+    [(page_size,)] = connection.execute("PRAGMA page_size")
+    size = path.stat().st_size
+    if size < pages * page_size:
+        problem = f"it is cut short at {size:,} of {pages * page_size:,} bytes"
+    elif check and connection.execute(f"PRAGMA {check}(1)").fetchone() != ("ok",):
+        problem = "it is damaged"
+    else:
+        return
+    raise sqlite3.DatabaseError(f"{problem}; copy it again, or run its scenario.toml again")
+
+
+def locking_problem(path: Path) -> str:
+    """Tries to create and lock a database; returns SQLite's error, or an empty string."""
+    try:
+        with closing(sqlite3.connect(path)) as connection:
+            connection.executescript("PRAGMA journal_mode = OFF; BEGIN EXCLUSIVE; ROLLBACK;")
+    except sqlite3.Error as error:
+        return str(error)
+    return ""

@@ -1,0 +1,97 @@
+"""Writes a ``chain.sqlite``."""
+
+from __future__ import annotations
+
+import sqlite3
+from collections.abc import Iterable, Mapping, Sequence
+from contextlib import closing
+from pathlib import Path
+
+from chainsim.chain.origin import Extent, Origin, origin_row
+from chainsim.chain.packing import CheckpointPacker, pack_batch
+from chainsim.chain.rows import all_receipts, apply_postings, balance_rows, block_rows, storable
+from chainsim.chain.schema import (
+    EMPTY_SCHEMA,
+    NO_LEDGER,
+    RUN_TABLES,
+    SCHEMA,
+    SIGNED_SCHEMA,
+    BalanceKey,
+    Row,
+)
+from consensus.messages import CertifiedState
+from nodes.block import Block
+
+
+def write_chain(
+    path: Path,
+    origin: Origin,
+    blocks: Iterable[tuple[Block, CertifiedState | None]],
+    opening: Mapping[BalanceKey, int],
+    meta: Mapping[str, str],
+) -> None:
+    """Writes a new file with the blocks, each with its stable checkpoint if it has one.
+    ``opening`` are the balances at genesis."""
+    chain, balances = origin.genesis.hash, dict(opening)
+    packer = CheckpointPacker(chain, origin.genesis.committee.members)
+    meta = {**meta, "chain": chain.hex()}
+    count = height = checkpoints = 0
+    with closing(_connect(path)) as connection, connection:
+        connection.executescript(SCHEMA + SIGNED_SCHEMA)
+        for block, checkpoint in blocks:
+            count += 1
+            height = block.header.height
+            for table, rows in block_rows(block).items():
+                _insert(connection, table, rows)
+            batch = pack_batch(chain, block.certificate.view, block.batch)
+            _insert(connection, "batches", [(height, batch)])
+            if checkpoint is not None:
+                checkpoints += 1
+                _insert(connection, "checkpoints", [(height, packer.pack(checkpoint))])
+            apply_postings(balances, all_receipts(block))
+        _insert(connection, "balances", balance_rows(opening, balances))
+        _insert(connection, "meta", sorted(meta.items()))
+        extent = Extent(count, height, checkpoints)
+        _insert(connection, "origin", [origin_row(origin, extent, meta)])
+
+
+def replace_balances(path: Path, rows: Sequence[Row]) -> None:
+    """Replaces the balances of a chain with gaps, whose postings don't add up to them."""
+    with closing(_connect(path)) as connection, connection:
+        connection.execute("DELETE FROM balances")
+        _insert(connection, "balances", rows)
+
+
+def write_empty_chain(path: Path, meta: Mapping[str, str]) -> None:
+    """Writes the file of a run of the protocol alone, whose ``meta`` says why it has no rows."""
+    with closing(_connect(path)) as connection, connection:
+        connection.executescript(EMPTY_SCHEMA)
+        _insert(connection, "meta", sorted({**meta, "note": NO_LEDGER}.items()))
+
+
+def write_table(path: Path, name: str, rows: Iterable[Row]) -> None:
+    """Fills ``obligations``, or adds one of the ``RUN_TABLES``. Integers may be of any size."""
+    with closing(_connect(path)) as connection, connection:
+        if name in RUN_TABLES:
+            connection.execute(f"CREATE TABLE {name} ({RUN_TABLES[name]})")
+        marks = ",".join("?" for _ in connection.execute(f"PRAGMA table_info({name})"))
+        insert, cursor = f"INSERT INTO {name} VALUES ({marks})", connection.cursor()
+        for row in rows:
+            try:
+                cursor.execute(insert, row)
+            except OverflowError:
+                cursor.execute(insert, [storable(it) if type(it) is int else it for it in row])
+
+
+def _connect(path: Path) -> sqlite3.Connection:
+    """Opens a chain's file for fast writing."""
+    # Some builds of SQLite take a relative path that begins with "file:" for a URI.
+    connection = sqlite3.connect(path.absolute())
+    connection.executescript("PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF;")
+    return connection
+
+
+def _insert(connection: sqlite3.Connection, table: str, rows: Sequence[Row]) -> None:
+    if rows:
+        marks = ",".join("?" * len(rows[0]))
+        connection.executemany(f"INSERT INTO {table} VALUES ({marks})", rows)

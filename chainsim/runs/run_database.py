@@ -1,0 +1,67 @@
+"""Stores a finished run's chain and tables, for its folder or for the comparison with a replay."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import msgspec
+
+from chainsim import __version__
+from chainsim.chain.origin import describe_chain
+from chainsim.chain.writer import write_chain, write_empty_chain, write_table
+from chainsim.results.run_result import RunResult
+from chainsim.results.stored_tables import (
+    credit_rows,
+    liquidity_rows,
+    obligation_rows,
+    request_rows,
+    service_rows,
+    settlement_rows,
+)
+from chainsim.runs.build import Simulation
+from scenarios.market.genesis_merge import merged
+from scenarios.market.party_names import obscured_names
+from scenarios.schema import Scenario
+
+
+def write_database(
+    path: Path, scenario: Scenario, simulation: Simulation | None, result: RunResult
+) -> None:
+    """Writes a run's ``chain.sqlite``. A run of the protocol alone has no ``simulation``."""
+    meta = {
+        "scenario": scenario.name,
+        "seed": str(scenario.seed),
+        "digest": result.digest,
+        "version": __version__,
+    }
+    if simulation is None:
+        write_empty_chain(path, meta)
+        return
+    origin = describe_chain(
+        simulation.genesis,
+        scenario.consensus.protocol,
+        simulation.context.protocol,
+        simulation.keys.scheme,
+        is_seeded=simulation.FOLLOWS_PLAN,  # only a deployment has keys of its own, and no plan
+    )
+    checkpoints = simulation.measurement.checkpoints
+    blocks = ((block, checkpoints.of(block)) for block in result.chain)
+    write_chain(path, origin, blocks, simulation.context.opening, meta)
+    _write_derived_tables(path, scenario, result)
+
+
+def _write_derived_tables(path: Path, scenario: Scenario, result: RunResult) -> None:
+    tables = result.measures.tables
+    stamp = (result.calendar or result.clock).stamp
+    owed = obligation_rows(tables.obligations, scenario.calendar.day, stamp)
+    write_table(path, "obligations", owed)
+    write_table(path, "requests", request_rows(tables, stamp))
+    write_table(path, "service", service_rows(tables.service, stamp))
+    write_table(path, "settlements", settlement_rows(tables.settlements, stamp))
+    write_table(path, "liquidity", liquidity_rows(tables.settlements, result.clock))
+    if tables.settlements.credit:
+        write_table(path, "credit", credit_rows(tables.settlements))
+    if names := obscured_names(merged(scenario).parties):
+        write_table(path, "party_names", names.items())
+    if result.log_delays is not None:
+        write_table(path, "log", map(msgspec.structs.astuple, result.log_lines))
