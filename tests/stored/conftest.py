@@ -1,5 +1,8 @@
 """Fixtures for the samples that earlier releases wrote."""
 
+import shutil
+import sys
+from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
@@ -14,3 +17,13 @@ __all__ = ["chainsim"]
 def release(request) -> Path:
     """The folder with the samples of one release."""
     return STORED / request.param
+
+
+@pytest.fixture
+def own_code(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
+    """Puts ``limits.py``, the checks and the attack of a user of 0.11.0, in the working folder."""
+    shutil.copy(STORED / "c971011/limits.py.txt", tmp_path / "limits.py")
+    monkeypatch.syspath_prepend(tmp_path)
+    monkeypatch.delitem(sys.modules, "limits", raising=False)
+    yield
+    sys.modules.pop("limits", None)

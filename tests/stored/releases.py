@@ -16,6 +16,7 @@ RULES_VERSIONS = {
     "dfea528": 7,
     "e9ebb4c": 7,
     "d26e56b": 7,
+    "c971011": 7,
 }
 """The latest version of the ledger's rules in each release, which its deployments use."""
 RELEASES = tuple(RULES_VERSIONS)
@@ -29,9 +30,9 @@ def releases_with(pattern: str) -> list[str]:
 def releases_with_deployment(sample: str) -> list[str]:
     """The releases whose deployment ``sample`` is operated.
 
-    dfea528 and e9ebb4c have the ledger rules and the file formats of d26e56b, so they are added
-    only at full size.
+    dfea528, e9ebb4c and d26e56b have the ledger rules and the file formats of c971011, so they are
+    added only at full size.
     """
     releases = releases_with(f"deployment-{sample}.tar.xz")
-    alike = ("dfea528", "e9ebb4c")
+    alike = ("dfea528", "e9ebb4c", "d26e56b")
     return sized([release for release in releases if release not in alike], releases)

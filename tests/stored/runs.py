@@ -46,6 +46,10 @@ BOND_FORK = "fork-bond-1-86045493"
 MIXED = "mixed-ledger-4-f924b5bc"
 DIVERGED = "diverged-validator-1-8ff9ce9a"
 BOTH_SITES = "both-sites-1-6145d6c8"
+SPENT_TWICE = "spend-twice-1-06ff15fa"
+ESCAPED = "delay-freeze-1-a82dec65"
+OWN_CHECK = "own-check-1-5c6bc630"
+"""A run that can be repeated only with the user's module, from the fixture ``own_code``."""
 EXTERNALS = (EXTERNAL, PAXOS, TENDERMINT)
 """The runs that can be repeated only with ``--exec``."""
 

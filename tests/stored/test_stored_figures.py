@@ -77,7 +77,8 @@ def test_compare_shows_the_recorded_figures(chainsim, tmp_path: Path, case: str)
     counts |= {f"code {code}": n for code, n in summary["transactions"]["by_code"].items()}
     wanted = {("figures", name): f"{count:,}" for name, count in counts.items()}
     for name in ("p50", "p99", "max"):
-        wanted["figures", f"finality {name}"] = seconds(summary["finality_us"][name])
+        bound = "at least " if f"finality_{name}" in summary.get("at_least", ()) else ""
+        wanted["figures", f"finality {name}"] = bound + seconds(summary["finality_us"][name])
     for name in ("digest", "state_root", "exit_code"):
         wanted["run", name.replace("_", " ")] = str(summary[name])
     for name, value in flat(summary["settlement"].get("market") or {}, "market"):

@@ -20,6 +20,8 @@ from tests.stored.releases import RELEASES, STORED
 
 NODE_SWEEPS = ("dfea528", "e9ebb4c", "d26e56b")
 """The releases whose stored sweep is of a ``chainsim.Node``."""
+PLAIN_SWEEPS = [release for release in RELEASES if release not in (*NODE_SWEEPS, "c971011")]
+"""Those whose sweep needs no user's code. ``test_stored_attacks.py`` resumes that of c971011."""
 
 
 def preserved_fields(stored: dict, loaded: msgspec.Struct) -> dict:
@@ -53,7 +55,7 @@ def test_a_released_sweep_journal_decodes_without_loss(release: Path) -> None:
         assert preserved_fields(stored, msgspec.json.decode(line, type=Line).chunk) == stored
 
 
-@pytest.mark.parametrize("release", [it for it in RELEASES if it not in NODE_SWEEPS], indirect=True)
+@pytest.mark.parametrize("release", PLAIN_SWEEPS, indirect=True)
 def test_resuming_a_sweep_keeps_the_results_in_a_released_journal(chainsim, release: Path) -> None:
     (journal,) = Path(shutil.copytree(release / "sweep", "runs")).glob("*/journal.jsonl")
     stored = journal.read_bytes()

@@ -1,4 +1,4 @@
-"""The forks and the diverged validator in run folders of release 0.10.0.
+"""The forks and the diverged validator in run folders since release 0.10.0.
 
 That release stored the first block of each height, from whichever branch. Such a chain still opens,
 and every output says that no validator held it.
@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 import chainsim as api
-from tests.stored.runs import BOND_FORK, DIVERGED, MIXED, RUNS, copied, summary_of
+from tests.stored.runs import BOND_FORK, DIVERGED, MIXED, RUNS, SPENT_TWICE, copied, summary_of
 from tests.unit.cli.conftest import Chainsim
 
 MIX = "on a mix of branches A and B"
@@ -31,7 +31,7 @@ def test_the_account_of_a_mixed_chain_says_that_no_validator_holds_it() -> None:
     assert f"{MIX}, which no validator holds" in account
 
 
-@pytest.mark.parametrize("name", [BOND_FORK, MIXED])
+@pytest.mark.parametrize("name", [BOND_FORK, MIXED, SPENT_TWICE])
 def test_a_stored_fork_keeps_its_culprits_and_a_valid_proof_against_each(
     chainsim: Chainsim, tmp_path: Path, name: str
 ) -> None:

@@ -10,8 +10,8 @@ has schema 3, rules version 5, and the tables ``settlements``, ``liquidity`` and
 ``54a7b17/`` has rules version 6, an extended day and typed reasons. ``dfea528/`` has schema 4,
 intraday credit under rules version 7, and the fork of a ``chainsim.Node``. ``e9ebb4c/`` has entry
 nodes and standby sites. ``d26e56b/`` has forks with their branches, one with a chain that mixes
-them, and the faults ``diverge`` and ``sites``. Stored samples never change; each release adds a
-folder.
+them, and the faults ``diverge`` and ``sites``. ``c971011/`` has the attacks of coalitions, and a
+user's checks. Stored samples never change; each release adds a folder.
 """
 
 from __future__ import annotations
@@ -38,6 +38,7 @@ from tests.stored.runs import (
     COUPON,
     CREDIT,
     DIVERGED,
+    ESCAPED,
     EXTENDED,
     EXTERNAL,
     EXTERNALS,
@@ -51,12 +52,14 @@ from tests.stored.runs import (
     NAMED,
     NODE,
     OVERSEAS,
+    OWN_CHECK,
     PAXOS,
     QUIET,
     RAFT,
     REAL,
     RETAIL,
     RUNS,
+    SPENT_TWICE,
     STANDBY,
     TENDERMINT,
     assert_recorded_figures,
@@ -67,7 +70,18 @@ from tests.unit.cli.conftest import Chainsim
 
 DIVERGING = (FORK, COUPON)
 """Runs whose replay diverges from the recording in every later release."""
-FORKED = (FORK, BESU, LATER_BESU, INVESTIGATED_BESU, EXTERNAL, PAXOS, NODE, BOND_FORK, MIXED)
+FORKED = (
+    FORK,
+    BESU,
+    LATER_BESU,
+    INVESTIGATED_BESU,
+    EXTERNAL,
+    PAXOS,
+    NODE,
+    BOND_FORK,
+    MIXED,
+    SPENT_TWICE,
+)
 
 LONG = sized((COUPON, OVERSEAS, LATER_OVERSEAS, RETAIL, FRIDAY), ())
 """Long runs, which below full size are replayed, but neither investigated nor run again."""
@@ -75,13 +89,15 @@ LONG = sized((COUPON, OVERSEAS, LATER_OVERSEAS, RETAIL, FRIDAY), ())
 
 @pytest.fixture(params=RUNS)
 def run(request: pytest.FixtureRequest, tmp_path: Path) -> str:
+    if request.param == OWN_CHECK:
+        request.getfixturevalue("own_code")
     return copied(request.param, tmp_path)
 
 
 REPORTED = (FORK, REAL, RETAIL, EXTERNAL, RAFT, OVERSEAS, ABSENCE, NAMED, EXTENDED, CREDIT, STANDBY)
 
 
-@pytest.mark.parametrize("run", sized([*REPORTED, MIXED], RUNS), indirect=True)
+@pytest.mark.parametrize("run", sized([*REPORTED, MIXED, OWN_CHECK], RUNS), indirect=True)
 def test_the_report_of_a_stored_run_shows_its_recorded_summary(
     chainsim: Chainsim, run: str
 ) -> None:
@@ -201,13 +217,13 @@ def test_forensics_names_the_culprits_of_a_stored_fork_under_besu_rules(
 
 
 @pytest.mark.parametrize(
-    "name", [name for name in RUNS if name not in (*FORKED, *EXTERNALS, RAFT, *LONG)]
+    "run", [name for name in RUNS if name not in (*FORKED, *EXTERNALS, RAFT, *LONG)], indirect=True
 )
 def test_forensics_reports_no_fork_for_a_stored_run_without_one(
-    chainsim: Chainsim, tmp_path: Path, name: str
+    chainsim: Chainsim, run: str
 ) -> None:
     """Raft declares no forensics."""
-    done = chainsim("forensics", copied(name, tmp_path))
+    done = chainsim("forensics", run)
     assert done.returncode == 0, done.stderr
     assert done.stdout.startswith("No fork: ")
 
@@ -286,6 +302,7 @@ def test_a_stored_run_is_loaded_with_its_recorded_chain_id(chainsim: Chainsim, r
     genesis = make_genesis(scenario, Keys(scenario.seed, scenario.consensus.signatures))
     earlier_rules = {TENDERMINT: 4, LATE: 5, NODE: 4, STANDBY: 5}  # their schemas' defaults
     earlier_rules |= dict.fromkeys((BOND_FORK, MIXED, DIVERGED, BOTH_SITES), 5)
+    earlier_rules |= dict.fromkeys((SPENT_TWICE, ESCAPED, OWN_CHECK), 5)
     recorded = earlier_rules.get(run, RULES_VERSIONS[RUNS[run].parent.name])
     assert genesis.rules_version == recorded
     with closing(sqlite3.connect(Path("runs", run, "chain.sqlite"))) as chain:

@@ -26,6 +26,7 @@ ARGUMENTS = {
     "dfea528": "credit-day.toml --targets bank-a,bank-b",
     "e9ebb4c": "standby-day.toml --targets city:islamabad,bank-a",
     "d26e56b": "standby-day.toml --targets city:islamabad,bank-a",
+    "c971011": "standby-day.toml --targets city:islamabad,bank-a",
 }
 """The scenario and the targets of each release's test."""
 RELEASES = releases_with(INTERRUPTED)
