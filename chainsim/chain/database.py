@@ -30,8 +30,13 @@ class Database:
         return self._connection.execute(query, values)
 
     def columns(self, table: str) -> tuple[str, ...]:
-        """The names of a table's columns; empty if the file has no such table."""
-        return tuple(row[1] for row in self.select(f"PRAGMA table_info({table})"))
+        """The names of a table's columns; empty if the file has no such table. A view doesn't
+        count, because it could give each reader other rows, or never end."""
+        query = (
+            "SELECT info.name FROM sqlite_master own, pragma_table_xinfo(own.name) info "
+            "WHERE own.type = 'table' AND own.name = ? ORDER BY cid"
+        )
+        return tuple(name for (name,) in self.select(query, table))
 
     def rows(self, table: str, columns: Sequence[str] = ()) -> Iterator[Row]:
         """Yields a table's rows in their stored order, or only these ``columns`` of them. A column

@@ -115,6 +115,7 @@ def read_origin(database: Database) -> Origin | None:
         [(*row, checksum)] = database.rows("origin")
         if checksum != _checksum(tuple(row), dict(database.rows("meta"))):
             raise ValueError
+        read_extent(database)
         return _decoded(tuple(row))
     except (ValueError, TypeError, RecursionError, zlib.error):
         raise ValueError("the table origin or meta was changed after it was written") from None
@@ -139,4 +140,4 @@ def _decoded(row: Row) -> Origin:
 def read_extent(database: Database) -> Extent:
     """The recorded size of a chain whose origin ``read_origin`` has accepted."""
     [row] = database.rows("origin", Extent._fields)
-    return Extent(*row)
+    return msgspec.convert(row, Extent)

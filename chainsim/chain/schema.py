@@ -65,7 +65,6 @@ BLOCK_TABLES: Final = {
 }
 """The tables that spell out a block, each with the order of its rows. Contents come before the
 header, so that a comparison names a wrong amount, and not the hash that follows from it."""
-SIGNED_TABLES: Final = ("origin", "batches", "checkpoints")
 
 RUN_TABLES: Final = {
     "requests": """

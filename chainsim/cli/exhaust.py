@@ -121,13 +121,13 @@ def memory_bytes(text: str) -> int:
 @contextmanager
 def _watching() -> Iterator[Callable[[Coverage], None]]:
     """Yields a progress callback: a status line on a terminal, otherwise periodic plain lines."""
-    from chainsim.cli.progress import LINE_NS, plain_lines
+    from chainsim.cli.progress import LINE_NS
 
     if output.animated():
         with output.console(stderr=True).status("exploring") as status:
             yield lambda coverage: status.update(_progress_text(coverage))
         return
-    show = plain_lines(LINE_NS)
+    show = output.plain_lines(LINE_NS)
     yield lambda coverage: show(coverage.explored, _progress_text(coverage))
 
 

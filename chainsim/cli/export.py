@@ -11,7 +11,7 @@ import rich_click as click
 
 from chainsim.cli import options, output
 from chainsim.cli.scenario_argument import load_recorded
-from chainsim.exit_codes import Refused
+from chainsim.exit_codes import ExitCode, Refused
 from chainsim.output_files import write_file
 from chainsim.results import run_folder
 
@@ -50,22 +50,32 @@ def command(run: str, format_: str, target: Path | None, settings: Path | None) 
 
     RUN is a path, a unique prefix of a name in runs/, @last, or a validator's folder. goaml reports
     are confidential: the files are readable only by their owner and are never written into the run
-    folder.
+    folder. A validator's chain is verified first; for a run's chain, use chainsim verify.
     """
+    from chainsim.api.chains import is_validator
+    from chainsim.chain.source import Damage
+
     if settings is not None and format_ != "goaml":
         raise Refused("--settings requires --format goaml")
     if target is not None:
         options.refuse_other_format(target, ".xml" if format_ == "goaml" else f".{format_}")
-    is_deployed = (Path(run) / "settings.toml").is_file()
-    opened = _of_validator(Path(run), format_) if is_deployed else _of_run(run)
-    with opened as source, output.writing(target or source.folder):
-        written = _write(format_, source, target, settings)
+    opened = _of_validator(Path(run), format_) if is_validator(Path(run)) else _of_run(run)
+    try:
+        with opened as source, output.writing(target or source.folder):
+            written = _write(format_, source, target, settings)
+    except Damage as damage:
+        output.note(f"Nothing was exported, because the chain in {run} fails verification:")
+        output.note(f"{damage}. Export another validator's folder.")
+        return ExitCode.EXPECTATION
     for path in written:
         click.echo(path)
     if not written:
         output.note("nothing to write")
     if source.gap:
-        output.note(f"{source.gap}. The balances are complete; the other tables are not.")
+        output.note(
+            f"{source.gap}. The balances are complete and verified. The other tables are not: "
+            "the blocks after a gap can't be executed again."
+        )
     return 1 if source.gap else 0
 
 
@@ -80,6 +90,7 @@ class _Source(NamedTuple):
 
 @contextmanager
 def _of_run(run: str) -> Iterator[_Source]:
+    from chainsim.api.chains import read_genesis
     from chainsim.chain.schema import NO_LEDGER
     from consensus.protocol import without_users_code
     from scenarios.keys import Keys
@@ -90,7 +101,7 @@ def _of_run(run: str) -> Iterator[_Source]:
         scenario = load_recorded(folder)
     _warn_of_fork(folder)
     if (stored := folder / run_folder.GENESIS).is_file():  # a successor's isn't its scenario's
-        yield _Source(folder, folder / run_folder.CHAIN, lambda: _read_genesis(stored))
+        yield _Source(folder, folder / run_folder.CHAIN, lambda: read_genesis(stored))
         return
 
     @without_users_code()  # the exports read parties and currencies, and nothing of the protocol
@@ -118,28 +129,18 @@ def _warn_of_fork(folder: Path) -> None:
         output.note("the ledger forked, so validators may hold other balances than the export")
 
 
-def _read_genesis(path: Path) -> Genesis:
-    from chainsim.text.json_input import decode_json
-    from nodes.ledger.genesis import Genesis
-
-    try:
-        return decode_json(path.read_bytes(), Genesis)
-    except ValueError as error:
-        raise Refused(f"{path} is damaged ({error}): collect the run again") from None
-
-
 @contextmanager
 def _of_validator(path: Path, format_: str) -> Iterator[_Source]:
     import tempfile
 
-    from chainsim.processes.deployed.export import gap_message, write_database
+    from chainsim.processes.deployed.export import write_database
     from chainsim.processes.deployed.folder import validator_folder
     from chainsim.processes.deployed.stored_chain import StoredChain
 
     with options.refusing(), tempfile.TemporaryDirectory(prefix="chainsim-") as scratch:
         stored = StoredChain(validator_folder(path))
-        write_database(stored, database := Path(scratch, run_folder.CHAIN))
-        gap = gap_message(stored) if stored.gaps else ""
+        database = Path(scratch, run_folder.CHAIN)
+        gap = write_database(stored, database)
         if gap and format_ not in ("csv", "xlsx"):
             raise Refused(f"{gap}. {format_} needs every block; csv and xlsx don't")
         output.note(f"the chain of {stored.folder.id} up to block {stored.height}")

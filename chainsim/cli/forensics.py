@@ -69,7 +69,7 @@ def command(run: str, as_json: bool) -> int:
 
 def _show_recorded(folder: Path, scenario: Scenario, *, as_json: bool) -> ExitCode:
     """Verifies and prints the run folder's evidence, for a run whose logs can't be reproduced."""
-    from chainsim.cli.verify import judged, source_of_keys
+    from chainsim.cli.evidence import judged, source_of_keys
     from chainsim.results.misbehaviour.evidence import Malformed, read_evidence
 
     proofs: list[dict[str, str]] = []

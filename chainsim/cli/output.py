@@ -11,12 +11,13 @@ import sys
 from functools import cache
 from typing import TYPE_CHECKING
 
+from chainsim import wall_clock
 from chainsim.exit_codes import writing as writing  # noqa: PLC0414
 from chainsim.output_files import valid_unicode
 from chainsim.text.foreign import harmless
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Callable, Iterable
     from contextlib import AbstractContextManager
 
     from rich.console import Console, ConsoleOptions, RenderableType
@@ -128,3 +129,16 @@ def invocation() -> str:
             interpreter = "python"
         return f"{interpreter} -m chainsim"
     return "chainsim"
+
+
+def plain_lines(interval_ns: int) -> Callable[[int, str], None]:
+    """A progress callback that prints at most one line per interval, and none in the first."""
+    due_ns = wall_clock.now_ns() + interval_ns
+
+    def show(_done: int, text: str) -> None:
+        nonlocal due_ns
+        if wall_clock.now_ns() >= due_ns:
+            due_ns = wall_clock.now_ns() + interval_ns
+            note(text)
+
+    return show

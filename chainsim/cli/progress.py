@@ -183,7 +183,7 @@ def display(
     Without a terminal, progress is a line every ``line_ns``. ``estimate`` adds the remaining time.
     """
     if not output.animated():
-        yield plain_lines(line_ns), output.note
+        yield output.plain_lines(line_ns), output.note
         return
     from rich.progress import BarColumn, SpinnerColumn, TextColumn, TimeRemainingColumn
     from rich.progress import Progress as Bar
@@ -199,19 +199,6 @@ def display(
             bar.update(task, completed=done, description=text)
 
         yield show, lambda text: console.print(text, soft_wrap=True)
-
-
-def plain_lines(interval_ns: int) -> Show:
-    """A progress callback that prints at most one line per interval, and none in the first."""
-    due_ns = wall_clock.now_ns() + interval_ns
-
-    def show(_done: int, text: str) -> None:
-        nonlocal due_ns
-        if wall_clock.now_ns() >= due_ns:
-            due_ns = wall_clock.now_ns() + interval_ns
-            output.note(text)
-
-    return show
 
 
 def _is_of_baseline(progress: Progress) -> bool:

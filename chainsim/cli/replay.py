@@ -16,7 +16,7 @@ from chainsim.results import run_folder
 @click.option(
     "--verify",
     is_flag=True,
-    help="Only compare digest and trace, check the stored chain, and show the first difference.",
+    help="Only compare the trace, the stored tables and the verdicts; show the first difference.",
 )
 @options.as_json
 @options.verbose
@@ -51,7 +51,7 @@ def command(
     RUN is a path, a unique prefix of a name in runs/, or @last. Nothing is written.
     """
     from chainsim.cli.progress import watching
-    from chainsim.runs.replay import REAL, recorded_of, replay, with_chain_checked
+    from chainsim.runs.replay import REAL, recorded_of, replay
 
     folder = run_folder.find(run)
 
@@ -71,16 +71,22 @@ def command(
         output.note(f"{folder}: {message}")
         return exit_code
 
+    # The derived tables include the run without faults, but only this version's are compared.
+    needs_baseline = not verify or (recorded is not None and not recorded.by_another)
     with watching(scenario) as progress:
         replayed = replay(
-            scenario, folder, progress, verify_own=verify, baseline="unread" if verify else "own"
+            scenario,
+            folder,
+            progress,
+            verify_own=verify,
+            baseline="own" if needs_baseline else "unread",
+            compares_results=verify,
         )
     if replayed.interrupted:
         output.note("Interrupted before the end of the run: there is no result.")
         return ExitCode.INTERRUPTED
     if verify and not replayed.comparable:
         raise Refused(f"{folder} contains neither a summary nor a trace to compare with")
-    replayed = with_chain_checked(replayed, folder) if verify else replayed
     if not verify:
         show(replayed.summary, scenario, as_json=as_json)
         if not replayed.equal:

@@ -1,155 +1,91 @@
-"""``chainsim verify``: checks a proof of misbehaviour, offline, from the file alone."""
+"""``chainsim verify``: checks a stored chain or a proof, offline."""
 
 from __future__ import annotations
 
+import os
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import rich_click as click
 
 from chainsim.cli import options, output
-from chainsim.cli.scenario_argument import load_recorded
-from chainsim.exit_codes import ExitCode, Refused
+from chainsim.exit_codes import Refused
 from chainsim.results import run_folder
 
-if TYPE_CHECKING:
-    from chainsim.results.misbehaviour.evidence import EvidenceFile
-    from consensus.crypto import Scheme
-    from consensus.evidence import Verdict
-    from consensus.types import Member
-    from scenarios.keys import Keys
-    from scenarios.schema import Scenario
-
-
-MAX_ROTATIONS: Final = 64
-"""Maximum number of rotated keys per validator derived from the seed when matching a key."""
+PROGRESS_NS: Final = 5_000_000_000
+"""Interval between progress lines."""
 
 
 @click.command("verify")
-@click.argument("evidence", metavar="EVIDENCE", type=click.Path(path_type=Path))
+@click.argument("evidence", metavar="FOLDER|FILE", type=click.Path())
+@click.option(
+    "--genesis",
+    type=click.Path(dir_okay=False, path_type=Path),
+    help="The genesis.json that you trust.  [default: the folder's own genesis]",
+)
 @click.option(
     "--run",
     "run",
     metavar="RUN",
-    help="Compare chain and keys with this run.  [default: the run that contains the file]",
+    help="Evidence: compare chain and keys with this run.  [default: the run that contains it]",
 )
 @options.as_json
-def command(evidence: Path, run: str | None, as_json: bool) -> int:
-    """Verify that the signed messages in an evidence file prove a validator's misbehaviour.
+def command(evidence: str, genesis: Path | None, run: str | None, as_json: bool) -> int:
+    """Verify a stored chain, or evidence of a validator's misbehaviour.
 
-    EVIDENCE is a file in a run's evidence/ folder, or a copy of one. Exits with 0 if the proof is
-    valid, with 1 if it is not, and with 2 if the file is damaged, incomplete or can't be checked.
+    FOLDER is a run (a path, a unique prefix of a name in runs/, or @last) or a stopped validator.
+    Its links and signatures are checked, and each block is executed again. FILE is a file from a
+    run's evidence/ folder.
+
+    Exits with 0 if it is valid, with 1 if it is readable but wrong, and with 2 if it can't be read.
     """
-    from chainsim.results.misbehaviour.evidence import read_evidence
+    folder = _folder(evidence)
+    if folder is not None:
+        if run is not None:
+            raise Refused("--run is for evidence files; to pin a chain's keys, use --genesis FILE")
+        return _verify_chain(folder, genesis, as_json=as_json)
+    if genesis is not None:
+        raise Refused("--genesis is not for evidence files; to pin their keys, use --run RUN")
+    from chainsim.cli.evidence import verify_evidence
 
-    scenario = _scenario(evidence, run)
-    protocol = [scenario.consensus.protocol] if scenario is not None else []
-    content = read_evidence(evidence, *protocol)
-    verdict, key_source = judged(content, scenario)
-    _show(evidence, content, verdict, key_source, as_json=as_json)
-    return ExitCode.OK if verdict.holds else ExitCode.EXPECTATION
-
-
-def judged(content: EvidenceFile, scenario: Scenario | None) -> tuple[Verdict, str]:
-    """Verifies evidence, against ``scenario`` if given; returns (verdict, origin of the keys)."""
-    from chainsim.results.misbehaviour.evidence import judge
-
-    scheme, key_source = _scheme(content, scenario)
-    verdict = _run_mismatch(content, scenario) if scenario is not None else None
-    return verdict or judge(content, scheme), key_source
+    return verify_evidence(Path(evidence), run, as_json=as_json)
 
 
-def _scenario(evidence: Path, run: str | None) -> Scenario | None:
-    """The scenario of ``run``, or else of the run folder that holds the evidence file, if any."""
-    if run is not None:
-        return source_of_keys(run_folder.find(run))
-    place = evidence.absolute().parent
-    if place.name == run_folder.EVIDENCE and (place.parent / run_folder.SCENARIO).is_file():
-        return source_of_keys(place.parent)
-    return None
+def _folder(argument: str) -> Path | None:
+    """The run or validator that the argument names; None if it names a file."""
+    from chainsim.api.chains import is_validator
+
+    path = Path(argument)
+    if path.name == run_folder.CHAIN:
+        return path.parent
+    # Unlike the methods of Path, these functions don't raise for a name that is too long.
+    if not os.path.isdir(path):  # noqa: PTH112
+        is_file = os.path.lexists(path) or path.suffix == ".json"
+        return None if is_file else run_folder.find(argument)
+    with options.refusing():
+        if (path / run_folder.SUMMARY).is_file() and (path / run_folder.SCENARIO).is_file():
+            return run_folder.find(argument)  # it refuses a later format
+        if is_validator(path) or (path / run_folder.CHAIN).is_file():
+            return path
+        for inner in sorted(path.iterdir()):
+            if (inner / "archive").is_dir() or (inner / run_folder.CHAIN).is_file():
+                raise Refused(f"{path} has no chain of its own: name a folder in it, like {inner}")
+    return run_folder.find(argument)
 
 
-def source_of_keys(folder: Path) -> Scenario | None:
-    """The scenario whose seed generates a run's keys; None for a deployed network."""
-    if (folder / run_folder.GENESIS).exists():
-        return None
-    return load_recorded(folder)
+def _verify_chain(folder: Path, genesis: Path | None, *, as_json: bool) -> int:
+    from chainsim.api.chains import read_genesis, verify_folder
 
+    show = output.plain_lines(PROGRESS_NS)
 
-def _scheme(content: EvidenceFile, scenario: Scenario | None) -> tuple[Scheme, str]:
-    """The signature scheme to verify with, and a description of where its keys come from."""
-    from consensus.crypto import SCHEMES
-    from scenarios.keys import Keys
+    def progress(height: int, last: int) -> None:
+        show(height, f"verified {height:,} of {last:,} blocks")
 
-    if scenario is None:
-        if content.signatures == "fast":
-            raise Refused(
-                f"this evidence can't be verified alone. {content.who_can_check}\nTo check it "
-                "with its run: --run RUN"
-            )
-        key_source = "those in the file; compare them with keys that you trust"
-        return SCHEMES[content.signatures](), key_source
-    keys = Keys(scenario.seed, content.signatures)
-    for member in (*content.committee, *content.committee_before):
-        _has_run_key(member, keys)  # derives the keys, which "fast" signatures need
-    return keys.scheme, f"those of {scenario.name}, seed {scenario.seed}"
-
-
-def _has_run_key(member: Member, keys: Keys) -> bool:
-    """Whether the member's public key is that validator's initial or a rotated key in the run."""
-    return any(
-        keys.validator(member.id, rotation).public_key == member.public_key
-        for rotation in range(MAX_ROTATIONS)
-    )
-
-
-def _run_mismatch(content: EvidenceFile, scenario: Scenario) -> Verdict | None:
-    """A rejection if the evidence's chain, keys or ``consensus.window`` aren't the run's."""
-    from consensus.evidence import Verdict
-    from scenarios.keys import Keys
-    from scenarios.market.genesis import make_genesis
-
-    keys = Keys(scenario.seed, scenario.consensus.signatures)
-    genesis = make_genesis(scenario, keys)
-    where = f"{scenario.name}, seed {scenario.seed}"
-    if content.signatures != scenario.consensus.signatures or content.chain != genesis.hash:
-        return Verdict(False, f"the file belongs to another chain than {where}")
-    first = {0: content.committee, 1: content.committee_before}.get(content.epoch)
-    members = (*content.committee, *content.committee_before)
-    if (first is not None and first != genesis.committee.members) or not all(
-        _has_run_key(member, keys) for member in members
-    ):
-        return Verdict(False, f"the validators' keys in the file differ from those of {where}")
-    if content.window != scenario.consensus.window:
-        return Verdict(False, f"the file's consensus.window differs from that of {where}")
-    return None
-
-
-def _show(
-    path: Path, content: EvidenceFile, verdict: Verdict, key_source: str, *, as_json: bool
-) -> None:
+    with options.refusing():
+        trusted = None if genesis is None else read_genesis(genesis)
+        result = verify_folder(folder, trusted, progress)
     if as_json:
-        result = {
-            "evidence": path.as_posix(),
-            "proven": verdict.holds,
-            "culprit": content.culprit,
-            "kind": content.kind,
-            "why": verdict.why,
-            "signatures": content.signatures,
-            "exit_code": int(ExitCode.OK if verdict.holds else ExitCode.EXPECTATION),
-        }
-        output.write_json(result)
-        return
-    if not verdict.holds:
-        output.write(f"Not a valid proof: {verdict.why}.\n")
-        return
-    keys = {member.id: member.public_key for member in content.committee}
-    rows = (
-        f"Proven: {content.culprit}, {content.kind}",
-        f"  {verdict.why}.",
-        f"  Who can check it: {content.who_can_check}",
-        f"  Keys used: {key_source}",
-        f"  chain {content.chain.hex()}",
-        f"  epoch {content.epoch}, key of {content.culprit} {keys[content.culprit].hex()}",
-    )
-    output.write("\n".join(rows) + "\n")
+        output.write_json({"folder": str(folder), **result.as_json()})
+    else:
+        output.line(str(result))
+    return result.exit_code

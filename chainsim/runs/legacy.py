@@ -28,12 +28,16 @@ class Legacy(msgspec.Struct, frozen=True, kw_only=True):
     """Whether work that began under a ``slow`` or ``slow-fsync`` fault kept its factor."""
     unsteady_faults: tuple[str, ...] = ()
     """The kinds of fault that are steady now, but under which it simulated all idle time."""
+    stores_longest_branch: bool = True
+    """False if a forked run stored the first block at each height, from whichever branch."""
 
 
 CURRENT: Final = Legacy()
 _LAPSING_QBFT: Final = {"qbft": "consensus.qbft.replica:LapsingReplica"}
 _RELEASED: Final = Legacy(
-    work_stays_slow=True, unsteady_faults=("pause", "drift", "mangle", "priorities")
+    stores_longest_branch=False,
+    work_stays_slow=True,
+    unsteady_faults=("pause", "drift", "mangle", "priorities"),
 )
 
 RELEASES: Final = {

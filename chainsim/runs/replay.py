@@ -8,21 +8,25 @@ from __future__ import annotations
 
 import zlib
 from collections.abc import Callable, Iterator, Sequence
+from functools import partial
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Final
 
 import msgspec
 
 from chainsim import __version__
-from chainsim.chain.database import Unreadable, opened
-from chainsim.checks import ON_REQUEST
-from chainsim.exit_codes import ExitCode
+from chainsim.chain.comparison import database_difference
+from chainsim.chain.database import Unreadable
+from chainsim.checks import ON_REQUEST, RANKS
+from chainsim.exit_codes import ExitCode, writing
 from chainsim.results import run_folder
 from chainsim.results.summary import RunSummary
 from chainsim.runs.baseline import BaselineUse
 from chainsim.runs.build import build
 from chainsim.runs.legacy import CURRENT, RELEASES, Legacy
 from chainsim.runs.recorded import play, summarise
+from chainsim.runs.run_database import write_database
 from chainsim.runs.schedule_run import ScheduledRun
 from chainsim.simulation.status import Progress, WorldKind
 from chainsim.text.json_input import decode_json
@@ -67,6 +71,8 @@ class RecordedCheck(msgspec.Struct, frozen=True):
     """A check listed in a recorded summary."""
 
     name: str
+    ok: bool = True
+    judged: bool = True
 
 
 class Recorded(msgspec.Struct, frozen=True):
@@ -80,7 +86,9 @@ class Recorded(msgspec.Struct, frozen=True):
     checks: tuple[RecordedCheck, ...] = ()
     world: WorldKind = "simulated"
     protocol: str = ""
+    ok: bool = True
     exit_code: int = 0
+    height: int = 0
     schedule: dict[str, object] | None = None
     """Set if the protocol ran alone."""
 
@@ -114,7 +122,10 @@ class Replayed(msgspec.Struct, frozen=True, kw_only=True):
     """The number of hashed trace records that matched; None if no trace was recorded."""
     difference: Difference | None
     damage: str = ""
-    """The damage to the folder's ``chain.sqlite``; empty if it is intact or wasn't checked."""
+    """The damage to the stored chain or verdicts; empty if they are intact or weren't compared."""
+    lacks_chain: bool = False
+    compared_height: int | None = None
+    """The last block that was compared, if the rest of the stored chain could not be."""
     plan: Sequence[tuple[Submission, NodeId]] = ()
     """The planned transactions of the replay, each with its client."""
 
@@ -155,8 +166,14 @@ class Replayed(msgspec.Struct, frozen=True, kw_only=True):
         milestones = "" if self.compared is None else f"{self.compared:,} milestones, "
         if self.equal:
             if self._complete is None:
-                return f"equal as far as it was recorded: {milestones}then it was cut short"
-            return f"equal: {milestones}digest {self.summary.digest}"
+                text = f"equal as far as it was recorded: {milestones}then it was cut short"
+            else:
+                text = f"equal: {milestones}digest {self.summary.digest}"
+            if self.lacks_chain and not self.summary.schedule:
+                text += f"\nThe folder has no {run_folder.CHAIN} to compare."
+            elif self.compared_height is not None:
+                text += f"\nOnly the first {self.compared_height:,} stored blocks were compared."
+            return text
         if self._repeats:
             return f"the replay repeats the recording, but {self.damage}"
         lines = ["the replay differs from the recording"]
@@ -209,16 +226,19 @@ def replay(
     until_us: int | None = None,
     verify_own: bool = False,
     baseline: BaselineUse = "own",
+    compares_results: bool = False,
 ) -> Replayed:
     """Runs ``scenario`` and compares it with the recording in ``folder``; writes nothing.
 
     ``listen`` may subscribe before the run starts. ``until_us`` interrupts the run at that time.
-    ``verify_own`` and ``baseline`` go to ``build``.
+    ``verify_own`` and ``baseline`` go to ``build``. ``compares_results`` also compares the stored
+    chain, tables and verdicts.
     """
     scenario, recorded = as_recorded(scenario, folder), recorded_of(folder)
     recorder = Recorder()
     if listen is not None:
         listen(recorder)
+    simulation = None
     if scenario.schedule is not None:
         comparison = comparison_with(folder, recorded, recorder)
         run = ScheduledRun(scenario)
@@ -240,31 +260,62 @@ def replay(
     difference = None
     if comparison is not None and (until_us is not None or result.ended != "interrupted"):
         difference = comparison.finish()
-    return Replayed(
+    replayed = Replayed(
         summary=summarise(scenario, result, wall_s),
         recorded=recorded,
         compared=None if comparison is None else comparison.compared,
         difference=difference,
         plan=[(it.plan, it.client) for it in result.measures.tables.requests.planned if it.plan],
     )
-
-
-def with_chain_checked(replayed: Replayed, folder: Path) -> Replayed:
-    """Checks the folder's ``chain.sqlite`` and adds any damage to the replay's result. A missing
-    file is not damage, because an interrupted run has none."""
-    path, summary = folder / run_folder.CHAIN, replayed.summary
-    if not path.exists() or replayed.recorded is None:
+    if not compares_results or not replayed.equal or replayed.interrupted:
         return replayed
-    try:
-        with opened(path) as connection:
-            [(blocks,)] = connection.select("SELECT count(*) FROM blocks WHERE height > 0")
-    except Unreadable as error:
-        return msgspec.structs.replace(replayed, damage=str(error))
-    has_all_blocks = replayed.recorded.ended != "interrupted" and not summary.schedule
-    if replayed.equal and has_all_blocks and blocks != summary.height:
-        damage = f"{path} has {blocks:,} of {summary.height:,} blocks; run its scenario.toml again"
-        return msgspec.structs.replace(replayed, damage=damage)
-    return replayed
+    write = partial(write_database, scenario=scenario, simulation=simulation, result=result)
+    return _with_results_compared(replayed, folder, write)
+
+
+def _with_results_compared(
+    replayed: Replayed, folder: Path, write: Callable[[Path], None]
+) -> Replayed:
+    """Adds to a replay that repeats its recording any difference in the stored chain and verdicts.
+    ``write`` stores the replay's own database."""
+    path, summary, recorded = folder / run_folder.CHAIN, replayed.summary, replayed.recorded
+    is_same_release = recorded is not None and not recorded.by_another
+    is_complete = recorded is not None and recorded.ended != "interrupted"
+    damage = ""
+    if recorded is not None and is_same_release and is_complete:
+        damage = _verdict_difference(recorded, summary)
+    if damage or not path.exists():  # a run that crashed has no chain
+        return msgspec.structs.replace(replayed, damage=damage, lacks_chain=not path.exists())
+
+    last_height = None if recorded is None or is_complete else recorded.height
+    if summary.fork and not (is_complete and legacy_of(recorded).stores_longest_branch):
+        # The folder may have another branch than the replay, so only the common part counts.
+        last_height = min(summary.fork.height - 1, recorded.height if recorded else summary.height)
+    with writing("a temporary database"), TemporaryDirectory(prefix="chainsim-") as scratch:
+        own = Path(scratch, run_folder.CHAIN)
+        write(own)
+        try:
+            difference = database_difference(
+                path, own, is_same_release=is_same_release, last_height=last_height
+            )
+        except Unreadable as error:
+            return msgspec.structs.replace(replayed, damage=str(error))
+    if difference:
+        damage = f"{path} differs from the replay's: {difference}; run its scenario.toml again"
+    return msgspec.structs.replace(replayed, damage=damage, compared_height=last_height)
+
+
+def _verdict_difference(recorded: Recorded, summary: RunSummary) -> str:
+    """Names a built-in check whose recorded verdict is not the replay's; empty if there is none."""
+    stored = {check.name: (check.ok, check.judged) for check in recorded.checks}
+    own = {check.name: (check.ok, check.judged) for check in summary.checks}
+    for name in (check.name for check in RANKS):
+        if stored.get(name) != own.get(name):
+            return f"{run_folder.SUMMARY} has another verdict of the check {name} than the replay"
+    # A user's check may have been edited since, and would then change the overall verdict too.
+    if stored == own and (recorded.ok, recorded.exit_code) != (summary.ok, summary.exit_code):
+        return f"{run_folder.SUMMARY} has another overall verdict than the replay"
+    return ""
 
 
 def comparison_with(

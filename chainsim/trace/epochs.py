@@ -7,7 +7,14 @@ from typing import Final
 from consensus.types import Committee, Member, Sequence
 from nodes.block import Block
 from nodes.ledger.codes import OK
-from nodes.ledger.receipts import EPOCH_END, VALIDATOR_REMOVAL
+from nodes.ledger.receipts import EPOCH_END, VALIDATOR_REMOVAL, Receipt
+
+
+def committee_after(committee: Committee, epoch_end: Receipt) -> Committee:
+    """The successor of ``committee`` that the receipt of an epoch's end names."""
+    (_, epoch), *members = epoch_end.data
+    named = (Member(id_, bytes.fromhex(key)) for id_, key in members)
+    return committee.successor(int(epoch), named)
 
 
 class Epochs:
@@ -25,9 +32,7 @@ class Epochs:
                 self.is_changing = True
             elif receipt.type == EPOCH_END and block.header.height >= self._begins[-1][0]:
                 self.is_changing = False
-                (_, epoch), *members = receipt.data
-                named = (Member(id_, bytes.fromhex(key)) for id_, key in members)
-                committee = self._begins[-1][1].successor(int(epoch), named)
+                committee = committee_after(self._begins[-1][1], receipt)
                 self._begins.append((block.header.height + 1, committee))
 
     def at(self, height: Sequence) -> Committee:

@@ -139,12 +139,14 @@ class Batch(msgspec.Struct, frozen=True, dict=True, omit_defaults=True):
     @lazy
     def digest(self) -> Digest:
         """H(block time, ordered request digests, proposer if any), or the null digest (rule 3)."""
-        if self.proposer:
-            ordered = tuple(r.digest for r in self.requests)
-            return digest_of("batch", self.time_us, ordered, self.proposer)
-        if not self.requests:
-            return NULL_DIGEST
-        return digest_of("batch", self.time_us, tuple(r.digest for r in self.requests))
+        return batch_digest(self.time_us, tuple(r.digest for r in self.requests), self.proposer)
+
+
+def batch_digest(time_us: int, requests: tuple[Digest, ...], proposer: NodeId) -> Digest:
+    """The digest of a batch whose requests have these digests."""
+    if proposer:
+        return digest_of("batch", time_us, requests, proposer)
+    return digest_of("batch", time_us, requests) if requests else NULL_DIGEST
 
 
 NULL_BATCH: Final = Batch(0, ())

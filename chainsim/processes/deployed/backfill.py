@@ -9,7 +9,8 @@ an archive in their greeting, because others would close the connection.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
+from functools import partial
 from typing import Annotated, Final
 
 import msgspec
@@ -17,11 +18,14 @@ import trio
 
 from chainsim.processes import log
 from chainsim.processes.deployed.archive import Archive
-from chainsim.processes.deployed.stored_chain import committees, is_valid
 from chainsim.processes.frames import InvalidFrame
+from consensus.certificates import commit_certificate_is_valid, signed_by_member
+from consensus.checkpoint_state import CheckpointState
 from consensus.encoding import encode
 from consensus.limits import MAX_MESSAGE_BYTES
-from consensus.types import NodeId
+from consensus.types import Committee, NodeId
+from nodes import merkle
+from nodes.block import Block
 from nodes.chain_spec import ChainSpec
 from nodes.validator import Validator
 from nodes.wal import decoded
@@ -141,3 +145,26 @@ class Backfill:
                 return count
             self._archive.add(block)
         return len(answer)
+
+
+def committees(spec: ChainSpec, states: Iterable[CheckpointState]) -> dict[int, Committee]:
+    """The validator sets of genesis and of trusted checkpoints, by epoch."""
+    first = spec.genesis.committee
+    members = {state.epoch: state.members for state in states}
+    return {epoch: first.successor(epoch, each) for epoch, each in members.items()} | {0: first}
+
+
+def is_valid(block: Block, committee: Committee, spec: ChainSpec) -> bool:
+    """Whether ``committee`` certified the block's batch, and the header matches its receipts. Votes
+    don't sign the header, so only the hash chain or execution can authenticate it."""
+    header, certificate = block.header, block.certificate
+    receipts = [each.digest for each in (*block.receipts, *block.system_receipts)]
+    authentic = partial(signed_by_member, spec.genesis.hash, committee, spec.verifier.verify)
+    return (
+        (certificate.sequence, certificate.epoch) == (header.height, header.epoch)
+        and certificate.digest == header.batch_digest == block.batch.digest
+        and len(block.receipts) == len(block.batch.requests)
+        and header.receipts_root == merkle.root(receipts)
+        and header.transactions_root == merkle.root([each.digest for each in block.batch.requests])
+        and commit_certificate_is_valid(certificate, committee, authentic)
+    )

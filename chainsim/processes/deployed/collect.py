@@ -14,6 +14,8 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from chainsim.chain.source import Damage
+from chainsim.chain.walk import Walk
 from chainsim.checks import CheckResult, CheckSuite
 from chainsim.checks.context import NodeStatus, RunEnd
 from chainsim.checks.results import outcome_of
@@ -280,7 +282,10 @@ def _restore(
     blocks: dict[int, Block] = {}
     for chain in stored.values():
         if wanted - blocks.keys():
-            blocks |= {b.header.height: b for b in chain.blocks() if b.header.height in wanted}
+            with suppress(Damage):  # another validator's copy may go further
+                for block, _ in Walk(chain).blocks():
+                    if block.header.height in wanted:
+                        blocks[block.header.height] = block
     for each, chain in stored.items():
         each.restore(blocks, chain.height)
     return [each.node for each, heights in lost.items() if heights]

@@ -15,7 +15,7 @@ from chainsim.results.run_folder import GENESIS, SCENARIO
 from consensus.protocol import declaration_of
 from nodes import wal
 from nodes.block import Block
-from nodes.durable import formats
+from nodes.durable import SUPERBLOCK, formats, read_superblock
 from scenarios.loader import resolved_toml
 
 WITHOUT_QUORUM: Final = (
@@ -48,6 +48,20 @@ def checked_records(folder: Folder) -> tuple[tuple[Any, ...], tuple[Any, ...]]:
         raise _wrong_protocol(folder, f'"{writers.pop()}"')
     _check_chain(folder, log, blocks)
     return log, blocks
+
+
+def store_damage(folder: Folder) -> str:
+    """Describes damage to the durable part of a validator's block store; empty if it has none."""
+    data = folder.path / DATA / folder.id
+    if not (data / SUPERBLOCK).is_file():
+        return ""
+    superblock = read_superblock((data / SUPERBLOCK).read_bytes(), folder.id)
+    if superblock is None:
+        return f"{data / SUPERBLOCK} is damaged"
+    path, mark = data / "blocks", superblock.marks["blocks"]
+    content = path.read_bytes() if path.is_file() else b""
+    damage = wal.read(content, folder.id, "blocks", mark, _ANYTHING).damage
+    return damage and f"{path} is damaged: {damage}"
 
 
 def check_archive(folder: Folder, archive: Archive) -> None:

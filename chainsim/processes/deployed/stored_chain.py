@@ -1,40 +1,53 @@
-"""Reads and verifies the chain in one validator's folder, which may be running. No key is needed,
-and nothing is written."""
+"""The chain in one validator's folder, as a source for verification. No key is needed, and nothing
+is written."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
-from functools import partial
 from typing import Final
 
-from chainsim.processes.deployed.archive import Archive
-from chainsim.processes.deployed.diagnosis import check_archive, checked_records
-from chainsim.processes.deployed.folder import Folder
+from msgspec.structs import replace
+
+from chainsim.chain.comparison import block_difference
+from chainsim.chain.origin import describe_chain
+from chainsim.chain.rows import all_receipts, block_rows
+from chainsim.chain.schema import BalanceKey
+from chainsim.chain.source import Damage, Slot
+from chainsim.chain.verdict import Problem
+from chainsim.processes.deployed.archive import ARCHIVE, Archive
+from chainsim.processes.deployed.diagnosis import check_archive, checked_records, store_damage
+from chainsim.processes.deployed.folder import DATA, Folder, Unusable
 from chainsim.processes.frames import InvalidFrame
 from chainsim.processes.journal import Reader
-from chainsim.trace.epochs import Epochs
 from chainsim.trace.records import Executed
-from consensus.certificates import commit_certificate_is_valid, signed_by_member
-from consensus.checkpoint_state import CheckpointState
-from consensus.records import EpochRecord
-from consensus.types import Committee
-from nodes import merkle
+from consensus.crypto import Ed25519Scheme
+from consensus.declaration import Declaration
+from consensus.messages import Batch, CertifiedState
+from consensus.records import EpochRecord, StableRecord
+from consensus.types import Digest
 from nodes.block import Block
-from nodes.chain_spec import ChainSpec
 from nodes.ledger.execution import Ledger
+from nodes.ledger.receipts import Receipt
 from nodes.store_file import REWRITE_AFTER, SnapshotRecord, StoreFile
 
 
 class StoredChain:
-    """The blocks in a validator's folder: from its archive and block store or, where those have
-    gaps, from its trace files. Raises ``Unusable`` and ``OSError``."""
+    """A ``BlockSource`` with the blocks of a validator's archive and block store or, where those
+    have gaps, of its trace files. Raises ``Unusable`` and ``OSError``."""
 
     def __init__(self, folder: Folder) -> None:
         self.folder: Final = folder
+        spec = folder.spec
+        self.evidence_rules: Declaration | None = spec.declared
+        self.origin = describe_chain(
+            spec.genesis, spec.protocol, spec.declared, Ed25519Scheme(), is_seeded=False
+        )
+        if self.origin.vote_type is None:  # these votes are decoded by the protocol's own class
+            self.origin = replace(self.origin, vote_type=spec.declared.votes[-1].TYPE)
         # The store comes first: whatever it has pruned by then is in the archive.
         self._log, self._records = checked_records(folder)
-        self._archive: Final = Archive(folder.path, folder.spec.declared)
+        self._archive: Final = Archive(folder.path, spec.declared)
         check_archive(folder, self._archive)
         self._others: Final = {r.header.height: r for r in self._records if isinstance(r, Block)}
         self.height: int = max(
@@ -46,78 +59,87 @@ class StoredChain:
                 if not self._has(block.header.height):
                     self._others[block.header.height] = block
             self.height = max([self.height, *self._others])
-        self.gaps: list[range] = []
-        """The heights that are missing or invalid; complete once ``blocks`` is exhausted."""
 
     def _has(self, height: int) -> bool:
         return height in self._others or height in self._archive
 
-    def blocks(self) -> Iterator[Block]:
-        """Yields, by height, each block that has a valid certificate, matches its header, and
-        follows its predecessor unless that is missing."""
-        spec, self.gaps = self.folder.spec, []
-        epochs, stated = Epochs(spec.genesis.committee), committees(spec, self._states())
-        parent: bytes | None = spec.genesis.hash
-        for height in range(1, self.height + 1):
-            for block in filter(None, (self._archive.get(height), self._others.get(height))):
-                committee = epochs.at(height)
-                if self.gaps:  # the end of an epoch may be among the missing blocks
-                    committee = stated.get(block.header.epoch, committee)
-                if parent in (None, block.header.parent) and is_valid(block, committee, spec):
-                    epochs.learn(block)
-                    parent = block.header.hash
-                    yield block
-                    break
-            else:
-                first = height if parent is not None else self.gaps.pop().start
-                self.gaps.append(range(first, height + 1))
-                parent = None
+    def require_data(self) -> None:
+        """Raises ``Unusable`` if the validator has never run, or has lost all its data."""
+        path = self.folder.path
+        if not self.height and not (path / DATA / self.folder.id / "blocks").is_file():
+            raise Unusable(f"{path} has neither data/ nor archive/: use another validator's folder")
 
-    def _states(self) -> Iterator[CheckpointState]:
-        yield from (r.certified.state for r in self._log if isinstance(r, EpochRecord))
-        for record in self._records:
-            if isinstance(record, SnapshotRecord):
-                yield from (record.state, *(each.state for each in record.epochs))
-
-    def ledger(self) -> Ledger:
-        """The ledger from which the validator would boot: its last stable checkpoint, and the
-        blocks after it. It needs no older block. Without ``data/``, it is at genesis."""
-        spec = self.folder.spec
-        ledger, time_us = (
-            Ledger(spec.genesis, None, spec.verifier, spec.declared, is_deployed=True),
-            0,
-        )
-        file = StoreFile(self.folder.id, ledger.trees, REWRITE_AFTER, None)
+    def slots(self) -> Iterator[Slot]:
+        file = StoreFile(self.folder.id, Ledger(self.origin.genesis).trees, REWRITE_AFTER, None)
         start = file.read(self._records, self._log)
-        if start.snapshot is not None:
-            time_us = start.snapshot.header.time_us
-            ledger.install(start.snapshot.header.height, time_us, *start.snapshot.trees)
-        for block in start.blocks:
-            time_us = ledger.execute_block(block.header.height, time_us, block.batch).time_us
-        return ledger
+        # A boot ignores the store's other blocks, which may be from before a repaired divergence.
+        in_use = {block.header.height: block for block in (*start.kept, *start.blocks)}
+        checkpoints = {each.sequence: each for each in self._checkpoints()}
+        snapshots = {}
+        if start.certified is not None:
+            checkpoints[start.certified.sequence] = start.certified
+            snapshots[start.certified.sequence] = start.snapshot
+        for height in sorted({*self._archive.heights, *self._others, *checkpoints, self.height}):
+            if not 1 <= height <= self.height:
+                continue
+            block = self._archive.get(height)
+            if block is None and height in self._archive:
+                raise Damage(height, f"its record in {ARCHIVE} is no block")
+            block = block or self._others.get(height)
+            copies = None if block is None else _Copies(block, in_use.get(height))
+            yield Slot(height, copies, checkpoints.get(height), snapshots.get(height))
+        if start.reset is not None:
+            raise Damage(None, f"the state in {DATA}/ is not the one that its checkpoint signs")
+
+    def _checkpoints(self) -> Iterator[CertifiedState]:
+        for record in (*self._log, *self._records):
+            if isinstance(record, EpochRecord | StableRecord) and record.certified.proof:
+                yield record.certified
+            elif isinstance(record, SnapshotRecord) and record.proof:
+                yield from (*record.epochs, CertifiedState(record.state, record.proof))
+
+    def compare_balances(
+        self, opening: Mapping[BalanceKey, int], final: Mapping[BalanceKey, int]
+    ) -> None:
+        """A validator stores balances only in its snapshot, which ``slots`` binds to a block."""
+
+    def lost_copy(self) -> Problem | None:
+        """Damage to the archive or the block store for which another file has made up."""
+        for expected, height in enumerate(self._archive.heights, start=1):
+            if height != expected:
+                return Problem(expected, f"block {expected:,} is damaged or missing in {ARCHIVE}")
+        damage = store_damage(self.folder)
+        return Problem(None, damage) if damage else None
 
 
-def committees(spec: ChainSpec, states: Iterable[CheckpointState]) -> dict[int, Committee]:
-    """The validator sets of genesis and of trusted checkpoints, by epoch."""
-    first = spec.genesis.committee
-    members = {state.epoch: state.members for state in states}
-    return {epoch: first.successor(epoch, each) for epoch, each in members.items()} | {0: first}
+class _Copies:
+    """A ``StoredBlock``, and the copy of it from which the validator would boot."""
 
+    def __init__(self, block: Block, in_store: Block | None) -> None:
+        self._block: Final = block
+        self._in_store: Final = in_store
+        self.header = block.header
+        self.certificate = block.certificate
+        self.batch: Batch | None = block.batch
 
-def is_valid(block: Block, committee: Committee, spec: ChainSpec) -> bool:
-    """Whether ``committee`` certified the block's batch, and the header matches its receipts. Votes
-    don't sign the header, so only the hash chain or execution can authenticate it."""
-    header, certificate = block.header, block.certificate
-    receipts = [each.digest for each in (*block.receipts, *block.system_receipts)]
-    authentic = partial(signed_by_member, spec.genesis.hash, committee, spec.verifier.verify)
-    return (
-        (certificate.sequence, certificate.epoch) == (header.height, header.epoch)
-        and certificate.digest == header.batch_digest == block.batch.digest
-        and len(block.receipts) == len(block.batch.requests)
-        and header.receipts_root == merkle.root(receipts)
-        and header.transactions_root == merkle.root([each.digest for each in block.batch.requests])
-        and commit_certificate_is_valid(certificate, committee, authentic)
-    )
+    def request_digests(self) -> Sequence[Digest]:
+        return [request.digest for request in self._block.batch.requests]
+
+    def receipts(self) -> Sequence[Receipt]:
+        return all_receipts(self._block)
+
+    def as_block(self) -> Block:
+        return self._block
+
+    def compare(self, block: Block) -> None:
+        for copy, place in ((self._block, ""), (self._in_store, f"in {DATA}/, ")):
+            if copy is None:
+                continue
+            # A fetched copy may have the votes of another quorum.
+            own = replace(copy, certificate=block.certificate)
+            if own != block:
+                difference = block_difference(block_rows(own), block_rows(block))
+                raise Damage(self.header.height, place + (difference or "its content was changed"))
 
 
 def journal_blocks(folder: Folder) -> Iterator[Block]:

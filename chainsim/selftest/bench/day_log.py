@@ -73,7 +73,7 @@ def replay(count: int, per_s: int) -> Work:
         summary = run_recorded(scenario, folder, "milestones")
         work = stopwatch.work("payments", count)
         with opened(Path(summary.run_dir) / CHAIN) as chain:
-            balances = dict(chain.rows("balances", ("account", "amount")))
+            balances: dict[str, int] = dict(chain.rows("balances", ("account", "amount")))
     if summary.exit_code != ExitCode.OK or balances != closing_balances:
         raise BenchmarkFailed("the benchmark's own run fails, or ends with other balances")
     return replace(work, detail={"digest": summary.digest[:16], "height": summary.height})

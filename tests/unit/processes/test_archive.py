@@ -12,6 +12,7 @@ import pytest
 import trio
 import trio.testing
 
+from chainsim.chain.walk import Walk
 from chainsim.cli import main
 from chainsim.processes import files
 from chainsim.processes.deployed import archiving, backfill
@@ -66,7 +67,7 @@ async def network(root, nursery, autojump_clock, monkeypatch) -> Network:
 
 
 def heights(path: Path) -> list[int]:
-    return [block.header.height for block in StoredChain(Folder(path)).blocks()]
+    return [block.header.height for block, _ in Walk(StoredChain(Folder(path))).blocks()]
 
 
 def archived(path: Path) -> list[int]:

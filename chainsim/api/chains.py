@@ -1,0 +1,206 @@
+"""Opens and verifies the chain in a run's or a validator's folder, without any user's code."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from itertools import product
+from pathlib import Path
+from typing import TYPE_CHECKING, Final
+
+from msgspec import UNSET
+from msgspec.structs import replace
+
+from chainsim.chain.database import Database, Unreadable, opened
+from chainsim.chain.origin import Origin, describe_chain, read_origin
+from chainsim.chain.run_source import RunSource
+from chainsim.chain.schema import NO_LEDGER
+from chainsim.chain.source import BlockSource, Damage
+from chainsim.chain.verdict import Problem, Unchecked, Verification
+from chainsim.chain.walk import Progress, Walk
+from chainsim.exit_codes import Refused
+from chainsim.results import run_folder
+from chainsim.results.fork.wording import headline, scope_with_holders
+from chainsim.results.summary import RunSummary, from_json
+from chainsim.runs.legacy import CURRENT, RELEASES
+from chainsim.text.json_input import decode_json
+from consensus.protocol import is_withheld, known, without_users_code
+from nodes.ledger.genesis import Genesis
+
+if TYPE_CHECKING:
+    from chainsim.processes.deployed.stored_chain import StoredChain
+
+_UNSIGNED_RELEASES: Final = tuple(f"0.{minor}.0" for minor in range(1, 12))
+"""The releases that stored neither the genesis nor the signed batches with a run's chain."""
+_MAX_ROTATIONS: Final = 64
+"""The number of each validator's keys that are derived for an earlier release's run."""
+
+
+def is_validator(path: Path) -> bool:
+    """Whether ``path`` is the folder of a deployed node, and not of a run."""
+    return (path / "settings.toml").is_file()
+
+
+def read_genesis(path: Path) -> Genesis:
+    """Reads a ``genesis.json``. Raises ``Refused``."""
+    try:
+        genesis = decode_json(path.read_text("utf-8-sig"), Genesis)
+        _ = genesis.hash, genesis.committee  # these raise for values that no chain can have
+    except OSError as error:
+        raise Refused(f"can't read the genesis {path}: {error.strerror}") from None
+    except (ValueError, OverflowError) as error:
+        raise Refused(
+            f"{path} is damaged or is no genesis ({error}). Copy the genesis.json of a node's "
+            "folder, or export the genesis of a run."
+        ) from None
+    return genesis
+
+
+@without_users_code()
+def validator_chain(path: Path) -> StoredChain:
+    """The unverified chain in a validator's folder. Raises ``Refused`` and ``OSError``."""
+    from chainsim.processes.deployed.folder import validator_folder
+    from chainsim.processes.deployed.stored_chain import StoredChain
+
+    stored = StoredChain(validator_folder(path))
+    stored.require_data()
+    return stored
+
+
+@contextmanager
+def block_source(folder: Path, trusted: Genesis | None = None) -> Iterator[BlockSource]:
+    """Opens the unverified chain of a run or a validator. Raises ``Refused`` and ``Damage``."""
+    if is_validator(folder):
+        yield validator_chain(folder)
+        return
+    summary = _summary(folder)
+    if summary is not None and summary.schedule:
+        raise Unreadable(f"{folder} has no chain, because {NO_LEDGER}")
+    with opened(folder / run_folder.CHAIN, check="integrity_check") as database:
+        try:
+            origin = read_origin(database)
+        except ValueError as error:
+            raise Damage(None, str(error)) from None
+        yield RunSource(database, origin or _earlier_origin(folder, database, trusted))
+
+
+def verify_folder(
+    folder: Path, trusted: Genesis | None = None, progress: Progress | None = None
+) -> Verification:
+    """Verifies the chain of a run or a validator, which must begin with the ``trusted`` genesis if
+    that is given. Raises ``Refused`` if it can't be read."""
+    if is_validator(folder):
+        return _verify_validator(folder, trusted, progress)
+    try:
+        with block_source(folder, trusted) as source:
+            result = Walk(source, trusted).verdict(progress)
+    except Damage as damage:
+        result = Verification(problem=damage.problem)
+    summary = _summary(folder)
+    if result.intact and (mismatch := _mismatch(folder, result, summary)):
+        result = replace(result, problem=Problem(None, mismatch))
+    return replace(result, fork=_fork(summary), notes=tuple(_notes(result, summary)))
+
+
+def _verify_validator(
+    folder: Path, trusted: Genesis | None, progress: Progress | None
+) -> Verification:
+    from chainsim.processes.deployed.export import GAP_REMEDY
+
+    stored = validator_chain(folder)
+    walk = Walk(stored, trusted)
+    result = walk.verdict(progress)
+    if walk.gaps:
+        return replace(result, notes=(f"Blocks are missing. {GAP_REMEDY}.",))
+    if result.intact and (problem := stored.lost_copy()):
+        note = "The blocks in the folder's other files are intact, and can be exported."
+        return replace(result, problem=problem, notes=(note,))
+    return result
+
+
+def _summary(folder: Path) -> RunSummary | None:
+    try:
+        return from_json((folder / run_folder.SUMMARY).read_bytes())
+    except (OSError, ValueError):  # a chain can be verified without it
+        return None
+
+
+def _mismatch(folder: Path, result: Verification, summary: RunSummary | None) -> str:
+    """Compares an intact chain with what the folder's other files say about it."""
+    beside = folder / run_folder.GENESIS
+    if beside.is_file() and read_genesis(beside).hash.hex() != result.chain:
+        return f"the folder's {run_folder.GENESIS} is that of another chain"
+    if summary is None:
+        return ""
+    if summary.height != result.height:
+        return f"it has {result.height:,} blocks, but {run_folder.SUMMARY} says {summary.height:,}"
+    if result.height and summary.state_root != result.state_root:
+        return f"{run_folder.SUMMARY} states another final state"
+    if Unchecked.EXECUTION in result.unchecked and summary.version not in _UNSIGNED_RELEASES:
+        return "the table origin is missing"
+    return ""
+
+
+def _fork(summary: RunSummary | None) -> str | None:
+    if summary is None:
+        return None
+    if fork := summary.fork:
+        stored = f"The stored chain shows it {scope_with_holders(fork)}."
+        return f"The run recorded that {headline(fork)}. {stored}"
+    if summary.has_unrecorded_fork:
+        return "The run recorded a fork, so validators hold other chains than this one."
+    return None
+
+
+def _notes(result: Verification, summary: RunSummary | None) -> Iterator[str]:
+    if summary is None:
+        yield f"{run_folder.SUMMARY} can't be read, so it is unknown whether the ledger forked."
+    elif result.problem is not None:
+        may_mix = not RELEASES.get(summary.version, CURRENT).stores_longest_branch
+        if may_mix and result.problem.is_broken_link and _fork(summary):
+            yield (
+                f"Release {summary.version} stored a mix of a fork's branches, which explains a "
+                "broken link without any tampering. Run its scenario.toml again for one branch."
+            )
+    elif Unchecked.EXECUTION in result.unchecked:
+        yield f"Release {summary.version} did not store the data for these checks."
+    elif summary.world == "simulated":
+        yield "The tables of timings and settlements are checked by replay --verify."
+    else:
+        yield "The tables of timings and settlements are not part of the chain, and not checked."
+
+
+@without_users_code()
+def _earlier_origin(folder: Path, database: Database, trusted: Genesis | None) -> Origin:
+    """Derives the origin of a chain that was stored without one. Only keys are derived from the
+    seed: signing the requests again would not reproduce those of Byzantine clients."""
+    from chainsim.api.loading import load_recorded
+    from scenarios.keys import Keys
+    from scenarios.market.genesis import make_genesis
+    from scenarios.schema import ledger_nodes
+
+    meta: dict[str, str] = dict(database.rows("meta", ("key", "value")))
+    if meta.get("version", "") not in _UNSIGNED_RELEASES:
+        raise Damage(None, "the table origin is missing")
+    scenario = load_recorded(folder)
+    protocol = scenario.consensus.protocol
+    keys = Keys(scenario.seed, scenario.consensus.signatures)
+    for node, rotation in product(ledger_nodes(scenario), range(_MAX_ROTATIONS)):
+        keys.validator(node.id, rotation)  # a "fast" signature verifies once its key is derived
+    is_seeded = not (folder / run_folder.GENESIS).exists()
+    own = make_genesis(scenario, keys) if is_seeded else read_genesis(folder / run_folder.GENESIS)
+    # A genesis states its protocol's fault model, which a user's class would have to tell.
+    candidates = [own, replace(own, fault_model="crash", resilience=UNSET), trusted or own]
+    genesis = next((each for each in candidates if each.hash.hex() == meta.get("chain")), None)
+    if genesis is None and is_withheld(protocol):
+        raise Unreadable(
+            f"{folder} has no genesis, and it can't be derived without the code of {protocol}. "
+            "Run its scenario.toml again, and verify the new run."
+        )
+    if genesis is None:
+        raise Damage(None, "it begins with another genesis than the folder's other files describe")
+    origin = describe_chain(genesis, protocol, known(protocol), keys.scheme, is_seeded=is_seeded)
+    if is_withheld(protocol):
+        has_votes = next(database.rows("votes"), None) is not None
+        return replace(origin, vote_type=None if has_votes else "")
+    return origin

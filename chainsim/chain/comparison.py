@@ -1,0 +1,116 @@
+"""Finds and describes the first difference between stored rows and the right ones."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import cache
+from itertools import zip_longest
+from os.path import commonprefix
+from pathlib import Path
+from typing import Final
+
+from chainsim.chain.database import Database, opened
+from chainsim.chain.origin import read_origin
+from chainsim.chain.schema import BLOCK_TABLES, RUN_TABLES, Row
+
+_KEYS: Final = ("height", "position", "account", "asset", "validator", "key", "party", "reference")
+"""The columns by which a message identifies a row."""
+_SHOWN: Final = 48
+"""The number of characters shown of a long value."""
+
+
+@cache
+def columns_of(table: str) -> tuple[str, ...]:
+    """The columns of a table that every release stores."""
+    with opened(None) as empty:
+        return empty.columns(table)
+
+
+def row_difference(
+    table: str, columns: Sequence[str], stored: Iterable[Row], right: Iterable[Row]
+) -> str:
+    """Describes the first row in which a table differs; empty if all are equal."""
+    stored, right = iter(stored), iter(right)
+    for own, other in zip_longest(stored, right):
+        if own == other:
+            continue
+        # One row of look-ahead tells a deleted or added row from an edited one.
+        if own is None or own == next(right, None):
+            return f"the table {table} lacks a row{_place(columns, other)}"
+        if other is None or other == next(stored, None):
+            return f"the table {table} has an extra row{_place(columns, own)}"
+        for column, value, expected in zip(columns, own, other, strict=True):
+            if value != expected:
+                return f"{table}.{column}{_place(columns, other)} {_contrast(value, expected)}"
+    return ""
+
+
+def block_difference(stored: Mapping[str, list[Row]], right: Mapping[str, list[Row]]) -> str:
+    """Describes the first difference in the rows of one block; empty if they are equal."""
+    for table in BLOCK_TABLES:
+        if stored[table] != right[table]:
+            return row_difference(table, columns_of(table), stored[table], right[table])
+    return ""
+
+
+def _place(columns: Sequence[str], row: Row) -> str:
+    cells = zip(columns, row, strict=True)
+    keys = [f"{name} {str(value)[:_SHOWN]}" for name, value in cells if name in _KEYS]
+    return f" ({', '.join(keys)})" if keys else ""
+
+
+def _contrast(value: object, expected: object) -> str:
+    if isinstance(expected, bytes):
+        return "has other bytes than it should"
+    texts = [repr(value), repr(expected)]
+    if max(map(len, texts)) > _SHOWN:
+        start = max(0, len(commonprefix(texts)) - _SHOWN // 2)  # noqa: RUF071 - texts, not paths
+        texts = [_excerpt(text, start) for text in texts]
+    return f"is {texts[0]}, but should be {texts[1]}"
+
+
+def _excerpt(text: str, start: int) -> str:
+    before = "…" if start else ""
+    after = "…" if len(text) > start + _SHOWN else ""
+    return before + text[start : start + _SHOWN] + after
+
+
+def database_difference(
+    path: Path, reference: Path, *, is_same_release: bool, last_height: int | None = None
+) -> str:
+    """Describes the first difference from a ``reference`` database. Raises ``Unreadable``.
+
+    Releases correct the derived tables, so those count only if one release wrote both files. With
+    ``last_height``, only the blocks up to it are compared.
+    """
+    with opened(path, ValueError, check="integrity_check") as own, opened(reference) as other:
+        origin, tables = read_origin(own), list(BLOCK_TABLES)
+        if origin is not None or is_same_release:
+            expected = read_origin(other)
+            if (origin and origin.genesis.hash) != (expected and expected.genesis.hash):
+                return "the table origin lacks the run's genesis"
+            tables.append("batches")
+        if last_height is None:
+            tables.append("balances")
+        if last_height is None and is_same_release:
+            tables += ["checkpoints", "meta", "obligations", *RUN_TABLES]
+        for table in tables:
+            columns = other.columns(table)
+            if own.columns(table) != columns:
+                return f"the table {table} was removed, added or given other columns"
+            if not columns:
+                continue
+            rows = [_comparable(each, table, last_height, is_same_release) for each in (own, other)]
+            if difference := row_difference(table, columns, *rows):
+                return difference
+    return ""
+
+
+def _comparable(
+    database: Database, table: str, last_height: int | None, is_same_release: bool
+) -> Iterator[Row]:
+    if table == "balances" and not is_same_release:  # early releases omit emptied accounts
+        return database.select("SELECT * FROM balances WHERE amount != 0")
+    if last_height is None:
+        return database.rows(table)
+    return database.select(f"SELECT * FROM {table} WHERE height <= ?", last_height)

@@ -1,0 +1,213 @@
+"""The blocks in a run's ``chain.sqlite``, as a source for verification.
+
+All tables are read side by side in the order of their heights, so memory doesn't grow with the
+chain. Any cell may hold any value.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from functools import cache
+from typing import Final
+
+import msgspec
+
+from chainsim.chain.comparison import block_difference, columns_of, row_difference
+from chainsim.chain.database import Database, Unreadable
+from chainsim.chain.origin import Origin, read_extent
+from chainsim.chain.packing import CheckpointPacker, unpack_batch
+from chainsim.chain.rows import balance_rows, block_rows
+from chainsim.chain.schema import BLOCK_TABLES, BalanceKey, Row
+from chainsim.chain.source import Damage, Slot
+from consensus.messages import Batch, Certificate, CertifiedState, Commit, CommitCertificate
+from consensus.protocol import declaration_of
+from consensus.types import Digest
+from nodes.block import Block, Header
+from nodes.ledger.codes import E_DUP
+from nodes.ledger.receipts import SYSTEM_INDEX, Posting, Receipt
+from nodes.ledger.references import REPEAT
+
+_MINTED: Final = msgspec.json.Decoder(tuple[tuple[str, int], ...])
+_DATA: Final = msgspec.json.Decoder(dict[str, str])
+
+
+class RunSource:
+    """A ``BlockSource`` for an open database, of this or any earlier release."""
+
+    def __init__(self, database: Database, origin: Origin) -> None:
+        """Raises ``Damage``, and ``Unreadable`` for a chain that was stored with a gap."""
+        self._database: Final = database
+        self.origin = origin
+        rules = origin.evidence_rules
+        self.evidence_rules = None if rules is None else declaration_of(rules)
+        self._extent: Final = read_extent(database) if database.columns("origin") else None
+        if self._extent is not None and self._extent.blocks != self._extent.tip:
+            raise Unreadable(
+                f"the run stored only {self._extent.blocks} of {self._extent.tip} blocks, because "
+                "its honest validators skipped the others by fetching a state"
+            )
+        for table in (*BLOCK_TABLES, "balances"):
+            if database.columns(table) != columns_of(table):
+                raise Damage(None, f"the table {table} is missing or has other columns")
+        [(count,)] = database.select("SELECT count(*) FROM blocks")
+        self.height: int = count if self._extent is None else self._extent.tip
+
+    def slots(self) -> Iterator[Slot]:
+        orders = dict(BLOCK_TABLES)
+        if self._extent is not None:
+            orders.update(batches="height", checkpoints="height")
+        cursors = {name: _Cursor(self._database, name, order) for name, order in orders.items()}
+        genesis = self.origin.genesis
+        packer = CheckpointPacker(genesis.hash, genesis.committee.members)
+        height = checkpoints = 0
+        while True:
+            rows = {table: cursor.take(height + 1) for table, cursor in cursors.items()}
+            if not any(rows.values()):
+                break
+            height += 1
+            checkpoint: CertifiedState | None = None
+            if rows.get("checkpoints"):
+                checkpoints += 1
+                with _reading(height, "checkpoints"):
+                    [(_, packed)] = rows["checkpoints"]
+                    checkpoint = packer.unpack(packed)
+            yield Slot(height, _BlockRows(self.origin, height, rows), checkpoint)
+        if height < self.height:
+            raise Damage(height + 1, "it is missing")
+        for cursor in cursors.values():
+            cursor.require_end()
+        if self._extent is not None and checkpoints != self._extent.checkpoints:
+            stored = self._extent.checkpoints
+            raise Damage(None, f"it has {checkpoints} checkpoints, but {stored} were stored")
+
+    def compare_balances(
+        self, opening: Mapping[BalanceKey, int], final: Mapping[BalanceKey, int]
+    ) -> None:
+        stored, right = list(self._database.rows("balances")), balance_rows(opening, final)
+        if self._extent is None:  # early releases omit emptied accounts
+            stored = [row for row in stored if row[-1] != 0]
+            right = [row for row in right if row[-1] != 0]
+        if difference := row_difference("balances", columns_of("balances"), stored, right):
+            raise Damage(None, f"after the last block, {difference}")
+
+
+class _Cursor:
+    """Hands out the rows of one table, height by height."""
+
+    def __init__(self, database: Database, table: str, order: str) -> None:
+        self._table: Final = table
+        self._rows: Final = database.select(f"SELECT * FROM {table} ORDER BY {order}")
+        self._next: Row | None = next(self._rows, None)
+
+    def take(self, height: int) -> list[Row]:
+        taken = []
+        while self._next is not None:
+            own = self._next[0]
+            if not isinstance(own, int) or own < height:
+                self.require_end()
+            if own > height:
+                break
+            taken.append(self._next)
+            self._next = next(self._rows, None)
+        return taken
+
+    def require_end(self) -> None:
+        if self._next is not None:
+            place = f"at height {self._next[0]!r:.24}, where the chain has no block"
+            raise Damage(None, f"the table {self._table} has a row {place}")
+
+
+@contextmanager
+def _reading(height: int, table: str) -> Iterator[None]:
+    """Reports a wrong number of rows, or a cell that can't be converted, as damage."""
+    try:
+        yield
+    except (ValueError, TypeError, LookupError, OverflowError, RecursionError):
+        raise Damage(height, f"its data in the table {table} is missing or malformed") from None
+
+
+@cache
+def _vote_class(type_name: str | None) -> type[Commit]:
+    """A class whose votes sign the same bytes as a protocol's own votes of this type."""
+    return type("StoredVote", (Commit,), {"TYPE": type_name})
+
+
+class _BlockRows:
+    """A ``StoredBlock`` that consists of the rows at one height."""
+
+    def __init__(self, origin: Origin, height: int, rows: Mapping[str, list[Row]]) -> None:
+        self._rows: Final = rows
+        chain, unhex = origin.genesis.hash, bytes.fromhex
+        with _reading(height, "blocks"):
+            [(_, hash_, parent, time_us, epoch, view, count, *roots, reply_root)] = rows["blocks"]
+            self.header = Header(height, unhex(parent), int(time_us), epoch, *map(unhex, roots))
+            self._reply_root: Final = unhex(reply_root)
+            if self.header.hash.hex() != hash_:
+                raise Damage(height, "its stored hash is not the hash of its header")
+        if count != len(rows["transactions"]):
+            listed = len(rows["transactions"])
+            raise Damage(height, f"it states {count!r:.24} transactions, but lists {listed}")
+        self.batch: Batch | None = None
+        if "batches" in rows:
+            with _reading(height, "batches"):
+                [(_, packed)] = rows["batches"]
+                view, self.batch = unpack_batch(chain, packed)
+        with _reading(height, "votes"):
+            vote = _vote_class(origin.vote_type)
+            votes = tuple(
+                vote(chain, epoch, str(sender), own_view, height, unhex(digest), unhex(signature))
+                for _, own_view, sender, digest, signature in rows["votes"]
+            )
+        self.certificate: Certificate = CommitCertificate(
+            epoch, view, height, self.header.batch_digest, votes
+        )
+
+    def request_digests(self) -> Sequence[Digest]:
+        with _reading(self.header.height, "transactions"):
+            return [bytes.fromhex(row[2]) for row in self._rows["transactions"]]
+
+    def receipts(self) -> Sequence[Receipt]:
+        height, rows = self.header.height, self._rows["receipts"]
+        postings: dict[int, list[Posting]] = {position: [] for position in range(len(rows))}
+        with _reading(height, "postings"):
+            for _, position, *cells in self._rows["postings"]:
+                postings[position].append(
+                    Posting(*msgspec.convert(cells, tuple[str, str, str, int]))
+                )
+        with _reading(height, "receipts"):
+            return [self._receipt(row, tuple(postings[row[1]])) for row in rows]
+
+    def _receipt(self, row: Row, postings: tuple[Posting, ...]) -> Receipt:
+        height, position, sender, number, type_name, code, detail, minted, data = row
+        index, transactions = SYSTEM_INDEX, self._rows["transactions"]
+        if position < len(transactions):
+            index = position
+            _, own_position, _, *named, _, _ = transactions[position]
+            if (own_position, *named) != (position, sender, number, type_name):
+                raise Damage(height, f"the transaction at position {position} has another receipt")
+        receipt = Receipt(
+            height=height,
+            index=index,
+            client=sender,
+            number=int(number),
+            type=type_name,
+            code=E_DUP if code == REPEAT else code,
+            detail=detail,
+            minted=_MINTED.decode(minted),
+            postings=postings,
+            data=tuple(_DATA.decode(data).items()),
+        )
+        _ = receipt.digest  # raises here for a number that is too large to be hashed
+        return receipt
+
+    def as_block(self) -> Block | None:
+        if self.batch is None:
+            return None
+        receipts, count = tuple(self.receipts()), len(self.batch.requests)
+        own, system = receipts[:count], receipts[count:]
+        return Block(self.header, self.batch, own, self._reply_root, self.certificate, system)
+
+    def compare(self, block: Block) -> None:
+        if difference := block_difference(self._rows, block_rows(block)):
+            raise Damage(self.header.height, difference)

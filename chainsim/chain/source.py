@@ -1,0 +1,78 @@
+"""The interface between a stored chain and its verification. Nothing in a source is trusted."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import NamedTuple, Protocol
+
+from chainsim.chain.origin import Origin
+from chainsim.chain.schema import BalanceKey
+from chainsim.chain.verdict import Problem
+from consensus.declaration import Declaration
+from consensus.messages import Batch, Certificate, CertifiedState
+from consensus.types import Digest
+from nodes.block import Block, Header
+from nodes.ledger.receipts import Receipt
+from nodes.snapshots import Snapshot
+
+
+class Damage(Exception):
+    """The stored chain is readable, but wrong."""
+
+    def __init__(self, height: int | None, what: str, *, is_broken_link: bool = False) -> None:
+        """``height`` is the wrong block; None if the problem concerns no single block."""
+        super().__init__(what if height is None else f"block {height:,} is wrong: {what}")
+        self.problem = Problem(height, str(self), is_broken_link)
+
+
+class StoredBlock(Protocol):
+    """A block as a folder states it. Each method may raise ``Damage``."""
+
+    header: Header
+    certificate: Certificate
+    batch: Batch | None
+    """None in the run of a release before 0.12.0, which stored no signed requests."""
+
+    def request_digests(self) -> Sequence[Digest]: ...
+
+    def receipts(self) -> Sequence[Receipt]:
+        """The receipts of the requests, then the system receipts."""
+        ...
+
+    def compare(self, block: Block) -> None:
+        """Checks that everything that is stored at this height equals the verified ``block``."""
+        ...
+
+    def as_block(self) -> Block | None:
+        """The block with its stored results; None without its batch."""
+        ...
+
+
+class Slot(NamedTuple):
+    """All that a source has for one height."""
+
+    height: int
+    block: StoredBlock | None
+    checkpoint: CertifiedState | None = None
+    snapshot: Snapshot | None = None
+    """The whole state at the checkpoint, from which execution can resume after a gap."""
+
+
+class BlockSource(Protocol):
+    """A run's database or a validator's folder. Each method may raise ``Damage``."""
+
+    origin: Origin
+    height: int
+    """The height of the last block."""
+    evidence_rules: Declaration | None
+    """The protocol that judges EVIDENCE transactions; None if that needs a user's code."""
+
+    def slots(self) -> Iterator[Slot]:
+        """Yields the stored heights in ascending order."""
+        ...
+
+    def compare_balances(
+        self, opening: Mapping[BalanceKey, int], final: Mapping[BalanceKey, int]
+    ) -> None:
+        """Checks the stored balances against the verified ones."""
+        ...

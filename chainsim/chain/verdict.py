@@ -1,0 +1,195 @@
+"""The result of verifying a stored chain, and its wording."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from enum import StrEnum
+from textwrap import fill
+from typing import Final
+
+import msgspec
+
+from chainsim.exit_codes import ExitCode
+from chainsim.text.foreign import one_line
+from chainsim.text.quantities import plural
+
+_WIDTH: Final = 80
+
+
+class Unchecked(StrEnum):
+    """A check that the stored data did not allow."""
+
+    REQUESTS = "requests"
+    EXECUTION = "execution"
+    CHECKPOINTS = "checkpoints"
+    MEMBERSHIP = "membership"
+    CERTIFICATES = "certificates"
+    VOTE_TYPE = "vote-type"
+    EVIDENCE = "evidence"
+
+
+_UNCHECKED: Final = {
+    Unchecked.REQUESTS: "the content of the transactions, and their clients' signatures",
+    Unchecked.EXECUTION: "that executing the transactions gives the stored results",
+    Unchecked.CHECKPOINTS: "the validators' signatures of the results (checkpoints)",
+    Unchecked.MEMBERSHIP: "the changes of the validator set, which were read from the receipts",
+    Unchecked.CERTIFICATES: "the votes, whose signed content only the protocol's own code knows",
+    Unchecked.VOTE_TYPE: "that the stored type of vote decides a block in this protocol",
+    Unchecked.EVIDENCE: "the execution from the first EVIDENCE on, which needs the protocol's code",
+}
+
+
+class Checked(msgspec.Struct):
+    """Counts what a verification has checked."""
+
+    blocks: int = 0
+    executed_blocks: int = 0
+    votes: int = 0
+    validator_sets: int = 0
+    """The sets under whose keys votes were verified."""
+    requests: int = 0
+    """The requests whose signatures were verified."""
+    checkpoints: int = 0
+    signed_height: int = 0
+    """The last block whose results a checkpoint signs."""
+
+
+class Problem(msgspec.Struct, frozen=True):
+    """The first thing that is wrong with a chain."""
+
+    height: int | None
+    """The block concerned; None if the problem concerns no single block."""
+    message: str
+    is_broken_link: bool = False
+    """Whether the block names another parent than the block before it."""
+
+
+class Verification(msgspec.Struct, frozen=True, kw_only=True):
+    """The verdict on a stored chain. It is true if the chain is intact, and prints as text."""
+
+    problem: Problem | None = None
+    chain: str = ""
+    """The hash of the genesis."""
+    height: int = 0
+    tip: str = ""
+    state_root: str = ""
+    """The height, the hash and the state root of the last block that passed."""
+    checked: Checked = msgspec.field(default_factory=Checked)
+    unchecked: tuple[Unchecked, ...] = ()
+    protocol: str = ""
+    signatures: str = ""
+    """The name of the signature scheme."""
+    seeded_keys: bool = False
+    trusted_genesis: bool = False
+    """Whether the genesis came from the user, and not only from the folder."""
+    fork: str | None = None
+    """A description of the fork that the run recorded."""
+    notes: tuple[str, ...] = ()
+    """Sentences on what the verdict means for this kind of folder."""
+
+    @property
+    def intact(self) -> bool:
+        """Whether every check that was made has passed."""
+        return self.problem is None
+
+    @property
+    def complete(self) -> bool:
+        """Whether the chain is intact, and its data allowed every check of its protocol."""
+        return self.intact and not self.unchecked
+
+    @property
+    def signed(self) -> bool:
+        """Whether verified votes back the order of the blocks."""
+        return self.checked.votes > 0
+
+    @property
+    def exit_code(self) -> ExitCode:
+        return ExitCode.OK if self.intact else ExitCode.EXPECTATION
+
+    def as_json(self) -> dict[str, object]:
+        """The fields that ``verify --json`` prints."""
+        names = ("intact", "complete", "signed", "exit_code", *self.__struct_fields__)
+        return {name: getattr(self, name) for name in names}
+
+    def __bool__(self) -> bool:
+        return self.intact
+
+    def __repr__(self) -> str:
+        lines = _passed(self) if self.problem is None else _failed(self, self.problem)
+        return "\n".join(lines)
+
+
+def _failed(result: Verification, problem: Problem) -> Iterator[str]:
+    yield _paragraph(f"✗ The chain fails verification: {problem.message}.")
+    if result.height:
+        yield f"The last block that passed is block {result.height:,} ({result.tip[:8]})."
+    yield from map(_paragraph, _remarks(result))
+
+
+def _passed(result: Verification) -> Iterator[str]:
+    chain, extent = f"Chain {result.chain[:8]}", f"up to block {result.height:,}"
+    if not result.height:
+        yield f"{chain} has no blocks, so only its genesis and balances were checked."
+    elif not result.complete:
+        yield f"{chain} passes the checks that its data allows, {extent}."
+    elif not result.signed:
+        yield f"{chain} is consistent {extent}, but its blocks are unsigned."
+    else:
+        yield f"✓ {chain} is intact {extent}."
+    if result.height:
+        yield from (_paragraph(text, f"  {label:<10}") for label, text in _facts(result))
+    if result.unchecked:
+        yield "Not checked:"
+        yield from (_paragraph(_UNCHECKED[check], "  - ") for check in result.unchecked)
+    yield from map(_paragraph, (*_remarks(result), *_limits(result)))
+
+
+def _facts(result: Verification) -> Iterator[tuple[str, str]]:
+    checked = result.checked
+    yield "tip", result.tip
+    links = f"{plural(checked.blocks, 'block')} linked by hash"
+    if result.signed:
+        sets = plural(checked.validator_sets, "validator set")
+        yield "order", f"{links}, {plural(checked.votes, 'valid vote')} of {sets}"
+    else:
+        yield "order", links
+    if Unchecked.REQUESTS not in result.unchecked:
+        yield "requests", f"{checked.requests:,} with valid signatures"
+    if checked.executed_blocks == checked.blocks:
+        yield "results", "executed again, with equal receipts, postings and balances"
+    else:
+        yield "results", "the receipts match their headers, and add up to the balances"
+    if checked.checkpoints:
+        yield "", f"the validators signed the results up to block {checked.signed_height:,}"
+
+
+def _remarks(result: Verification) -> Iterator[str]:
+    if result.fork:
+        yield result.fork
+    yield from result.notes
+
+
+def _limits(result: Verification) -> Iterator[str]:
+    if result.height and not result.signed and Unchecked.CERTIFICATES not in result.unchecked:
+        yield (
+            f"The protocol {result.protocol} shows no signed votes, so nothing proves that the "
+            "validators chose these blocks."
+        )
+    if result.seeded_keys:
+        yield "Simulated keys derive from the seed, so this finds damage, but not forgery."
+    elif not result.trusted_genesis:
+        yield "The validators' keys come from this folder; give your own copy with --genesis."
+    if result.signatures == "fast":
+        yield 'The signatures are "fast": keyed hashes, whose secrets are in the folder.'
+    yield "Blocks removed from the end can't be seen: compare the tip with another copy."
+
+
+def _paragraph(text: str, label: str = "") -> str:
+    return fill(
+        one_line(text),
+        _WIDTH,
+        initial_indent=label,
+        subsequent_indent=" " * len(label),
+        break_long_words=False,
+        break_on_hyphens=False,
+    )
