@@ -13,6 +13,7 @@ from typing import Final, NamedTuple
 
 from chainsim import wall_clock
 from chainsim.dashboard import layout, panels, scenario_file
+from chainsim.dashboard.facts import BlockRow
 from chainsim.dashboard.live_faults import (
     CRASH,
     ISOLATE,
@@ -47,7 +48,8 @@ MAX_TYPED_AHEAD: Final = 100
 """Maximum number of keys queued during a seek."""
 LOG_STEP: Final = 10
 PAGE_STEPS: Final = {"up": -1, "page-up": -1, "down": 1, "page-down": 1}
-"""Key -> page step in the help and in menus."""
+"""Key -> page step in the help, in menus and in an opened block."""
+BLOCK_STEPS: Final = {"[": -1, "left": -1, "]": 1, "right": 1}
 
 
 class App:
@@ -79,6 +81,8 @@ class App:
         self._party = min(run.simulation.context.clients, default="")
         self._selected = 0
         self._chosen: tuple[Sequence, View] | None = None
+        self._opened: BlockRow | None = None
+        """The block of the overlay, which stays while the run goes on."""
         self._overlay = ""
         self._page = 0
         """Page of the overlay, taken modulo its page count."""
@@ -121,8 +125,10 @@ class App:
         elif self._prompt is not None:
             if not self._prompt.press(key):
                 self._prompt = None
-        elif self._overlay in ("menu", "help") and key in PAGE_STEPS:
+        elif self._overlay in ("menu", "help", "block") and key in PAGE_STEPS:
             self._page += PAGE_STEPS[key]
+        elif self._overlay == "block" and key in BLOCK_STEPS:
+            self._open_neighbour(BLOCK_STEPS[key])
         elif self._overlay == "menu":
             self._choose(key)
         elif key == "tab" and self._unavailable(key):
@@ -135,6 +141,8 @@ class App:
             KEYS[key].action(self)
         elif key == "escape":
             self._escape()
+        if self._overlay == "block" and self.run.goal is not None and self.run.goal.back:
+            self._overlay = ""  # the block may not exist in the new execution
 
     def _unavailable(self, key: str) -> bool:
         if key == "tab":
@@ -172,6 +180,27 @@ class App:
         index = max(0, places.index((ballot.block.sequence, ballot.view)) + step)
         self._chosen = places[index] if index < len(places) else None
 
+    def open_block(self) -> None:
+        """Opens the selected block, or else the newest final one; closes an opened block."""
+        model = self.run.model
+        height = self._chosen[0] if self._chosen and not self._shows_market else model.height
+        self._opened = next((block for block in model.blocks if block.height == height), None)
+        if self._opened or self._overlay == "block":
+            self.toggle("block")
+        elif height > model.height or not height:
+            self.say(f"block {height or 1} is not final yet")
+        else:
+            self.say(f"block {height} is too old: open it after the run with chainsim show")
+
+    def _open_neighbour(self, step: int) -> None:
+        """Opens the next (1) or previous (-1) of the recent blocks."""
+        assert self._opened is not None
+        for block in list(self.run.model.blocks)[::step]:
+            if (block.height - self._opened.height) * step > 0:
+                self._opened, self._page = block, 0
+                return
+        self.say("no later block is final yet" if step > 0 else "no earlier block is kept")
+
     def switch_view(self) -> None:
         """Changes between the market view and the consensus view."""
         self._shows_market, self._overlay = not self._shows_market, ""
@@ -182,7 +211,7 @@ class App:
         self._log_back = max(0, self._log_back + lines)
 
     def toggle(self, overlay: str) -> None:
-        """Opens or closes the ``help`` or ``detail`` overlay."""
+        """Opens or closes the ``help``, ``detail`` or ``block`` overlay."""
         self._overlay, self._page = "" if self._overlay == overlay else overlay, 0
 
     def ask_time(self) -> None:
@@ -305,6 +334,8 @@ class App:
             return self._panels.draw(panel, scene, width, height)
         if panel == "detail":
             rows = detail(self.run.simulation.world, scene.info, self._node(), width, height)
+        elif panel == "block" and self._opened is not None:
+            rows = self._panels.opened(scene, self._opened, width, height, self._page)
         elif panel == "menu":
             rows = menu_rows(self._menu, shown_node(self._node()), width, height, self._page)
         else:
@@ -396,6 +427,7 @@ KEYS: Final[dict[str, Key]] = {
     "right": Key(lambda app: app.select(1), "select the next validator or party"),
     "[": Key(lambda app: app.select_block(-1), "show the votes on the previous block"),
     "]": Key(lambda app: app.select_block(1), "show the next block (Escape: follow the run)"),
+    "o": Key(App.open_block, "open the selected or newest block with its transactions"),
     "enter": Key(
         lambda app: app.toggle("detail"),
         "log, certificates, timers and mempool of the selected validator",

@@ -13,6 +13,7 @@ from chainsim.text.moments import Clock, clock_of
 from chainsim.text.names import shown_node
 from consensus.declaration import Declaration
 from consensus.types import Committee, Digest, NodeId, Sequence, View
+from nodes.block import Block
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Partition
@@ -85,6 +86,9 @@ class BlockRow(msgspec.Struct, frozen=True):
     hash: Digest
     transactions: int
     refused: int
+    node: NodeId
+    """The first honest validator that executed a block of this height."""
+    content: Block | None
 
 
 def run_info(simulation: Simulation, given: int) -> RunInfo:

@@ -25,8 +25,8 @@ THREE_COLUMNS: Final = 170
 BOTH_VIEWS: Final = 160
 MIN_TABLE_ROWS: Final = 14
 """The height that the table of votes may take even if that is over half of the screen."""
-CHAIN_ROWS: Final = 6
-"""The height of the panel of blocks in a run with assets."""
+TALL: Final = 30
+"""From this many rows for panels on, the blocks stand in the wider of two columns."""
 GROWS: Final = 0
 
 
@@ -60,15 +60,18 @@ def arrange(width: int, lines: range, scene: Scene, overlay: str = "") -> list[P
         right = max(79, width * 45 // 100)
         left = width - right - 1
         places = _column(_market(scene, left, rows), 0, top, left, rows)
-        return places + _below_table(scene, left + 1, lines, [(_consensus(scene), right)])
+        return places + _below_table(scene, left + 1, lines, [(_consensus(scene, rows), right)])
     if width < TWO_COLUMNS:
         return _below_table(scene, 0, lines, [(_single(scene, rows), width)])
     if width < THREE_COLUMNS:
         left = max(69, width * 3 // 5)
-        columns = [(_left(scene), left), (_right(scene), width - left - 1)]
+        columns = [(_left(scene, rows), left), (_right(scene, rows), width - left - 1)]
         return _below_table(scene, 0, lines, columns)
     left, middle = width * 45 // 100, width * 27 // 100
-    columns = [([*_branches(scene), ("log", GROWS, 4)], left), (_middle(scene), middle)]
+    columns = [
+        ([*_branches(scene), ("log", GROWS, 4), _chain(rows)], left),
+        (_middle(scene), middle),
+    ]
     x = left + middle + 2
     places = _column(_far_right(scene), x, top, width - x, rows)
     return _below_table(scene, 0, lines, columns) + places
@@ -135,7 +138,12 @@ def _branches(scene: Scene) -> list[PanelSize]:
     return [("branches", drawing + max(1, len(account.balances)), drawing)]
 
 
-def _consensus(scene: Scene) -> list[PanelSize]:
+def _chain(rows: int) -> PanelSize:
+    """The panel of blocks, which shares a column with the events."""
+    return "chain", max(4, rows // 3), 4
+
+
+def _consensus(scene: Scene, rows: int) -> list[PanelSize]:
     """The consensus panels that stand beside the market view."""
     n = len(scene.info.nodes)
     return [
@@ -144,7 +152,7 @@ def _consensus(scene: Scene) -> list[PanelSize]:
         _folded_checks(scene),
         ("log", GROWS, 5),
         ("network", n + 5, n + 5),
-        ("chain", CHAIN_ROWS, 4),
+        ("chain", max(4, rows // 5), 4),
     ]
 
 
@@ -158,7 +166,8 @@ def _single(scene: Scene, rows: int) -> list[PanelSize]:
     n = len(scene.info.nodes)
     if scene.fork and rows <= 24:  # the balances in dispute matter more than the events
         return _branches(scene)
-    sizes = [*_branches(scene), ("log", GROWS, 2)]
+    # One column has no room for both, so the blocks replace the events while one is selected.
+    sizes = [*_branches(scene), ("chain" if scene.chosen else "log", GROWS, 2)]
     if rows > 24:
         sizes[-1:-1] = [("timeline", 2 + fault_rows(scene), 3), ("money", 9, 4)]
     if rows > 40:
@@ -166,24 +175,25 @@ def _single(scene: Scene, rows: int) -> list[PanelSize]:
     return sizes
 
 
-def _left(scene: Scene) -> list[PanelSize]:
+def _left(scene: Scene, rows: int) -> list[PanelSize]:
     faults = ("timeline", 2 + fault_rows(scene), 3)
-    return [*_branches(scene), faults, ("log", GROWS, 4), ("finality", 5, 5)]
+    blocks = [_chain(rows)] if rows >= TALL else []
+    return [*_branches(scene), faults, ("log", GROWS, 4), *blocks, ("finality", 5, 5)]
 
 
-def _right(scene: Scene) -> list[PanelSize]:
+def _right(scene: Scene, rows: int) -> list[PanelSize]:
     n = len(scene.info.nodes)
-    lower = [("money", 10, 5), ("properties", 5, 3), ("chain", GROWS, 3)]
+    lower = [("money", 10, 5), ("properties", 5, 3)]
     if scene.info.has_market:
-        lower = [("money", GROWS, 5), _folded_checks(scene), ("chain", 3, 3)]
+        lower = [("money", GROWS, 5), _folded_checks(scene)]
+    if rows < TALL:
+        lower.append(("chain", 4 if scene.info.has_market else GROWS, 3))
     return [("network", n + 5, min(n + 5, 10)), *lower]
 
 
 def _middle(scene: Scene) -> list[PanelSize]:
     n = len(scene.info.nodes)
-    lower = [("chain", GROWS, 6)]
-    if scene.info.has_market:
-        lower = [("chain", CHAIN_ROWS, CHAIN_ROWS), ("activity", GROWS, 4)]
+    lower = [("activity", GROWS, 4)] if scene.info.has_market else []
     return [
         ("network", n + 5, min(n + 5, 12)),
         ("timeline", 3 + fault_rows(scene), 3),

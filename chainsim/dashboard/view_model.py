@@ -17,6 +17,8 @@ from chainsim.dashboard.facts import BlockRow, RunInfo
 from chainsim.dashboard.money import Money
 from chainsim.results.history import ViewChange
 from chainsim.results.transactions.request_log import RequestLog, refusals_in
+from chainsim.text.amounts import Units
+from chainsim.text.subjects import Subjects
 from chainsim.trace import records as trace
 from chainsim.trace.records import (
     Accused,
@@ -54,6 +56,9 @@ class ViewModel:
         self.violated: Final[dict[str, None]] = {}
         self.stable: Sequence = 0
         self.money: Final = Money(info.opening)
+        self.subjects: Final = (
+            Subjects.of(context.genesis) if context.genesis else Subjects(Units())
+        )
         self.log: Final[deque[Record]] = deque(maxlen=LOG_KEPT)
         self.news: Final[deque[Record]] = deque(maxlen=NEWS_KEPT)
         self.notable: Final[list[int]] = []
@@ -132,10 +137,18 @@ class ViewModel:
             view = block.certificate.view
             refused = refusals_in(block, self._copies)
             self.money.on_block(block, self._copies)
+            self.subjects.learn_block(block)
             if name := highlights.of_block(block, self.money.issued):
                 self._highlight(record.at_us, name)
         row = BlockRow(
-            record.sequence, record.at_us, view, record.header_hash, record.transactions, refused
+            record.sequence,
+            record.at_us,
+            view,
+            record.header_hash,
+            record.transactions,
+            refused,
+            record.node,
+            block,
         )
         self.blocks.append(row)
         self._log(record)

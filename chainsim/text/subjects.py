@@ -6,7 +6,9 @@ from collections.abc import Mapping
 from typing import Final
 
 from chainsim.text.amounts import Units, genesis_units, unit_of
+from nodes.block import Block
 from nodes.ledger import transactions as tx
+from nodes.ledger.codes import OK
 from nodes.ledger.genesis import Genesis
 
 DEFINING: Final = ("ACCOUNT_OPEN", "AUCTION_OPEN", "SERIES_DEFINE")
@@ -41,6 +43,13 @@ class Subjects:
             self._auctioned.setdefault(body.id, body.series)
         elif isinstance(body, tx.DvpPropose):
             self._traded.setdefault(body.id, body.delivery.amount.asset)
+
+    def learn_block(self, block: Block) -> None:
+        """Note what the accepted transactions of a block define."""
+        for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
+            if receipt.code == OK and (receipt.type in DEFINING or receipt.type == "DVP_PROPOSE"):
+                transaction = tx.decode(request.operation)
+                self.learn(transaction.body if transaction else None)
 
     def asset_of(self, body: tx.Body | None) -> str:
         """The asset that a transaction is about; empty if it has none, or if it is unknown."""

@@ -7,8 +7,10 @@ from typing import Final
 
 import msgspec
 
+from chainsim.dashboard.facts import BlockRow
 from chainsim.dashboard.panels import (
     agreement,
+    chain,
     day,
     events,
     flow,
@@ -38,6 +40,10 @@ def _log_key(scene: Scene) -> object:
     return scene.model.log_entries, scene.filter, scene.log_back, scene.today
 
 
+def _chain_key(scene: Scene) -> object:
+    return scene.model.executions, scene.today, scene.chosen
+
+
 def _network_key(scene: Scene) -> object:
     probe = scene.probe
     return probe.links, probe.messages, probe.dropped, scene.groups
@@ -60,7 +66,7 @@ def _faults_key(scene: Scene) -> object:
 
 PANELS: Final[dict[str, Panel]] = {
     "branches": Panel("Branches", agreement.branches, lambda scene: scene.fork),
-    "chain": Panel("Chain", agreement.chain, lambda scene: (scene.model.executions, scene.today)),
+    "chain": Panel("Chain (o opens a block)", chain.chain, _chain_key),
     "network": Panel("Network", network.network, _network_key),
     "money": Panel("Money", money.money, _money_key),
     "finality": Panel("Finality and throughput", flow.finality, lambda scene: scene.reading),
@@ -93,6 +99,16 @@ class PanelCache:
         if known is None or known[0] != wanted:
             known = self._known[place] = (wanted, self._draw(name, scene, width, height))
         return known[1]
+
+    def opened(
+        self, scene: Scene, block: BlockRow, width: int, height: int, page: int
+    ) -> list[Row]:
+        """A page of an opened block, whose thousands of receipts are too slow for each frame."""
+        wanted = (block.hash, page, scene.fork is None)
+        place = ("block", width, height)
+        if place not in self._known or self._known[place][0] != wanted:
+            self._known[place] = (wanted, chain.opened_block(scene, block, width, height, page))
+        return self._known[place][1]
 
     def _draw(self, name: str, scene: Scene, width: int, height: int) -> list[Row]:
         panel = PANELS[name]

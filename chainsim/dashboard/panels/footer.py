@@ -13,6 +13,7 @@ HINTS = (
     ("↑↓", "select"),
     ("[]", "blocks"),
     ("c", "crash"),
+    ("o", "open block"),
     ("i", "isolate"),
     ("b", "Byzantine"),
     ("w", "save"),
@@ -76,10 +77,10 @@ def help_rows(
         if _applies(key, protocol):
             named.setdefault(what, []).append(key)
     say = protocol.say
-    parts = [_item(f"{' '.join(same):>11} ", what, width) for what, same in named.items()]
-    legend = [_item("  ", say(text), width) for text in (*MARKS, _votes(protocol), *LEGEND)]
+    parts = [item_rows(f"{' '.join(same):>11} ", what, width) for what, same in named.items()]
+    legend = [item_rows("  ", say(text), width) for text in (*MARKS, _votes(protocol), *LEGEND)]
     parts += [[heading("Legend", width), *legend[0]], *legend[1:]]
-    return _paged("Keys (? or Escape goes back)", parts, width, height, page)
+    return paged("Keys (? or Escape goes back)", parts, width, height, page)
 
 
 def _votes(protocol: Declaration) -> str:
@@ -109,18 +110,18 @@ def menu_rows(
     live_faults: tuple[LiveFault, ...], node: str, width: int, height: int, page: int
 ) -> list[Row]:
     """Draws a page of the fault menu for ``node``."""
-    parts = [_item(f"  {choice.key}  ", choice.label, width) for choice in live_faults]
+    parts = [item_rows(f"  {choice.key}  ", choice.label, width) for choice in live_faults]
     title = f"Fault for {node} (press again to end it; any other key goes back)"
-    return _paged(title, parts, width, height, page)
+    return paged(title, parts, width, height, page)
 
 
-def _item(key: str, text: str, width: int) -> list[Row]:
+def item_rows(key: str, text: str, width: int) -> list[Row]:
     """A key and its description, wrapped to ``width``."""
     first, *more = wrapped(text, width - len(key) - 1, len(text))
     return [row(span(key, "key"), first), *(row(" " * len(key), line) for line in more)]
 
 
-def _paged(title: str, parts: list[list[Row]], width: int, height: int, page: int) -> list[Row]:
+def paged(title: str, parts: list[list[Row]], width: int, height: int, page: int) -> list[Row]:
     """Paginates ``parts`` under a title and returns page ``page``, modulo the page count.
 
     A part is split only if it is longer than a page.

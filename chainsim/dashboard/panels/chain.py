@@ -1,0 +1,129 @@
+"""The list of the latest blocks with their transactions, and the overlay of an opened block."""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple
+
+from rich.cells import cell_len
+
+from chainsim.dashboard.facts import BlockRow
+from chainsim.dashboard.panels.footer import item_rows, paged
+from chainsim.dashboard.rows import Row, cells, row, span
+from chainsim.dashboard.scene import Scene
+from chainsim.text.foreign import one_line
+from chainsim.text.transactions import Subjects, refusal_line, system_line, transaction_line
+from nodes.block import Block
+from nodes.ledger.codes import OK
+from nodes.ledger.request_execution import MALFORMED
+from nodes.ledger.transactions import decode
+
+MAX_LISTED: Final = 3
+"""The rows below each block of the list, so that a full block doesn't displace all others."""
+
+
+class ReceiptLine(NamedTuple):
+    """A transaction, or an action of the ledger itself, in words."""
+
+    name: str
+    text: str
+    refusal: str = ""
+
+
+def _line(block: Block, position: int, subjects: Subjects) -> ReceiptLine:
+    """Words a block's receipt; the system receipts follow those of the transactions."""
+    if position >= len(block.receipts):
+        receipt = block.system_receipts[position - len(block.receipts)]
+        return ReceiptLine("ledger", system_line(receipt.type, dict(receipt.data), subjects))
+    request, receipt = block.batch.requests[position], block.receipts[position]
+    transaction = decode(request.operation)
+    body = transaction.body if transaction and receipt.type != MALFORMED else None
+    return ReceiptLine(
+        one_line(f"{request.sender}#{request.number}"),
+        transaction_line(request.sender, body, subjects, is_accepted=receipt.code == OK),
+        refusal_line(receipt.code, receipt.detail, body, subjects),
+    )
+
+
+def chain(scene: Scene, _width: int, height: int) -> list[Row]:
+    """Draws the blocks from the selected or the newest one backwards."""
+    model = scene.model
+    selected = scene.chosen[0] if scene.chosen else None
+    blocks = [block for block in model.blocks if block.height <= (selected or model.height)]
+    blocks = blocks[-1:-height:-1]
+    times = scene.stamps([block.at_us for block in blocks], 1 if scene.info.clock.is_real else 2)
+    at = scene.info.say("at view" if scene.info.clock.is_real else "at s view")
+    at = at.rjust(max(map(len, times), default=8) + 5)
+    rows = [row(span(f" height {at} hash     txs refused executed", "head"))]
+    for block, time in zip(blocks, times, strict=True):
+        rows.append(_summary(scene, block, time, is_selected=block.height == selected))
+        if len(rows) >= height:
+            break
+        if block.content is not None:
+            rows += _listed(block.content, model.subjects, min(MAX_LISTED, height - len(rows)))
+    if len(rows) == 1:
+        rows.append(row(span("  no block yet", "dim")))
+    return rows
+
+
+def _summary(scene: Scene, block: BlockRow, time: str, *, is_selected: bool) -> Row:
+    ballot = scene.model.ballots.of_block(block.height)
+    members = scene.model.ballots.committee(block.height).ids
+    executed = [ballot is not None and id_ in ballot.block.executed for id_ in members]
+    return row(
+        span(f"{'▸' if is_selected else ' '}{block.height:>6} ", "strong"),
+        f"{time} {block.view:>4} ",
+        span(block.hash[:4].hex(), "dim"),
+        f" {block.transactions:>3} ",
+        span(f"{block.refused or '·':>7} ", "warn" if block.refused else "dim"),
+        span(f"{sum(executed)}/{len(executed)}", "ok" if all(executed) else ""),
+    )
+
+
+def _listed(block: Block, subjects: Subjects, space: int) -> list[Row]:
+    """A block's first receipts in at most ``space`` rows, and the number of the others."""
+    count = len(block.receipts) + len(block.system_receipts)
+    shown = count if count <= space else space - 1
+    rows = []
+    for position in range(shown):
+        line = _line(block, position, subjects)
+        rows.append(row(" " * 8, span("refused: " if line.refusal else "", "warn"), line.text))
+    if 0 < shown < count:
+        rows.append(row(" " * 8, span(f"and {count - shown:,} more", "dim")))
+    return rows
+
+
+def opened_block(scene: Scene, block: BlockRow, width: int, height: int, page: int) -> list[Row]:
+    """Draws a page of a block: its header, its signers and all its receipts."""
+    info, content = scene.info, block.content
+    final = info.say("at {} in view {}", info.clock.at(block.at_us), block.view)
+    facts = [("final", final), ("hash", block.hash.hex())]
+    if scene.fork and block.height >= scene.fork.height:
+        facts.append(("fork", f"this is the version that {info.name(block.node)} executed"))
+    if content is None:
+        facts.append(("content", "unknown: the trace doesn't have it"))
+    else:
+        facts.append(("parent", content.header.parent.hex()))
+        if signers := sorted(info.name(vote.sender) for vote in content.certificate.votes):
+            facts.append(("signed by", ", ".join(signers)))
+    parts = [item_rows(f" {label:<10}", text, width) for label, text in facts]
+    if content is not None:
+        parts += [[()], *_receipts(content, scene.model.subjects, width)]
+    title = f"Block {block.height} ([ ] other blocks, Escape goes back)"
+    return paged(title, parts, width, height, page)
+
+
+def _receipts(block: Block, subjects: Subjects, width: int) -> list[list[Row]]:
+    """The rows of each receipt of a block, with the reason for a refusal."""
+    count = len(block.receipts) + len(block.system_receipts)
+    if not count:
+        return [[row(span(" no transactions", "dim"))]]
+    lines = [_line(block, position, subjects) for position in range(count)]
+    # A sender may choose a name that would leave no room for the text.
+    column = min(max(cell_len(line.name) for line in lines), width // 3)
+    parts = []
+    for line in lines:
+        rows = item_rows(f" {cells(line.name, column)}  ", line.text, width)
+        if line.refusal:
+            rows += item_rows(f" {'refused':>{column}}: ", line.refusal, width)
+        parts.append(rows)
+    return parts
