@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from functools import cached_property
 from pathlib import Path
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from chainsim.api.ledger_tables import Ledger, not_recorded
 from chainsim.api.table import Table, as_html, without_math
@@ -32,6 +32,9 @@ from chainsim.text.foreign import harmless
 from scenarios.files.summary import FileSummary
 from scenarios.metrics import METRICS
 from scenarios.schema import Scenario
+
+if TYPE_CHECKING:
+    from chainsim.api.browsing import RunChain
 
 
 class Outcome:
@@ -113,6 +116,14 @@ class Run(Outcome):
         self.verdict = full_verdict(summary)
         self.failures = tuple(complaints(summary, scenario.expect))
         self._ledger: Final = Ledger(files.absolute() / run_folder.CHAIN, scenario)
+        self._files: Final = files.absolute()
+
+    @cached_property
+    def chain(self) -> RunChain:
+        """The blocks, transactions, accounts and assets, as ``chainsim show`` has them."""
+        from chainsim.api.browsing import RunChain
+
+        return RunChain(self._files, self.summary, owner=self)
 
     def _noted(self, table: Table) -> Table:
         """Add to a table of the ledger or its clients the reason why it is empty, if any."""

@@ -18,11 +18,11 @@ GROUPS: Final[dict[str, dict[str, str]]] = {
         "stress": "Find the outages that hold up most money.",
         "list": "List the shipped scenarios.",
         "new": "Write a commented scenario to start from.",
-        "show": "Show a scenario's participants, load, faults and expectations.",
         "validate": "Check scenario files and list every error.",
         "schema": "Print the JSON Schema of scenario files.",
     },
     "Study a run": {
+        "show": "Show a run's blocks, transactions and accounts, or a scenario.",
         "report": "Render a run as an HTML page, a Perfetto trace, or charts.",
         "compare": "Show the differences between runs.",
         "export": "Export the ledger of a run or validator for other tools.",

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from scenarios.schema import Scenario
 
 MAX_COMMANDS: Final = 3
-"""The number of commands that the short summary suggests."""
+"""The number of commands that the short summary suggests after ``show``."""
 
 
 def show(summary: RunSummary, scenario: Scenario | None = None, *, as_json: bool) -> None:
@@ -30,12 +30,12 @@ def show(summary: RunSummary, scenario: Scenario | None = None, *, as_json: bool
 
     brief = options.is_brief()
     console = output.console()
-    steps = _main_steps(summary, console.width) if brief else next_steps(summary)
+    steps = _main_steps(summary, console.width) if brief else _steps(summary)
     print_summary(console, summary, steps, brief=brief, scenario=scenario)
 
 
 def _main_steps(summary: RunSummary, width: int) -> list[tuple[str, str]]:
-    """At most three follow-up commands, each of which fits on an indented line."""
+    """The main follow-up commands, each of which fits on an indented line."""
     from rich.cells import cell_len
 
     from chainsim.results import run_folder
@@ -46,10 +46,20 @@ def _main_steps(summary: RunSummary, width: int) -> list[tuple[str, str]]:
             arguments.append(run_folder.LAST)
     # The last resort is a placeholder for the folder, which is printed above the commands.
     for argument in (*arguments, "RUN_FOLDER"):
-        steps = next_steps(summary, argument)[-MAX_COMMANDS:]
+        steps = _steps(summary, argument, MAX_COMMANDS)
         if all(2 + cell_len(command) <= width for _, command in steps):
             return steps
-    return next_steps(summary, summary.run_dir)[-MAX_COMMANDS:]
+    return _steps(summary, summary.run_dir, MAX_COMMANDS)
+
+
+def _steps(summary: RunSummary, argument: str = "", limit: int = 0) -> list[tuple[str, str]]:
+    """The command that shows the run's chain, then the ``limit`` main other ones, or all."""
+    steps = next_steps(summary, argument)
+    if not steps or summary.schedule:  # a protocol that ran alone has no chain
+        return steps[-limit:]
+    folder = shlex.quote(argument or summary.run_dir)
+    steps.insert(0, ("verify", f"{output.invocation()} verify {folder}"))
+    return [("browse", f"{output.invocation()} show {folder}"), *steps[-limit:]]
 
 
 def next_steps(summary: RunSummary, argument: str = "") -> list[tuple[str, str]]:

@@ -1,20 +1,119 @@
-"""``chainsim show``: describes a resolved scenario without running it."""
+"""``chainsim show``: browses a stored chain, or describes a scenario without running it."""
 
 from __future__ import annotations
 
+import shlex
+from contextlib import ExitStack
+from pathlib import Path
+
 import rich_click as click
 
-from chainsim.cli import options, output
+from chainsim.cli import options, output, own_protocol
 from chainsim.cli.scenario_argument import complete, load
+from chainsim.exit_codes import Refused
+from chainsim.results import run_folder
 
 
 @click.command("show")
-@click.argument("scenario", metavar="NAME|FILE", shell_complete=complete)
+@click.argument("scenario", metavar="RUN|NAME|FILE", shell_complete=complete)
+@click.argument("what", nargs=-1, metavar="[WHAT]")
+@options.as_json
+@click.option("--all", "is_whole", is_flag=True, help="Don't cut the long lists of a chain.")
 @options.overrides("Override a scenario value.")
 @click.option("--toml", is_flag=True, help="Print the scenario file instead, with all defaults.")
 @options.external
-def command(scenario: str, overrides: tuple[str, ...], toml: bool) -> None:
-    """Show a scenario's participants, load and faults, and who can halt or fork its network."""
+def command(
+    scenario: str,
+    what: tuple[str, ...],
+    as_json: bool,
+    is_whole: bool,
+    overrides: tuple[str, ...],
+    toml: bool,
+) -> None:
+    """Show the blocks, transactions and accounts of a run, or describe a scenario.
+
+    RUN is @last, a path, a unique prefix of a name in runs/, or a stopped validator's folder.
+    Without WHAT, it lists the blocks, and suggests what to open next. WHAT is:
+
+    \b
+    3, 10-20, a hash       a block, or a range of blocks
+    bank-a#3, a reference  a transaction and its life
+    bank-a, bank-a/cash    the statements of a party or an account
+    TB-91, PKR             an asset's terms, supply and holders
+    refused, slowest       a list; also unsettled, transactions, accounts, assets
+
+    For a scenario's NAME or FILE, it shows the participants, load and faults, and who can halt or
+    fork the network.
+    """
+    folder = _folder(scenario, wants_chain=bool(what) or as_json or is_whole)
+    if folder is None:
+        _show_scenario(scenario, overrides, toml=toml)
+    elif overrides or toml or own_protocol.COMMAND.get():
+        file = folder / run_folder.SCENARIO
+        raise Refused(f"--set, --toml and --exec need a scenario, such as {file}")
+    else:
+        _browse(folder, scenario, " ".join(what), as_json=as_json, is_whole=is_whole)
+
+
+def _folder(argument: str, *, wants_chain: bool) -> Path | None:
+    """The run or validator that an argument names; None if it stands for a scenario."""
+    from scenarios.loader import shipped
+
+    path = Path(argument)
+    try:
+        is_folder = path.is_dir()
+        is_file = not is_folder and (path.suffix == ".toml" or path.exists())
+        is_deployed = _is_validator(path)
+        has_runs = any(name.startswith(argument) for name in run_folder.finished())
+    except OSError:  # whatever opens the path next reports this
+        is_folder = is_file = is_deployed = has_runs = False
+    is_scenario = is_file or argument in shipped()
+    if is_scenario and not wants_chain:
+        if has_runs:
+            command = f"{output.invocation()} show {argument} blocks"
+            output.note(f"This is the scenario. For the chain of its run, use: {command}")
+        return None
+    if is_deployed:
+        return path
+    try:
+        return run_folder.find(argument)
+    except run_folder.RunNotFound:
+        if is_scenario and not has_runs:
+            raise Refused(
+                f"{argument} is a scenario, but WHAT, --json and --all need a run. Run it, and "
+                f"then use: {output.invocation()} show @last"
+            ) from None
+        if wants_chain or has_runs or argument == run_folder.LAST or is_folder:
+            raise
+    return None  # the loader names the nearest scenario
+
+
+def _is_validator(path: Path) -> bool:
+    return (path / "settings.toml").is_file()
+
+
+def _browse(folder: Path, argument: str, what: str, *, as_json: bool, is_whole: bool) -> None:
+    from chainsim.api.browsing import chain_of_run, chain_of_validator
+    from chainsim.browse.values import ROWS, Blocks
+    from chainsim.terminal.browsing import ScreenView
+
+    with ExitStack() as stack:
+        if _is_validator(folder):
+            with options.refusing():
+                chain = stack.enter_context(chain_of_validator(folder))
+        else:
+            chain = chain_of_run(folder)
+        value = chain.find(what)
+        if as_json:
+            output.write_json(value)
+            return
+        screen = value.screen(None if is_whole else ROWS)
+    output.console().print(ScreenView(screen))
+    if isinstance(value, Blocks) and value.blocks:
+        output.line(f"\nOpen one with:\n  {output.invocation()} show {shlex.quote(argument)} NAME")
+
+
+def _show_scenario(scenario: str, overrides: tuple[str, ...], *, toml: bool) -> None:
     loaded = load(scenario, overrides, files=output.note if toml else output.line)
     if toml:
         from scenarios.loader import resolved_toml

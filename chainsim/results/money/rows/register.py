@@ -147,7 +147,7 @@ class Register:
 
     def _settle_offer(self, receipt: Receipt, body: tx.OfferSettle) -> None:
         if offer := self._books.offers.get(body.offer):
-            codes = lapse_codes(receipt)
+            codes = lapse_codes(receipt.data)
             for share in offer.ended:
                 if share.source in codes:
                     share.failure, share.code = "lapsed", codes[share.source]

@@ -1,0 +1,66 @@
+"""Opens the chain of a run or a validator for browsing, without any user's code."""
+
+from __future__ import annotations
+
+import tempfile
+from collections.abc import Iterator
+from contextlib import contextmanager
+from functools import partial
+from pathlib import Path
+from typing import Final
+
+from chainsim.browse.reader import Chain
+from chainsim.browse.source import Source
+from chainsim.results import run_folder
+from chainsim.results.summary import RunSummary, from_json
+from chainsim.text.json_input import decode_json
+from consensus.protocol import without_users_code
+from nodes.ledger.genesis import Genesis
+
+
+class RunChain(Chain):
+    """The chain in a run's folder: its blocks, transactions, accounts and assets."""
+
+    def __init__(self, folder: Path, summary: RunSummary | None, owner: object = None) -> None:
+        """``owner`` is kept alive, because an unsaved run deletes its folder when it is freed."""
+        name = summary.scenario if summary else folder.name
+        genesis = partial(_earlier_genesis, folder)
+        super().__init__(Source(folder / run_folder.CHAIN, name, genesis, summary))
+        self._folder: Final = folder
+        self._owner: Final = owner
+
+
+def chain_of_run(folder: Path) -> RunChain:
+    """The chain of a stored run, even if its summary is lost."""
+    try:
+        summary = from_json((folder / run_folder.SUMMARY).read_bytes())
+    except (OSError, ValueError):
+        summary = None
+    return RunChain(folder, summary)
+
+
+@contextmanager
+def chain_of_validator(path: Path) -> Iterator[Chain]:
+    """Verifies a validator's blocks into a temporary database. Raises ``Refused``, ``OSError``."""
+    from chainsim.processes.deployed.export import write_database
+    from chainsim.processes.deployed.folder import validator_folder
+    from chainsim.processes.deployed.stored_chain import StoredChain
+
+    with tempfile.TemporaryDirectory(prefix="chainsim-") as scratch, without_users_code():
+        stored = StoredChain(validator_folder(path))
+        folder, database = stored.folder, Path(scratch, run_folder.CHAIN)
+        write_database(stored, database)
+        yield Chain(Source(database, folder.id, lambda: folder.spec.genesis, None, folder.began_us))
+
+
+@without_users_code()
+def _earlier_genesis(folder: Path) -> Genesis:
+    """The parties and assets of a run whose database has no genesis. Its keys may be wrong."""
+    from chainsim.api.loading import load_recorded
+    from scenarios.keys import Keys
+    from scenarios.market.genesis import make_genesis
+
+    if (stored := folder / run_folder.GENESIS).is_file():
+        return decode_json(stored.read_bytes(), Genesis)
+    scenario = load_recorded(folder)
+    return make_genesis(scenario, Keys(scenario.seed, "fast"))

@@ -1,0 +1,170 @@
+"""Reads statements of accounts, and the holders of assets.
+
+Running balances and supplies start from the genesis, and closing balances are the stored ones. So
+they are derived independently, and a note says if they differ.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Mapping
+from functools import cached_property
+from typing import Any, Final
+
+import msgspec
+
+from chainsim.browse.entries import Entries, id_of
+from chainsim.browse.values import (
+    Account,
+    Amount,
+    Asset,
+    Balances,
+    Holding,
+    Statement,
+    StatementLine,
+)
+from chainsim.chain import lookup
+from chainsim.chain.lookup import ReceiptRow
+from chainsim.text.prose import first_few
+from nodes.ledger.instruments.presets import conventions
+from nodes.ledger.receipts import NETTING
+from nodes.ledger.records import Series
+from nodes.ledger.succession import opening_balances
+
+_MISMATCH: Final = "The stored balances don't follow from the blocks; chainsim verify checks them."
+
+
+class Holdings:
+    """The accounts and assets of one chain."""
+
+    def __init__(self, entries: Entries) -> None:
+        self._entries: Final = entries
+        self._source: Final = entries.source
+
+    @cached_property
+    def _opening(self) -> dict[str, Counter[str]]:
+        """The opening balances by account and asset."""
+        source = self._source
+        balances = Counter(opening_balances(source.genesis))
+        if source.missing_blocks or not source.origin:
+            # An earlier release's genesis is only rebuilt from its scenario, and may differ.
+            balances = Counter(lookup.balances(source.database))
+            for row in lookup.postings(source.database):
+                balances[row.account, row.asset, row.partition] -= row.delta
+        opening: dict[str, Counter[str]] = defaultdict(Counter)
+        for (account, asset, _), amount in balances.items():
+            opening[account][asset] += amount
+        return opening
+
+    def account(self, name: str) -> Account:
+        """The statements of a party's accounts, or of one account."""
+        source, owners = self._source, self._source.subjects.owners
+        accounts, owner, sent = {name}, owners.get(name), []
+        if name in source.parties:
+            accounts |= {account for account, holder in owners.items() if holder == name}
+            owner, sent = name, self._entries.sent_by(name)
+        statements: list[Statement] = []
+        for account in sorted(accounts):
+            statements += self._statements(account)
+        notes = source.notes
+        for statement in statements:
+            end = statement.lines[-1].balance if statement.lines else statement.opening
+            if end != statement.closing:
+                notes = (*source.notes, _MISMATCH)
+        return Account(
+            notes,
+            id=name,
+            owner=owner,
+            name=source.parties.get(owner or "", ""),
+            statements=tuple(statements),
+            transactions=tuple(sent),
+        )
+
+    def _statements(self, account: str) -> Iterator[Statement]:
+        database, amount = self._source.database, self._source.amount
+        changes: dict[tuple[str, int, int], Counter[str]] = defaultdict(Counter)
+        for row in lookup.postings(database, account=account):
+            changes[row.asset, row.height, row.position][row.partition] += row.delta
+        receipts = lookup.in_blocks_of(database, account)
+        stored = self._holdings(lookup.balances(database, account=account))
+        closing = {holding.balance.asset: holding for holding in stored}
+        for asset in sorted({*self._opening[account], *closing, *(key[0] for key in changes)}):
+            opening = balance = self._opening[account][asset]
+            lines = []
+            for index, receipt in enumerate(receipts):
+                if parts := changes.get((asset, receipt.height, receipt.position)):
+                    balance += parts.total()
+                    name, text = self._cause(receipts, index, account, asset)
+                    totals = amount(parts.total(), asset), amount(balance, asset)
+                    place = receipt.height, receipt.time_us
+                    lines.append(
+                        StatementLine(*place, name, text, *totals, self._parts(parts, asset))
+                    )
+            end = closing.get(asset, Holding(account, None, amount(0, asset), {}))
+            first = amount(opening, asset)
+            yield Statement(account, asset, first, tuple(lines), end.balance, end.partitions)
+
+    def _cause(
+        self, receipts: list[ReceiptRow], index: int, account: str, asset: str
+    ) -> tuple[str, str]:
+        """The name and the line of a receipt. A netting is told by the account's own payments."""
+        receipt, entries = receipts[index], self._entries
+        if receipt.type != NETTING:
+            return id_of(receipt), entries.line(receipt)
+        own = []
+        for payment in receipts[index + 1 : index + 1 + int(receipt.data["payments"])]:
+            data = payment.data
+            if data["asset"] == asset and account in (data["source"], data["target"]):
+                own.append(payment)
+        names = [id_of(entries.outcomes.opener(payment)) for payment in own]
+        if len(own) == 1:
+            return names[0], entries.line(own[0])
+        return id_of(receipt), f"the net amount of {', '.join(first_few(names))}"
+
+    def asset(self, name: str) -> Asset:
+        source = self._source
+        holders = self._holdings(lookup.balances(source.database, asset=name))
+        holders.sort(key=lambda holding: -holding.balance.minor)
+        opening = sum(assets[name] for assets in self._opening.values())
+        supply = opening + lookup.minted(source.database, name)
+        notes, series = source.notes, source.assets[name]
+        if supply != sum(holding.balance.minor for holding in holders):
+            notes += (_MISMATCH,)
+        terms = self._terms(series) if series else {}
+        total = source.amount(supply, name)
+        return Asset(notes, id=name, terms=terms, supply=total, holders=tuple(holders))
+
+    def _terms(self, series: Series) -> dict[str, Any]:
+        terms: dict[str, Any] = msgspec.to_builtins(series)
+        if not series.metal:
+            terms["terms"] = terms.get("terms", {}) | msgspec.to_builtins(conventions(series))
+        # The first auction of a sukuk sets its coupon.
+        for receipt in lookup.accepted(self._source.database, ["AUCTION_ALLOT"]):
+            is_own = self._source.subjects.asset_of(receipt.body) == series.id
+            if is_own and "coupon_e4" in receipt.data:
+                terms["coupon_e4"] = int(receipt.data["coupon_e4"])
+        return terms
+
+    def balances(self) -> Balances:
+        """All balances after the last block."""
+        holdings = self._holdings(lookup.balances(self._source.database))
+        return Balances(self._source.notes, height=self._source.height, holdings=tuple(holdings))
+
+    def at_genesis(self) -> Balances:
+        holdings = self._holdings(opening_balances(self._source.genesis))
+        return Balances(self._source.notes, height=0, holdings=tuple(holdings))
+
+    def _holdings(self, balances: Mapping[tuple[str, str, str], int]) -> list[Holding]:
+        grouped: dict[tuple[str, str], Counter[str]] = defaultdict(Counter)
+        for (account, asset, partition), minor in sorted(balances.items()):
+            if minor:
+                grouped[account, asset][partition] = minor
+        holdings = []
+        for (account, asset), parts in grouped.items():
+            owner = self._source.subjects.owners.get(account)
+            total = self._source.amount(parts.total(), asset)
+            holdings.append(Holding(account, owner, total, self._parts(parts, asset)))
+        return holdings
+
+    def _parts(self, parts: Mapping[str, int], asset: str) -> dict[str, Amount]:
+        return {name: self._source.amount(minor, asset) for name, minor in parts.items() if minor}

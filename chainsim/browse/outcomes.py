@@ -1,0 +1,213 @@
+"""Follows queued payments, trades, bids and orders through later receipts to their end.
+
+The code OK only says that the ledger accepted a transaction. This reads receipts, and not a run's
+table of settlements, because validators' folders and the first releases have no such table.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator
+from functools import cached_property
+from itertools import pairwise
+from typing import Final, NamedTuple
+
+from chainsim.browse.source import Source
+from chainsim.browse.values import Outcome
+from chainsim.chain import lookup
+from chainsim.chain.lookup import PostingRow, ReceiptRow
+from nodes.ledger import transactions as tx
+from nodes.ledger.codes import OK
+from nodes.ledger.issuance.auction_report import bid_result
+from nodes.ledger.issuance.offer_settlement import lapse_codes
+from nodes.ledger.receipts import NETTING
+from nodes.ledger.references import REPEAT
+
+_ENDINGS: Final[dict[str, Outcome]] = {
+    "PAYMENT_SETTLE": "settled",
+    "PAYMENT_EXPIRE": "expired",
+    "PAYMENT_CANCEL": "cancelled",
+    "DVP_SETTLE": "settled",
+    "DVP_EXPIRE": "expired",
+    "DVP_CANCEL": "cancelled",
+}
+_TRADE_STEPS: Final = ("DVP_PROPOSE", "DVP_ACCEPT", "DVP_MATCH")
+_SALE_STEPS: Final = ("BID_REVEAL", "AUCTION_ALLOT", "AUCTION_SETTLE", "OFFER_CLOSE")
+_SALES: Final = {
+    **dict.fromkeys(("auction", "bid"), "auction"),
+    **dict.fromkeys(("offer", "subscribe", "tender"), "offer"),
+}
+"""The field that names a transaction's sale, by the first word of its type."""
+_OVERRULING: Final = tx.types_with("cancels trades")
+_IMMEDIATE: Final = ("TRANSFER", "FORCED_TRANSFER", "DVP_SETTLE", NETTING)
+
+
+class Stage(NamedTuple):
+    """The outcome of a transaction as of ``receipt``."""
+
+    receipt: ReceiptRow
+    outcome: Outcome
+    amount: tuple[int, str] | None = None
+    """The minor units and the asset that a bid was allotted, or that a bid or an order gave."""
+    code: str = ""
+    """The reason why an allotment lapsed."""
+
+
+def deal_of(receipt: ReceiptRow) -> tuple[str, str]:
+    """The kind and the id of the payment, trade, auction or offer that a receipt belongs to."""
+    family = receipt.type.partition("_")[0].lower()
+    if family in ("payment", "dvp"):
+        return family, receipt.data.get(family) or getattr(receipt.body, "id", None) or ""
+    if sale := _SALES.get(family):
+        return sale, getattr(receipt.body, sale, None) or getattr(receipt.body, "id", "")
+    return "", ""
+
+
+class Outcomes:
+    """Finds what became of each transaction of a chain."""
+
+    def __init__(self, source: Source) -> None:
+        self._source: Final = source
+
+    @cached_property
+    def _deals(self) -> dict[tuple[str, str], list[ReceiptRow]]:
+        types = {*_ENDINGS, *_TRADE_STEPS, *_SALE_STEPS, "PAYMENT_QUEUE", "OFFER_SETTLE"}
+        deals = defaultdict(list)
+        for receipt in lookup.accepted(self._source.database, types):
+            deals[deal_of(receipt)].append(receipt)
+        return deals
+
+    @cached_property
+    def _overruling(self) -> list[ReceiptRow]:
+        """The redemptions and official orders that cancelled a trade or an order."""
+        receipts = lookup.accepted(self._source.database, _OVERRULING)
+        return [receipt for receipt in receipts if {"dvp", "offer"} & receipt.data.keys()]
+
+    def opener(self, receipt: ReceiptRow) -> ReceiptRow:
+        """The first receipt of the queued payment or the trade of ``receipt``; else that itself."""
+        deal = deal_of(receipt)
+        if receipt.code == OK and deal[0] in ("payment", "dvp"):
+            return self._deals[deal][0]
+        return receipt
+
+    def payment(self, id_: str) -> ReceiptRow | None:
+        """The first receipt of the queued payment with this id."""
+        return next(iter(self._deals["payment", id_]), None)
+
+    def stages(self, receipt: ReceiptRow) -> list[Stage]:
+        """The transaction's own stage, then one for each later receipt that concerns it."""
+        if receipt.code != OK:
+            return [Stage(receipt, "repeated" if receipt.code == REPEAT else "refused")]
+        if receipt.type == "PAYMENT_QUEUE":
+            later = [Stage(end, _ENDINGS[end.type]) for end in self._later(receipt)]
+        elif receipt.type in _TRADE_STEPS:
+            later = list(self._trade(receipt))
+        elif receipt.type in ("BID", "BID_COMMIT", "BID_REVEAL"):
+            later = list(self._bid(receipt))
+        elif receipt.type in ("SUBSCRIBE", "TENDER"):
+            later = list(self._order(receipt))
+        elif receipt.digest is None and receipt.type in _ENDINGS:
+            return [Stage(receipt, _ENDINGS[receipt.type])]
+        else:
+            return [Stage(receipt, "settled" if receipt.type in _IMMEDIATE else "accepted")]
+        stages = [Stage(receipt, "waiting"), *later]
+        if stages[-1].outcome == "waiting" and self._source.missing_blocks:
+            stages[-1] = stages[-1]._replace(outcome="unknown")  # its end may be in the gap
+        return stages
+
+    def _later(self, receipt: ReceiptRow) -> list[ReceiptRow]:
+        return [other for other in self._deals[deal_of(receipt)] if other.order > receipt.order]
+
+    def _trade(self, receipt: ReceiptRow) -> Iterator[Stage]:
+        last = receipt
+        for last in self._later(receipt):
+            yield Stage(last, _ENDINGS.get(last.type, "waiting"))
+        if last.type in _ENDINGS:
+            return
+        for order in self._overruling:
+            if order.order > last.order and self._cancels(order, last):
+                yield Stage(order, "cancelled")
+                return
+
+    def _cancels(self, order: ReceiptRow, step: ReceiptRow) -> bool:
+        """Whether an order or a redemption cancelled the trade whose last step is ``step``. Its
+        stored receipt names only the last of the trades that it cancelled."""
+        named, trade = order.data.get("dvp"), self.opener(step).body
+        if named == deal_of(step)[1]:
+            return True
+        if named is None or not isinstance(trade, tx.DvpPropose):
+            return False
+        is_reserved = step.type == "DVP_ACCEPT"
+        if order.type == "REDEEM":
+            return not is_reserved and order.data["series"] == trade.delivery.amount.asset
+        # An order cancels trades from the latest deadline down, and releases both of their legs.
+        last = next((receipt.body for receipt in self._deals["dvp", named]), None)
+        if not is_reserved or not isinstance(last, tx.DvpPropose):
+            return False
+        return (trade.deadline_us, trade.id) > (last.deadline_us, last.id) and all(
+            leg.amount.amount in _released(self._postings(order, leg.source, leg.amount.asset))
+            for leg in (trade.delivery, trade.payment)
+        )
+
+    def _bid(self, bid: ReceiptRow) -> Iterator[Stage]:
+        number = int(bid.data.get("number", 0))  # a sealed bid gets one when it is revealed
+        series = self._source.subjects.asset_of(bid.body)
+        for later in self._later(bid):
+            result = bid_result(later.data, number)
+            if later.type == "BID_REVEAL":
+                if (later.sender, later.data["reference"]) == (bid.sender, bid.data["reference"]):
+                    number = int(later.data["number"])
+                    yield Stage(later, "waiting")
+            elif result is None:
+                yield Stage(later, "unfilled")
+                return
+            elif isinstance(result, str):
+                yield Stage(later, "lapsed", code=result)
+            elif later.type == "AUCTION_ALLOT":
+                yield Stage(later, "waiting", (result, series))
+            else:
+                currency = self._source.subjects.units.series.get(series, "")
+                yield Stage(later, "settled", (result, currency))
+
+    def _order(self, order: ReceiptRow) -> Iterator[Stage]:
+        """An order in an offer ends with the receipt that takes or releases what it reserved."""
+        field = "cash_account" if order.type == "SUBSCRIBE" else "securities_account"
+        account = getattr(order.body, field, "")
+        *_, reserved = self._postings(order, account)
+        unfilled: Outcome = "unfilled"
+        candidates = [*self._later(order), *self._overruling]
+        for later in sorted(candidates, key=lambda receipt: receipt.order):
+            postings = self._postings(later, account, reserved.asset)
+            if isinstance(later.body, tx.OfferClose) and later.body.cancel:
+                unfilled = "cancelled"
+            elif later.type != "OFFER_SETTLE":
+                # Orders are withdrawn by offer id, and the stored receipt names the last.
+                is_reached = later.data.get("offer", "") >= deal_of(order)[1]
+                if (
+                    later.order > order.order
+                    and is_reached
+                    and reserved.delta in _released(postings)
+                ):
+                    yield Stage(later, "cancelled")
+                    return
+            elif any(posting.partition == "reserved" for posting in postings):
+                given = reserved.delta - sum(_released(postings))
+                if code := lapse_codes(later.data.items()).get(account):
+                    yield Stage(later, "lapsed", code=code)
+                elif given:
+                    yield Stage(later, "settled", (given, reserved.asset))
+                else:
+                    yield Stage(later, unfilled)
+                return
+
+    def _postings(self, receipt: ReceiptRow, account: str, asset: str = "") -> list[PostingRow]:
+        place = {"height": receipt.height, "position": receipt.position}
+        postings = lookup.postings(self._source.database, account=account, **place)
+        return [posting for posting in postings if asset in ("", posting.asset)]
+
+
+def _released(postings: list[PostingRow]) -> Iterator[int]:
+    """Yields each amount that one balance's postings move from reserved to free."""
+    for debit, credit in pairwise(postings):
+        if (debit.partition, credit.partition, -debit.delta) == ("reserved", "free", credit.delta):
+            yield credit.delta

@@ -1,0 +1,39 @@
+"""Reads a few records from a stored trace, without decoding the others."""
+
+from __future__ import annotations
+
+import gzip
+import re
+import zlib
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import Final
+
+import msgspec
+
+from chainsim.trace.records import AnyRecord, Record
+
+_CHUNK_BYTES: Final = 1 << 18
+_TIME: Final = re.compile(rb'"at_us":(-?\d+)')
+_DISORDER_US: Final = 1_000_000
+"""The margin for records that real processes report out of order."""
+
+
+def records(path: Path, pattern: bytes, spans: Sequence[tuple[int, int]] = ()) -> Iterator[Record]:
+    """Yields the records whose line matches ``pattern``. With ``spans``, it may leave out those
+    outside these times. A missing or damaged trace just ends early."""
+    wanted, decoder = re.compile(pattern), msgspec.json.Decoder(AnyRecord)
+    damage = OSError, EOFError, zlib.error, msgspec.MsgspecError, ValueError
+    with suppress(*damage), gzip.open(path) as file:
+        while chunk := file.read(_CHUNK_BYTES) + file.readline():
+            first, last = _TIME.search(chunk), _TIME.search(chunk, chunk.rfind(b"\n", 0, -1))
+            if spans and first and last:
+                starts = [start for start, end in spans if end + _DISORDER_US >= int(first[1])]
+                if not starts:
+                    return
+                if min(starts) - _DISORDER_US > int(last[1]):
+                    continue
+            for match in wanted.finditer(chunk):
+                start = chunk.rfind(b"\n", 0, match.start()) + 1
+                yield decoder.decode(chunk[start : chunk.index(b"\n", start)])

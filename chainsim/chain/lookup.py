@@ -1,0 +1,192 @@
+"""Selects single rows of a stored chain, for browsing. Nothing here verifies them."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from typing import Final, NamedTuple
+
+import msgspec
+
+from chainsim.chain.database import Database
+from chainsim.text.transactions import stored_transaction
+from consensus.lazy import lazy
+from nodes.ledger.receipts import DVP_EXPIRE
+from nodes.ledger.transactions import Body, Transaction
+
+_DATA: Final = msgspec.json.Decoder(dict[str, str])
+
+
+class HeaderRow(NamedTuple):
+    """A row of the table ``blocks``."""
+
+    height: int
+    hash: str
+    parent: str
+    time_us: int
+    epoch: int
+    view: int
+    transactions: int
+    batch_digest: str
+    transactions_root: str
+    receipts_root: str
+    state_root: str
+
+
+class ReceiptRow(msgspec.Struct, frozen=True, dict=True):
+    """A receipt with its block's time and its transaction. The last three fields are None for the
+    receipt of an action that the ledger took by itself."""
+
+    height: int
+    position: int
+    time_us: int
+    sender: str
+    number: int | str
+    """Text if it exceeds 64 bits."""
+    type: str
+    code: str
+    detail: str
+    data_json: str
+    digest: str | None
+    body_json: str | None
+    cosigners: str | None
+
+    @property
+    def order(self) -> tuple[int, bool, int]:
+        """Sorts by execution. Trades expire first in a block, but their receipts come last."""
+        return self.height, self.type != DVP_EXPIRE, self.position
+
+    @lazy
+    def data(self) -> dict[str, str]:
+        """The receipt's further results. Of several with one name, only the last is stored."""
+        return _DATA.decode(self.data_json)
+
+    @lazy
+    def transaction(self) -> Transaction | None:
+        return stored_transaction(self.body_json, self.type) if self.body_json else None
+
+    @property
+    def body(self) -> Body | None:
+        return self.transaction.body if self.transaction else None
+
+
+class PostingRow(NamedTuple):
+    """A row of the table ``postings``."""
+
+    height: int
+    position: int
+    account: str
+    asset: str
+    partition: str
+    delta: int
+
+
+class RequestRow(NamedTuple):
+    """A row of the table ``requests``; None stands for what didn't happen, or wasn't stored."""
+
+    client: str
+    party: str
+    number: int | None
+    digest: str
+    sent_us: int | None
+    type: str = ""
+    outcome: str = "open"
+    code: str = ""
+    due_us: int | None = None
+    executed_us: int | None = None
+    final_us: int | None = None
+    wait_us: int | None = None
+    held_us: int | None = None
+    client_down_us: int | None = None
+    window_us: int | None = None
+    client_cpu_us: int | None = None
+    pool_us: int | None = None
+    consensus_us: int | None = None
+    reply_us: int | None = None
+    payee: str | None = None
+    payment_minor: int | None = None
+    asset: str | None = None
+
+
+def headers(database: Database) -> dict[int, HeaderRow]:
+    """All headers by height, in ascending order."""
+    return {row[0]: HeaderRow(*row) for row in database.rows("blocks", HeaderRow._fields)}
+
+
+def signers(database: Database, height: int) -> tuple[str, ...]:
+    """The validators whose signatures are in a block's commit certificate."""
+    rows = database.select("SELECT validator FROM votes WHERE height = ?", height)
+    return tuple(validator for (validator,) in rows)
+
+
+def receipts(database: Database, **columns: object) -> list[ReceiptRow]:
+    """The receipts that have these values in their columns."""
+    return _receipts(database, _equal(columns, "r."), *columns.values())
+
+
+def accepted(database: Database, types: Collection[str]) -> list[ReceiptRow]:
+    """The receipts of these types whose code is OK."""
+    # The plus sign keeps SQLite from the index of codes, in which nearly every row is OK.
+    return _receipts(database, f"+r.code = 'OK' AND r.type IN ({_marks(types)})", *types)
+
+
+def with_hash(database: Database, prefix: str) -> list[ReceiptRow]:
+    """The transactions whose hash begins with these lower-case hexadecimal digits."""
+    return _receipts(database, "t.digest BETWEEN ?1 AND ?1 || 'g'", prefix)
+
+
+def mentioning(database: Database, text: str) -> list[ReceiptRow]:
+    """The receipts whose data or transaction has ``text`` as a whole string, in any case."""
+    condition = "instr(lower(r.data), lower(?1)) OR instr(lower(t.body), lower(?1))"
+    return _receipts(database, condition, msgspec.json.encode(text).decode())
+
+
+def of_log(database: Database, reference: str) -> list[ReceiptRow]:
+    """The receipts of the rows of a replayed log that have this reference, in any case."""
+    if "position" not in database.columns("log"):
+        return []
+    places = "SELECT height, position FROM log WHERE lower(reference) = lower(?)"
+    return _receipts(database, f"(r.height, r.position) IN ({places})", reference)
+
+
+def in_blocks_of(database: Database, account: str) -> list[ReceiptRow]:
+    """All receipts of the blocks that change a balance of ``account``."""
+    condition = "r.height IN (SELECT height FROM postings WHERE account = ?)"
+    return _receipts(database, condition, account)
+
+
+def postings(database: Database, **columns: object) -> list[PostingRow]:
+    """The postings that have these values in their columns, in their stored order."""
+    query = f"SELECT * FROM postings WHERE {_equal(columns)} ORDER BY rowid"
+    return list(map(PostingRow._make, database.select(query, *columns.values())))
+
+
+def balances(database: Database, **columns: object) -> dict[tuple[str, str, str], int]:
+    """The final balances that have these values in their columns, by account, asset, partition."""
+    rows = database.select(f"SELECT * FROM balances WHERE {_equal(columns)}", *columns.values())
+    return {(account, asset, partition): amount for account, asset, partition, amount in rows}
+
+
+def minted(database: Database, asset: str) -> int:
+    """The amount of an asset that all blocks have created, less what they have destroyed."""
+    total = 0
+    for (text,) in database.select("SELECT minted FROM receipts WHERE minted != '[]'"):
+        total += dict(msgspec.json.decode(text)).get(asset, 0)
+    return total
+
+
+def _receipts(database: Database, condition: str, *values: object) -> list[ReceiptRow]:
+    rows = database.select(
+        "SELECT r.height, r.position, b.time_us, r.sender, r.number, r.type, r.code, r.detail, "
+        "r.data, t.digest, t.body, t.cosigners FROM receipts r JOIN blocks b USING (height) "
+        f"LEFT JOIN transactions t USING (height, position) WHERE {condition}",
+        *values,
+    )
+    return sorted((ReceiptRow(*row) for row in rows), key=lambda receipt: receipt.order)
+
+
+def _equal(columns: Collection[str], table: str = "") -> str:
+    return " AND ".join(f"{table}{name} = ?" for name in columns) or "1"
+
+
+def _marks(values: Collection[object]) -> str:
+    return ", ".join("?" * len(values))
