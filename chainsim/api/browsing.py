@@ -9,11 +9,12 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
+from chainsim.api.chains import read_genesis, stored_summary, validator_chain, verify_folder
 from chainsim.browse.reader import Chain
 from chainsim.browse.source import Source
+from chainsim.chain.verdict import Verification
 from chainsim.results import run_folder
-from chainsim.results.summary import RunSummary, from_json
-from chainsim.text.json_input import decode_json
+from chainsim.results.summary import RunSummary
 from consensus.protocol import without_users_code
 from nodes.ledger.genesis import Genesis
 
@@ -29,25 +30,23 @@ class RunChain(Chain):
         self._folder: Final = folder
         self._owner: Final = owner
 
+    def verify(self) -> Verification:
+        """Checks the chain as ``chainsim verify`` does. The result is true if it is intact."""
+        return verify_folder(self._folder)
+
 
 def chain_of_run(folder: Path) -> RunChain:
     """The chain of a stored run, even if its summary is lost."""
-    try:
-        summary = from_json((folder / run_folder.SUMMARY).read_bytes())
-    except (OSError, ValueError):
-        summary = None
-    return RunChain(folder, summary)
+    return RunChain(folder, stored_summary(folder))
 
 
 @contextmanager
 def chain_of_validator(path: Path) -> Iterator[Chain]:
     """Verifies a validator's blocks into a temporary database. Raises ``Refused``, ``OSError``."""
     from chainsim.processes.deployed.export import write_database
-    from chainsim.processes.deployed.folder import validator_folder
-    from chainsim.processes.deployed.stored_chain import StoredChain
 
     with tempfile.TemporaryDirectory(prefix="chainsim-") as scratch, without_users_code():
-        stored = StoredChain(validator_folder(path))
+        stored = validator_chain(path)
         folder, database = stored.folder, Path(scratch, run_folder.CHAIN)
         write_database(stored, database)
         yield Chain(Source(database, folder.id, lambda: folder.spec.genesis, None, folder.began_us))
@@ -61,6 +60,6 @@ def _earlier_genesis(folder: Path) -> Genesis:
     from scenarios.market.genesis import make_genesis
 
     if (stored := folder / run_folder.GENESIS).is_file():
-        return decode_json(stored.read_bytes(), Genesis)
+        return read_genesis(stored)
     scenario = load_recorded(folder)
     return make_genesis(scenario, Keys(scenario.seed, "fast"))

@@ -73,7 +73,7 @@ def block_source(folder: Path, trusted: Genesis | None = None) -> Iterator[Block
     if is_validator(folder):
         yield validator_chain(folder)
         return
-    summary = _summary(folder)
+    summary = stored_summary(folder)
     if summary is not None and summary.schedule:
         raise Unreadable(f"{folder} has no chain, because {NO_LEDGER}")
     with opened(folder / run_folder.CHAIN, check="integrity_check") as database:
@@ -96,7 +96,7 @@ def verify_folder(
             result = Walk(source, trusted).verdict(progress)
     except Damage as damage:
         result = Verification(problem=damage.problem)
-    summary = _summary(folder)
+    summary = stored_summary(folder)
     if result.intact and (mismatch := _mismatch(folder, result, summary)):
         result = replace(result, problem=Problem(None, mismatch))
     return replace(result, fork=_fork(summary), notes=tuple(_notes(result, summary)))
@@ -118,7 +118,8 @@ def _verify_validator(
     return result
 
 
-def _summary(folder: Path) -> RunSummary | None:
+def stored_summary(folder: Path) -> RunSummary | None:
+    """A run's summary; None if it can't be read."""
     try:
         return from_json((folder / run_folder.SUMMARY).read_bytes())
     except (OSError, ValueError):  # a chain can be verified without it

@@ -59,7 +59,7 @@ def deal_of(receipt: ReceiptRow) -> tuple[str, str]:
     if family in ("payment", "dvp"):
         return family, receipt.data.get(family) or getattr(receipt.body, "id", None) or ""
     if sale := _SALES.get(family):
-        return sale, getattr(receipt.body, sale, None) or getattr(receipt.body, "id", "")
+        return sale, getattr(receipt.body, sale, "") or getattr(receipt.body, "id", "")
     return "", ""
 
 

@@ -150,7 +150,7 @@ class Search:
         if not (parts := re.fullmatch(rf"(.+?) ?[#: /](unsent-)?{_NUMBER}", name)):
             return None
         known = _named(parts[1], {id_: [full] for id_, full in self._source.parties.items()})
-        found = []
+        found: list[Entry] = []
         for sender in known or [parts[1]]:
             id_ = f"{sender}#{parts[2] or ''}{int(parts[3])}"
             if not parts[2]:

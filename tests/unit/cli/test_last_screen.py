@@ -72,7 +72,7 @@ def test_a_fork_ends_with_branches_culprits_and_the_largest_disputed_balance(
     assert "checks: agreement, one-prepared-digest, equal-state-roots" in text
     assert "the ledger forked at block 5; SAFETY IS VIOLATED" in text
     assert not FOR_ENGINEERS.search(text)
-    assert text.count("chainsim ") == 3
+    assert text.count("chainsim ") == 4
 
 
 @pytest.mark.parametrize(("count", "shown"), [(2, 2), (4, 4), (20, 4)])
@@ -124,7 +124,7 @@ def test_suggested_commands_abbreviate_a_folder_that_would_break_their_lines(
     chainsim("run", "stall.toml")  # @last must not stand for this earlier run
     done = chainsim("run", "stall.toml", "--out", out, COLUMNS="80")
     commands = re.findall(r"chainsim (.*)", done.stdout)
-    assert [shlex.split(command)[1] for command in commands] == [argument] * 3
+    assert [shlex.split(command)[1] for command in commands] == [argument] * 4
 
 
 def test_a_command_loses_its_label_before_its_folder(bond: RunSummary, screen: Screen) -> None:
