@@ -23,6 +23,7 @@ pytest_plugins = [
     "tests.strictness",
     "tests.timing.brief_reports",
     "tests.timing.plugin",
+    "tests.timing.totals",
 ]
 
 GOLDEN = Path(__file__).parent / "golden"

@@ -1,1 +1,1 @@
-"""Decides from measured times which tests are slow, and so left out of ``make test``."""
+"""Measures tests, and decides which are slow, and so left out of ``make test``."""

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 import importlib._bootstrap
 import os
-import resource
 from collections.abc import Generator
 from pathlib import Path
 
 import msgspec
 import pytest
 
-from chainsim.wall_clock import cpu_ns, now_ns
+from chainsim.wall_clock import cpu_ns
 from tests.timing import slow_list
+from tests.timing.clocks import cpu_seconds, unqueued_seconds
 
 
 class Measurement(msgspec.Struct, frozen=True):
@@ -80,13 +80,13 @@ class Recorder:
     def pytest_runtest_protocol(self, item: pytest.Item) -> Generator[None, object, object]:
         self._passed = True
         self._import_s = 0.0
-        start_cpu_s, start_s = _cpu_s(), _unqueued_s()
+        start_cpu_s, start_s = cpu_seconds(), unqueued_seconds()
         result = yield
         marks = {mark.name for mark in item.iter_markers()}
         measurement = Measurement(
             test=item.nodeid,
-            cpu_s=_cpu_s() - start_cpu_s - self._import_s,
-            elapsed_s=_unqueued_s() - start_s - self._import_s,
+            cpu_s=cpu_seconds() - start_cpu_s - self._import_s,
+            elapsed_s=unqueued_seconds() - start_s - self._import_s,
             passed=self._passed,
             is_exempt=bool(marks & {"always_quick", "needs_installed"}),
         )
@@ -99,17 +99,3 @@ class Recorder:
 
     def pytest_sessionfinish(self) -> None:
         self._path.write_bytes(msgspec.json.Encoder().encode_lines(self._measurements))
-
-
-def _cpu_s() -> float:
-    usages = map(resource.getrusage, (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN))
-    return sum(usage.ru_utime + usage.ru_stime for usage in usages)
-
-
-def _unqueued_s() -> float:
-    """A clock that stands still while this process waits for a free core, where Linux tells."""
-    try:
-        queued_ns = int(Path("/proc/self/schedstat").read_bytes().split()[1])
-    except OSError:
-        queued_ns = 0
-    return (now_ns() - queued_ns) / 1e9

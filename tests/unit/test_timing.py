@@ -46,6 +46,17 @@ def test_import(): import costly_module
 
 def test_failing(): assert False
 """
+MANY_CASES = """
+import pytest
+from tests.timing import totals
+
+def take(seconds): totals.seconds_since = lambda start_ns: seconds
+
+def test_one(): take(3)
+
+@pytest.mark.parametrize("case", range(4))
+def test_many(case): take(1)
+"""
 PHASES = """
 import pytest
 
@@ -181,3 +192,21 @@ def test_brief_reports_of_a_worker_include_every_failure_and_skip(
     plugins = ("-p", "xdist.plugin", "-p", "tests.timing.brief_reports")
     result = pytester.runpytest_subprocess(*plugins, "-n", "1")
     result.assert_outcomes(passed=1, failed=1, errors=2, skipped=1)
+
+
+@pytest.mark.parametrize("workers", ["0", "2"])
+def test_total_times_rank_many_short_cases_above_one_longer_test(
+    pytester: pytest.Pytester, root: Path, workers: str
+) -> None:
+    (root / A).write_text(MANY_CASES)
+    plugins = ("-p", "xdist.plugin", "-p", "tests.timing.totals")
+    result = pytester.runpytest_subprocess(*plugins, "-n", workers, "--total-times=build/times.txt")
+    _heading, *lines = (root / "build/times.txt").read_text().splitlines()
+    rows = [line.split() for line in lines]
+    assert [(float(wall_s), cases, name) for wall_s, _, cases, name in rows] == [
+        (7, "5", "all"),
+        (4, "4", f"{A}::test_many"),
+        (3, "1", f"{A}::test_one"),
+    ]
+    result.stdout.fnmatch_lines(lines)
+    assert "5 passed" in result.outlines[-1]
