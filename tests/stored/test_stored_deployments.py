@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 import trio
 
+from chainsim.api.chains import verify_folder
 from chainsim.processes.deployed.intents import INTENTS
 from chainsim.processes.deployed.orders import operation_of, order_of
 from chainsim.processes.journal import Reader
@@ -70,6 +71,8 @@ def test_a_released_deployment_replays_its_chain_accepts_a_payment_and_passes_co
     The four validators of a successor were shut down.
     """
     expected = restored(commit, sample, tmp_path)
+    verified = verify_folder(tmp_path / "net/v2")
+    assert (verified.complete, verified.tip) == (True, expected["blocks"][-1][1]), verified
     operate(tmp_path, restart_and_pay, expected, sample != "snapshot")
     summary = collected(chainsim)
     assert summary["height"] == summary["transactions"]["final"] == len(expected["blocks"]) + 1

@@ -50,4 +50,6 @@ def collected(chainsim: Chainsim) -> dict[str, Any]:
     summary = json.loads(done.stdout)
     assert [check for check in summary["checks"] if not check["ok"]] == []
     assert done.returncode == 0
+    verified = chainsim("verify", summary["run_dir"], "--genesis", "net/v0/genesis.json")
+    assert verified.stdout.startswith("✓"), verified
     return summary

@@ -99,3 +99,11 @@ def test_the_digest_is_the_same_if_liveness_is_the_only_check(
     monkeypatch.setattr(build, "CheckSuite", lambda context, _: CheckSuite(context, ["liveness"]))
     with_one = build.build(scenario).run()
     assert (len(with_one.checks), with_one.digest) == (1, with_all.digest)
+
+
+def test_only_the_chain_package_contains_sql() -> None:
+    sources = (ROOT / "chainsim").rglob("*.py")
+    sql = re.compile(r"\b(SELECT|PRAGMA|INSERT INTO) ")
+    assert {path.parent.name for path in sources if sql.search(path.read_text("utf-8"))} == {
+        "chain"
+    }

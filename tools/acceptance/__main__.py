@@ -23,6 +23,7 @@ from tools.acceptance import (
     attacks,
     bugs,
     capacity,
+    chains,
     coalitions,
     credit,
     dashboard,
@@ -62,6 +63,7 @@ Area = tuple[Callable[[Scale], list[Step]], Callable[[Journal, Scale], list[Verd
 AREAS: dict[str, Area] = {
     "foundation": (foundation.steps, foundation.verdicts),
     "ledger": (ledger.steps, ledger.verdicts),
+    "chains": (chains.steps, chains.verdicts),
     "market": (market.steps, market.verdicts),
     "money": (money.steps, money.verdicts),
     "credit": (credit.steps, credit.verdicts),

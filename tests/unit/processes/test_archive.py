@@ -12,6 +12,7 @@ import pytest
 import trio
 import trio.testing
 
+from chainsim.api.chains import verify_folder
 from chainsim.chain.walk import Walk
 from chainsim.cli import main
 from chainsim.processes import files
@@ -25,6 +26,7 @@ from chainsim.processes.deployed.stored_chain import StoredChain
 from chainsim.processes.deployed.submit import operation_of
 from chainsim.trace.recorder import Recorder
 from tests.cases import sized
+from tests.unit.chain.edits import overpaid
 from tests.unit.processes.network import SCENARIO, VALIDATORS, Network
 
 PAYMENTS = 14
@@ -118,6 +120,39 @@ def test_export_names_a_gap_and_still_gives_the_right_balances(root, capsys) -> 
     assert (code, "it lacks 1." in message, paid(path)) == (1, True, PAYMENTS)
     assert [int(row["height"]) for row in table(path, "blocks")] == EVERY_BLOCK[1:]
     assert export(path, capsys, "beancount")[0] == 2
+    assert verify_folder(path).problem.height == 1
+
+
+@pytest.mark.parametrize("height", [1, PAYMENTS - 4])
+def test_forged_postings_in_the_archive_stop_verify_and_export(root, capsys, height) -> None:
+    archive = Archive(path := root / "v1", Folder(path).spec.declared)
+    assert verify_folder(path, Folder(root / "v0").spec.genesis).complete
+    archive.add(overpaid(archive.get(height)))
+    archive.sync()
+    assert verify_folder(path).problem.height == height
+    code, message = export(path, capsys)
+    assert (code, f"block {height} is wrong: postings.delta" in message) == (1, True)
+    assert not (path / "export").exists()
+
+
+def test_a_gap_does_not_hide_forged_postings_behind_it(root, capsys) -> None:
+    path = root / "v1"
+    blocks = [block for block, _ in Walk(StoredChain(Folder(path))).blocks()]
+    for name in ("archive", "trace"):
+        shutil.rmtree(path / name)
+    archive = Archive(path, Folder(path).spec.declared)
+    archive.open()
+    archive.add(overpaid(blocks[-1]))
+    archive.sync()
+    assert f"block {PAYMENTS} is wrong" in export(path, capsys)[1]
+
+
+@pytest.mark.parametrize("name", [str(ARCHIVE), "data/v1/blocks"])
+def test_verify_reports_a_damaged_file_even_if_another_has_its_blocks(root, name) -> None:
+    data = bytearray((path := root / "v1" / name).read_bytes())
+    data[200] ^= 1
+    path.write_bytes(data)
+    assert name in verify_folder(root / "v1").problem.message
 
 
 async def test_a_late_validator_fills_its_archive_despite_a_peer_with_forged_blocks(
@@ -140,6 +175,8 @@ async def test_a_late_validator_fills_its_archive_despite_a_peer_with_forged_blo
     assert any(type(each).__name__ == "Installed" for each in network.records("v3"))
     assert heights(network.root / "v3") == archived(network.root / "v3") == EVERY_BLOCK
     assert not any(service.outdated for service in network.services.values())
+    await network.stop("v3")
+    assert verify_folder(network.root / "v3").complete
 
 
 async def test_validator_fills_an_archive_gap_that_spans_a_key_rotation(

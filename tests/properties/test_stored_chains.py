@@ -1,0 +1,10 @@
+"""The untouched chains of generated scenarios pass verification."""
+
+import pytest
+
+from tests.properties.stored_chains import GENERATORS, false_alarm
+
+
+@pytest.mark.parametrize("seed", range(len(GENERATORS)))
+def test_a_generated_run_with_faults_raises_no_alarm(seed):
+    assert false_alarm(seed) == ""

@@ -1,0 +1,41 @@
+"""The chains that earlier releases stored get the checks that their data allows."""
+
+import shutil
+
+import pytest
+
+from chainsim.api.chains import verify_folder
+from tests.stored import runs
+from tests.unit.chain.edits import DERIVED, each_edit, execute, tables
+
+MIXED = (
+    runs.FORK,
+    runs.BESU,
+    runs.LATER_BESU,
+    runs.INVESTIGATED_BESU,
+    runs.PAXOS,
+    runs.NODE,
+    runs.MIXED,
+)
+
+
+@pytest.mark.parametrize("name", runs.RUNS)
+def test_a_stored_run_passes_incompletely_unless_it_mixes_branches(name):
+    result = verify_folder(runs.RUNS[name])
+    assert (result.intact, result.complete) == (name not in MIXED, False)
+    assert ("mix of a fork's branches" if name in MIXED else "Not checked:") in str(result)
+
+
+def test_edits_of_a_stored_run_are_found_except_where_it_lacks_the_data(tmp_path):
+    folder = shutil.copytree(runs.RUNS[runs.GRIDLOCK], tmp_path / "run")
+    names = [name for name in tables(folder) if name not in (*DERIVED, "meta")]
+    missed = {name for name in each_edit(folder, names, junk=[b"\xff"]) if verify_folder(folder)}
+    assert missed == {"transactions.body", "transactions.cosigners", "blocks.reply_root"}
+
+
+def test_a_replay_finds_an_edited_transaction_in_a_run_of_the_last_release(chainsim, tmp_path):
+    name = runs.copied(runs.SPENT_TWICE, tmp_path)
+    assert chainsim("replay", name, "--verify").returncode == 0
+    execute(tmp_path / "runs" / name, "UPDATE transactions SET body = '{}'")
+    done = chainsim("replay", name, "--verify")
+    assert (done.returncode, "transactions.body (height 1" in done.stdout) == (5, True)
