@@ -20,10 +20,11 @@ from chainsim.chain.verdict import Problem, Unchecked, Verification
 from chainsim.chain.walk import Progress, Walk
 from chainsim.exit_codes import Refused
 from chainsim.results import run_folder
-from chainsim.results.fork.wording import headline, scope_with_holders
+from chainsim.results.fork.wording import headline, scope
 from chainsim.results.summary import RunSummary, from_json
 from chainsim.runs.legacy import CURRENT, RELEASES
 from chainsim.text.json_input import decode_json
+from chainsim.text.quantities import plural
 from consensus.protocol import is_withheld, known, without_users_code
 from nodes.ledger.genesis import Genesis
 
@@ -105,17 +106,27 @@ def verify_folder(
 def _verify_validator(
     folder: Path, trusted: Genesis | None, progress: Progress | None
 ) -> Verification:
+    from chainsim.processes.deployed.diagnosis import OtherGenesis
     from chainsim.processes.deployed.export import GAP_REMEDY
 
-    stored = validator_chain(folder)
+    try:
+        stored = validator_chain(folder)
+    except OtherGenesis as error:
+        return Verification(problem=Problem(None, str(error)))
     walk = Walk(stored, trusted)
     result = walk.verdict(progress)
     if walk.gaps:
         return replace(result, notes=(f"Blocks are missing. {GAP_REMEDY}.",))
-    if result.intact and (problem := stored.lost_copy()):
-        note = "The blocks in the folder's other files are intact, and can be exported."
-        return replace(result, problem=problem, notes=(note,))
-    return result
+    if not result.intact:
+        return result
+    notes = []
+    if count := stored.unarchived():
+        notes.append(f"The archive lacks {plural(count, 'block')}, read from data/ or trace/.")
+    if problems := list(stored.damaged_files()):
+        problem = Problem(problems[0].height, "; ".join(each.message for each in problems))
+        notes.append(f"The copies that remain are intact up to block {result.height:,}.")
+        return replace(result, problem=problem, notes=tuple(notes))
+    return replace(result, notes=(*notes, "The folder's keys and settings are not checked."))
 
 
 def stored_summary(folder: Path) -> RunSummary | None:
@@ -146,7 +157,7 @@ def _fork(summary: RunSummary | None) -> str | None:
     if summary is None:
         return None
     if fork := summary.fork:
-        stored = f"The stored chain shows it {scope_with_holders(fork)}."
+        stored = f"Only the ledger {scope(fork)} is stored and was checked."
         return f"The run recorded that {headline(fork)}. {stored}"
     if summary.has_unrecorded_fork:
         return "The run recorded a fork, so validators hold other chains than this one."

@@ -99,22 +99,25 @@ class _Cursor:
         self._table: Final = table
         self._rows: Final = database.select(f"SELECT * FROM {table} ORDER BY {order}")
         self._next: Row | None = next(self._rows, None)
+        self._stray: Row | None = None
+        """A row with an impossible height. It waits, so that a block that lacks it is named."""
 
     def take(self, height: int) -> list[Row]:
         taken = []
         while self._next is not None:
             own = self._next[0]
             if not isinstance(own, int) or own < height:
-                self.require_end()
-            if own > height:
+                self._stray = self._next
+            elif own == height:
+                taken.append(self._next)
+            else:
                 break
-            taken.append(self._next)
             self._next = next(self._rows, None)
         return taken
 
     def require_end(self) -> None:
-        if self._next is not None:
-            place = f"at height {self._next[0]!r:.24}, where the chain has no block"
+        if row := self._stray or self._next:
+            place = f"at height {row[0]!r:.24}, where the chain has no block"
             raise Damage(None, f"the table {self._table} has a row {place}")
 
 

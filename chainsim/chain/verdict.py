@@ -121,7 +121,7 @@ class Verification(msgspec.Struct, frozen=True, kw_only=True):
 
 def _failed(result: Verification, problem: Problem) -> Iterator[str]:
     yield _paragraph(f"✗ The chain fails verification: {problem.message}.")
-    if result.height:
+    if result.height and problem.height == result.height + 1:
         yield f"The last block that passed is block {result.height:,} ({result.tip[:8]})."
     yield from map(_paragraph, _remarks(result))
 
@@ -134,6 +134,8 @@ def _passed(result: Verification) -> Iterator[str]:
         yield f"{chain} passes the checks that its data allows, {extent}."
     elif not result.signed:
         yield f"{chain} is consistent {extent}, but its blocks are unsigned."
+    elif result.fork:
+        yield f"{chain} forked. The stored branch is intact {extent}."
     else:
         yield f"✓ {chain} is intact {extent}."
     if result.height:
@@ -181,7 +183,7 @@ def _limits(result: Verification) -> Iterator[str]:
         yield "The validators' keys come from this folder; give your own copy with --genesis."
     if result.signatures == "fast":
         yield 'The signatures are "fast": keyed hashes, whose secrets are in the folder.'
-    yield "Blocks removed from the end can't be seen: compare the tip with another copy."
+    yield "A removed tail or another branch can't be seen: compare the tip with a peer's."
 
 
 def _paragraph(text: str, label: str = "") -> str:

@@ -72,10 +72,7 @@ def command(run: str, format_: str, target: Path | None, settings: Path | None) 
     if not written:
         output.note("nothing to write")
     if source.gap:
-        output.note(
-            f"{source.gap}. The balances are complete and verified. The other tables are not: "
-            "the blocks after a gap can't be executed again."
-        )
+        output.note(f"{source.gap}.")
     return 1 if source.gap else 0
 
 
@@ -143,6 +140,12 @@ def _of_validator(path: Path, format_: str) -> Iterator[_Source]:
         gap = write_database(stored, database)
         if gap and format_ not in ("csv", "xlsx"):
             raise Refused(f"{gap}. {format_} needs every block; csv and xlsx don't")
+        if gap:
+            gap += (
+                ". The balances are complete and verified. The other tables are not: the blocks "
+                "after a gap can't be executed again"
+            )
+        gap = ". ".join(filter(None, (gap, stored.doubtful_end())))
         output.note(f"the chain of {stored.folder.id} up to block {stored.height}")
         yield _Source(path.resolve(), database, lambda: stored.folder.spec.genesis, gap)
 

@@ -39,7 +39,7 @@ GROUPS: Final[dict[str, dict[str, str]]] = {
         "shrink": "Make a failing scenario smaller.",
         "when": "Estimate when a run's failure became likely.",
         "forensics": "Identify the validators that provably caused a fork.",
-        "verify": "Verify the evidence of a validator's misbehaviour.",
+        "verify": "Verify a stored chain, a proof of payment, or evidence.",
     },
     "Operate real nodes": {
         "deploy": "Create the folders and keys of a real network.",

@@ -51,6 +51,7 @@ class Archive:
         self.decoder: Final[msgspec.msgpack.Decoder[Block]] = msgspec.msgpack.Decoder(
             Block[certificate]
         )
+        self._scanned: Final = self.path.stat().st_size if self.path.is_file() else 0
         self._entries: Final = _scan(self.path)
         self._end = max((entry.end for entry in self._entries.values()), default=0)
         self._synced = self._end
@@ -69,6 +70,11 @@ class Archive:
     def heights(self) -> list[int]:
         """The heights of all archived blocks, in ascending order."""
         return sorted(self._entries)
+
+    @property
+    def has_damaged_end(self) -> bool:
+        """Whether bytes follow the last valid record, for example from an interrupted write."""
+        return self._scanned > self._end
 
     @property
     def is_synced(self) -> bool:

@@ -12,6 +12,7 @@ import msgspec
 from chainsim.processes.deployed.archive import Archive
 from chainsim.processes.deployed.folder import DATA, Folder, Unusable
 from chainsim.results.run_folder import GENESIS, SCENARIO
+from consensus.effects import Area
 from consensus.protocol import declaration_of
 from nodes import wal
 from nodes.block import Block
@@ -24,7 +25,13 @@ WITHOUT_QUORUM: Final = (
 )
 _BUILT_IN: Final = ("pbft", "qbft")
 _ANYTHING: Final = msgspec.msgpack.Decoder(msgspec.Raw)
-_RESTORE: Final = "Undo the change, or copy the file from another member; the data is intact"
+_RESTORE: Final = (
+    "Undo the change, or copy the file from another member; the data was left as it is"
+)
+
+
+class OtherGenesis(Unusable):
+    """A folder's data belongs to another genesis than its ``genesis.json``."""
 
 
 def checked_records(folder: Folder) -> tuple[tuple[Any, ...], tuple[Any, ...]]:
@@ -50,18 +57,22 @@ def checked_records(folder: Folder) -> tuple[tuple[Any, ...], tuple[Any, ...]]:
     return log, blocks
 
 
-def store_damage(folder: Folder) -> str:
-    """Describes damage to the durable part of a validator's block store; empty if it has none."""
+def disk_damage(folder: Folder, area: Area, *, may_run: bool = False) -> str:
+    """Describes any damage to a validator's vote log or block store. If the validator
+    ``may_run``, an incomplete last write is no damage."""
     data = folder.path / DATA / folder.id
-    if not (data / SUPERBLOCK).is_file():
-        return ""
+    for name in (SUPERBLOCK, area):
+        if not (data / name).is_file():
+            return f"{data / name} is missing"
+    # The superblock is read first, since a running validator updates it last.
     superblock = read_superblock((data / SUPERBLOCK).read_bytes(), folder.id)
-    if superblock is None:
+    if superblock is None or area not in superblock.marks:
         return f"{data / SUPERBLOCK} is damaged"
-    path, mark = data / "blocks", superblock.marks["blocks"]
-    content = path.read_bytes() if path.is_file() else b""
-    damage = wal.read(content, folder.id, "blocks", mark, _ANYTHING).damage
-    return damage and f"{path} is damaged: {damage}"
+    path = data / area
+    reading = wal.read(path.read_bytes(), folder.id, area, superblock.marks[area], _ANYTHING)
+    if reading.torn and not may_run:
+        return f"the end of {path} is damaged, or its writing was interrupted"
+    return f"{path} is damaged from byte {reading.length:,} on" if reading.damage else ""
 
 
 def check_archive(folder: Folder, archive: Archive) -> None:
@@ -91,7 +102,7 @@ def _check_chain(folder: Folder, *files: tuple[Any, ...]) -> None:
         signed = (each for each in structs_in(records) if hasattr(each, "sequence"))
         chain = next((each.chain for each in signed if hasattr(each, "chain")), own)
         if chain != own:
-            raise Unusable(
+            raise OtherGenesis(
                 f"{folder.path / GENESIS} was changed: it describes the network {own[:8].hex()}, "
                 f"but the folder has the data of {chain[:8].hex()}. {_RESTORE}"
             )

@@ -16,7 +16,7 @@ from chainsim.chain.schema import BalanceKey
 from chainsim.chain.source import Damage, Slot
 from chainsim.chain.verdict import Problem
 from chainsim.processes.deployed.archive import ARCHIVE, Archive
-from chainsim.processes.deployed.diagnosis import check_archive, checked_records, store_damage
+from chainsim.processes.deployed.diagnosis import check_archive, checked_records, disk_damage
 from chainsim.processes.deployed.folder import DATA, Folder, Unusable
 from chainsim.processes.frames import InvalidFrame
 from chainsim.processes.journal import Reader
@@ -103,13 +103,30 @@ class StoredChain:
     ) -> None:
         """A validator stores balances only in its snapshot, which ``slots`` binds to a block."""
 
-    def lost_copy(self) -> Problem | None:
-        """Damage to the archive or the block store for which another file has made up."""
+    def damaged_files(self) -> Iterator[Problem]:
+        """Yields the damage to files, which ``slots`` bridges if another file has the blocks."""
         for expected, height in enumerate(self._archive.heights, start=1):
             if height != expected:
-                return Problem(expected, f"block {expected:,} is damaged or missing in {ARCHIVE}")
-        damage = store_damage(self.folder)
-        return Problem(None, damage) if damage else None
+                yield Problem(expected, f"block {expected:,} is damaged or missing in {ARCHIVE}")
+                break
+        if self._archive.has_damaged_end:
+            yield Problem(None, f"the end of {ARCHIVE} is damaged, or its writing was interrupted")
+        for damage in dict.fromkeys(
+            [disk_damage(self.folder, "blocks"), disk_damage(self.folder, "log")]
+        ):
+            if damage:
+                yield Problem(None, damage)
+
+    def unarchived(self) -> int:
+        """The number of blocks that are only in the block store or in the trace files."""
+        return sum(height not in self._archive for height in self._others)
+
+    def doubtful_end(self) -> str:
+        """A warning if the block store, which has the newest blocks, is damaged; else empty."""
+        if not (self.folder.path / DATA).exists():  # a copy of the archive alone can be exported
+            return ""
+        damage = disk_damage(self.folder, "blocks", may_run=True)
+        return f"{damage}, so blocks after block {self.height:,} may be lost" if damage else ""
 
 
 class _Copies:

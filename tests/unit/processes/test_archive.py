@@ -147,12 +147,25 @@ def test_a_gap_does_not_hide_forged_postings_behind_it(root, capsys) -> None:
     assert f"block {PAYMENTS} is wrong" in export(path, capsys)[1]
 
 
-@pytest.mark.parametrize("name", [str(ARCHIVE), "data/v1/blocks"])
-def test_verify_reports_a_damaged_file_even_if_another_has_its_blocks(root, name) -> None:
+@pytest.mark.parametrize("offset", [200, -20])
+@pytest.mark.parametrize("name", [str(ARCHIVE), "data/v1/blocks", "data/v1/log"])
+def test_verify_reports_a_damaged_file_even_if_another_has_its_blocks(
+    root, capsys, name, offset
+) -> None:
     data = bytearray((path := root / "v1" / name).read_bytes())
-    data[200] ^= 1
+    data[offset] ^= 1
     path.write_bytes(data)
     assert name in verify_folder(root / "v1").problem.message
+    assert export(root / "v1", capsys)[0] == ((name, offset) == ("data/v1/blocks", 200))
+
+
+def test_verify_tells_of_removed_data_and_of_a_changed_genesis(root) -> None:
+    shutil.rmtree(root / "v1/archive")
+    assert f"The archive lacks {PAYMENTS} blocks" in str(verify_folder(root / "v1"))
+    shutil.rmtree(root / "v1/data")
+    assert verify_folder(root / "v1").problem.message.endswith("superblock is missing")
+    edit(root / "v0/genesis.json", '"amount": ', '"amount": 1')
+    assert "genesis.json was changed" in verify_folder(root / "v0").problem.message
 
 
 async def test_a_late_validator_fills_its_archive_despite_a_peer_with_forged_blocks(
