@@ -42,7 +42,8 @@ def chain_of_run(folder: Path) -> RunChain:
 
 @contextmanager
 def chain_of_validator(path: Path) -> Iterator[Chain]:
-    """Verifies a validator's blocks into a temporary database. Raises ``Refused``, ``OSError``."""
+    """Verifies a validator's blocks, and copies them into a temporary database. Raises
+    ``Damage``, ``Refused`` and ``OSError``."""
     from chainsim.processes.deployed.export import write_database
 
     with tempfile.TemporaryDirectory(prefix="chainsim-") as scratch, without_users_code():

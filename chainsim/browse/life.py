@@ -28,7 +28,7 @@ from chainsim.trace.records import Reached, Record, Signed
 from consensus.declaration import LEADER_ELECTED
 
 WAITS: Final = {
-    "held": "for earlier steps",
+    "held": "for an absent party or an earlier step",
     "client_down": "while its client was down",
     "window": "for its client's earlier requests",
     "client_cpu": "for its client's CPU",
@@ -179,21 +179,29 @@ class Lives:
             if isinstance(record, Signed) and record.digest == digest:
                 event = Event(record.at_us, "proposed", f"proposed by {record.node}")
                 by_view.setdefault(record.view, event)
-        # The table has no wait in the pool if the time of the proposal is unknown.
-        if by_view or not (request.pool_us and request.consensus_us and request.executed_us):
+        if by_view or request.sent_us is None or request.executed_us is None:
             return list(by_view.values())
+        if request.pool_us and request.consensus_us:
+            at_us = request.executed_us - request.consensus_us
+        else:  # the run saw no proposal, as under Raft, but the block has its proposer's time
+            at_us = header.time_us
+            if self._source.is_collected or not request.sent_us < at_us < request.executed_us:
+                return []
         # The leader of a later view of PBFT may only have repeated another one's proposal.
         is_first = not (header.view and protocol and protocol.specified)
         proposer = self._blocks.proposer(header) if is_first else None
         text = f"proposed by {proposer}" if proposer else "proposed"
-        return [Event(request.executed_us - request.consensus_us, "proposed", text)]
+        return [Event(at_us, "proposed", text)]
 
     def _namesakes(self, receipt: ReceiptRow) -> Iterator[str]:
         """A queued payment's default id looks like a request's name, but is counted separately."""
         name = id_of(receipt)
         payment = self._entries.outcomes.payment(name)
         if payment and payment.order != receipt.order:
-            yield f"This is the request {name}. For the payment of that id, see {id_of(payment)}."
+            yield (
+                "Requests and queued payments are numbered separately. The payment with the "
+                f"reference {name} is the request {id_of(payment)}."
+            )
 
     def _on_chain(self, receipt: ReceiptRow) -> Iterator[Event]:
         source, outcomes, height = self._source, self._entries.outcomes, receipt.height

@@ -94,7 +94,8 @@ def _selection(
     changed = [index for index, group in enumerate(groups) if index and group[0].height in changes]
     for index in changed[:quarter]:
         kept |= {index - 1, index}
-    return sorted(kept)
+    # A single block takes no more room than the row that would say that it is left out.
+    return sorted(kept | {index + 1 for index in kept if index + 2 in kept})
 
 
 def _suggestions(value: Blocks, entries: Entries) -> Iterator[TableRow]:

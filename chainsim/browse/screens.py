@@ -121,7 +121,10 @@ def _waited(value: values.Transaction) -> str:
     text = f"{seconds(value.wait_us)} {'for its' if is_final else 'without a'} result"
     if value.waits_us:
         part = max(value.waits_us, key=value.waits_us.__getitem__)
-        text += f", of which {seconds(value.waits_us[part])} {WAITS[part]}"
+        # If the run saw no proposal, it counts the time in the pool as that of consensus.
+        is_joint = part == "consensus" and "pool" not in value.waits_us
+        cause = "to be proposed and agreed on" if is_joint else WAITS[part]
+        text += f", of which {seconds(value.waits_us[part])} {cause}"
     return text
 
 

@@ -36,7 +36,7 @@ from nodes.ledger.genesis import Genesis
 from nodes.ledger.issuance.series import from_body
 from nodes.ledger.records import Series
 
-_DAMAGE: Final = (msgspec.MsgspecError, KeyError, TypeError, ValueError, OverflowError)
+_DAMAGE: Final = (msgspec.MsgspecError, LookupError, TypeError, ValueError, OverflowError)
 """The errors that values of the wrong type or form in a database lead to."""
 _HORIZON_US: Final = 100 * 365 * 86_400 * 10**6
 """A later time, which a sender may state as a deadline, gets no date."""

@@ -10,7 +10,7 @@ import rich_click as click
 
 from chainsim.cli import options, output, own_protocol
 from chainsim.cli.scenario_argument import complete, load
-from chainsim.exit_codes import Refused
+from chainsim.exit_codes import ExitCode, Refused
 from chainsim.results import run_folder
 
 
@@ -29,7 +29,7 @@ def command(
     is_whole: bool,
     overrides: tuple[str, ...],
     toml: bool,
-) -> None:
+) -> int:
     """Show the blocks, transactions and accounts of a run, or describe a scenario.
 
     RUN is @last, a path, a unique prefix of a name in runs/, or a stopped validator's folder.
@@ -52,7 +52,15 @@ def command(
         file = folder / run_folder.SCENARIO
         raise Refused(f"--set, --toml and --exec need a scenario, such as {file}")
     else:
-        _browse(folder, scenario, " ".join(what), as_json=as_json, is_whole=is_whole)
+        from chainsim.chain.source import Damage
+
+        try:
+            _browse(folder, scenario, " ".join(what), as_json=as_json, is_whole=is_whole)
+        except Damage as damage:
+            output.note(f"The chain in {folder} fails verification:")
+            output.note(f"{damage}. Use another validator's folder.")
+            return ExitCode.EXPECTATION
+    return ExitCode.OK
 
 
 def _folder(argument: str, *, wants_chain: bool) -> Path | None:
@@ -95,6 +103,7 @@ def _is_validator(path: Path) -> bool:
 def _browse(folder: Path, argument: str, what: str, *, as_json: bool, is_whole: bool) -> None:
     from chainsim.api.browsing import chain_of_run, chain_of_validator
     from chainsim.browse.values import ROWS, Blocks
+    from chainsim.simulation.scheduler import gc_disabled
     from chainsim.terminal.browsing import ScreenView
 
     with ExitStack() as stack:
@@ -103,6 +112,7 @@ def _browse(folder: Path, argument: str, what: str, *, as_json: bool, is_whole: 
                 chain = stack.enter_context(chain_of_validator(folder))
         else:
             chain = chain_of_run(folder)
+        stack.enter_context(gc_disabled())  # the rows of a long chain all stay in use
         value = chain.find(what)
         if as_json:
             output.write_json(value)

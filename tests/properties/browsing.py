@@ -18,6 +18,12 @@ from chainsim.api.results import Run
 from chainsim.browse.layout import Link
 from chainsim.cli.show import command
 
+OUTCOMES = {
+    "overruled": "cancelled",
+    "planned-cancellation": "cancelled",
+    "never-agreed": "waiting",
+}
+"""The endings of settlements that have another name as outcomes."""
 DEALS = ("PAYMENT_QUEUE", "DVP_PROPOSE", "BID", "BID_REVEAL", "SUBSCRIBE", "TENDER")
 
 
@@ -65,9 +71,8 @@ def outcomes_agree(run: Run) -> Iterator[str]:
     }
     for entry in deals:
         if entry.type in DEALS[:2]:
-            yield _equal(
-                entry.outcome, endings[entry.hash].replace("overruled", "cancelled"), entry
-            )
+            ending = endings[entry.hash]
+            yield _equal(entry.outcome, OUTCOMES.get(ending, ending), entry)
     sales = Counter[str]()
     for row in rows:
         if row.kind in ("allotment", "buy-back") and row.ending:

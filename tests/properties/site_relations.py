@@ -39,6 +39,7 @@ from nodes.client_retries import SILENCE_SHARE, max_retry_us
 from scenarios.loader import resolved_toml
 from scenarios.rng import Stream
 from scenarios.units import parse_duration
+from tests.properties.browsing import browsing_cases
 from tests.properties.settlement_markets import Table
 from tests.properties.sites import site_market
 from tests.unit.dashboard.support import finish, live, until
@@ -435,6 +436,12 @@ def checks_pass(trial: Trial) -> Iterator[str]:
         yield _unless(check.ok, f"{check.name}: {check.detail}")
 
 
+def browsing_agrees(trial: Trial) -> Iterator[str]:
+    """Statements, holders and outcomes match the run's tables, in the terminal as in Python."""
+    with tempfile.TemporaryDirectory() as out:
+        yield from browsing_cases(chainsim.run(trial.market, out=out))
+
+
 OF_ONE_RUN = (
     checks_pass,
     divergence_is_told,
@@ -451,7 +458,7 @@ OF_ONE_RUN = (
 )
 OF_OUTPUTS = (report_agrees, dashboard_agrees, varied_row_agrees, stress_row_agrees)
 """Each of these runs the market again, so they take turns."""
-RELATIONS = (*OF_ONE_RUN, *OF_OUTPUTS)
+RELATIONS = (*OF_ONE_RUN, *OF_OUTPUTS, browsing_agrees)
 
 
 def survey(seeds: Iterable[int]) -> tuple[Counter[str], list[str]]:
@@ -462,7 +469,10 @@ def survey(seeds: Iterable[int]) -> tuple[Counter[str], list[str]]:
         warnings.simplefilter("ignore")  # such as those on cities that have only a standby site
         for seed in seeds:
             trial = Trial(site_market(seed))
-            for relation in (*OF_ONE_RUN, OF_OUTPUTS[seed % len(OF_OUTPUTS)]):
+            relations = [*OF_ONE_RUN, OF_OUTPUTS[seed % len(OF_OUTPUTS)]]
+            if seed % 4 == 1:  # it runs the market again, to store it
+                relations.append(browsing_agrees)
+            for relation in relations:
                 cases = list(relation(trial))
                 applied[relation.__name__] += bool(cases)
                 if problem := next(filter(None, cases), ""):

@@ -137,6 +137,8 @@ def _overheads() -> Entries:
         yield f"start-{name}", Entry(f"chainsim {command}, all included", work)
     work = partial(others.start_up, "run", "sovereign-day")
     yield "start-sovereign-day", Entry("chainsim run sovereign-day, all included", work, long=True)
+    about = "chainsim show on a run of national-day, all included"
+    yield "show", Entry(about, others.browsing, long=True)
     about = "the stress test of sovereign-week: 180 runs in one process, all included"
     yield "stress-test", Entry(about, others.stress_test, long=True)
 

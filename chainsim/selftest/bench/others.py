@@ -7,6 +7,7 @@ import shlex
 import subprocess
 import sys
 import tempfile
+from pathlib import Path
 from typing import Final
 
 import msgspec
@@ -109,6 +110,20 @@ def start_up(*arguments: str) -> Work:
     """Times a complete chainsim command, best of ``STARTS``."""
     starts = (_command(arguments, "runs", 1) for _ in range(STARTS))
     return min(starts, key=lambda work: (work.cpu_ns, work.wall_ns))
+
+
+def browsing() -> Work:
+    """Times the first screen of ``show`` on ``national-day``. The details compare each kind of
+    screen with ``validate quick``; the targets are 400 %, and 800 % for a transaction's life."""
+    screens = {"first": "", "block": "last", "party": "bank-01", "asset": "PKR", "list": "slowest"}
+    screens["life"] = "bank-01#2709"  # it waits through the outage near the end of the trace
+    with tempfile.TemporaryDirectory(prefix="chainsim-") as out:
+        _command(("run", "national-day", "--out", out), "runs", 1)
+        [folder] = Path(out).iterdir()
+        base_ns = start_up("validate", "quick").cpu_ns
+        times = {name: start_up("show", str(folder), what) for name, what in screens.items()}
+    detail = {f"{name}_percent": 100 * work.cpu_ns // base_ns for name, work in times.items()}
+    return msgspec.structs.replace(times["first"], detail=detail)
 
 
 def _command(arguments: tuple[str, ...], unit: str, count: int) -> Work:

@@ -32,6 +32,7 @@ LINES = {
     "timeline": "replay RUN --timeline",
     "filter": "replay RUN --timeline --index 1 --until 1s",
     "all": "replay RUN --all",
+    "browse": "show RUN",
     "html": "report RUN",
     "perfetto": "report RUN --format perfetto EXEC",
     "charts": "report RUN --format svg",
@@ -60,6 +61,7 @@ LINES = {
 """The command line of each row. EXEC permits the command of a protocol behind the pipe."""
 
 TABLES = [name for name, member in vars(api.Run).items() if isinstance(member, cached_property)]
+TABLES.remove("chain")
 
 
 def read_all_tables(folder: Path, _command: str | None) -> int:
@@ -114,6 +116,7 @@ compared    0      0      0      0      real    0      0      error  0      0
 timeline    0      0      0      0      real    0      0      0      0      0
 filter      0      0      0      0      real    0      0      error  0      0
 all         0      0      0      0      real    0      0      error  0      0
+browse      0      0      0      0      0       0      0      0      0      0
 html        0      0      0      0      0       0      0      0      0      0
 perfetto    0      0      0      0      0       0      0      0      0      0
 charts      0      0      0      0      0       0      0      0      0      0

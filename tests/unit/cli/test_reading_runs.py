@@ -47,7 +47,7 @@ def everything_in(run: api.Run) -> dict[str, object]:
         if isinstance(member, cached_property):
             with suppress(api.Refused):
                 shown[name] = getattr(run, name)
-    return shown
+    return shown | {"chain": (repr(run.chain), run.chain.find("transactions"))}
 
 
 @pytest.mark.parametrize("is_deleted", [False, True])
