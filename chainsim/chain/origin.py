@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import zlib
 from collections.abc import Mapping
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
 import msgspec
 
 from chainsim.chain.database import Database
+from chainsim.chain.packing import decompressed
 from chainsim.chain.schema import Row
 from consensus.crypto import SCHEMES, FastScheme, Scheme, Verifier
 from consensus.declaration import Declaration
@@ -16,9 +17,6 @@ from consensus.encoding import digest_of, encode
 from consensus.messages import Vote
 from consensus.protocol import PROTOCOLS, declaration_of
 from nodes.ledger.genesis import Genesis
-
-MAX_GENESIS_BYTES: Final = 1 << 30
-"""Limit on the size of a genesis after decompression."""
 
 
 class Origin(msgspec.Struct, frozen=True, kw_only=True):
@@ -117,7 +115,7 @@ def read_origin(database: Database) -> Origin | None:
             raise ValueError
         read_extent(database)
         return _decoded(tuple(row))
-    except (ValueError, TypeError, RecursionError, zlib.error):
+    except (ValueError, TypeError, RecursionError):
         raise ValueError("the table origin or meta was changed after it was written") from None
 
 
@@ -125,9 +123,8 @@ def _decoded(row: Row) -> Origin:
     packed, protocol, signatures, vote_type, evidence_rules, is_seeded, fast_keys, *_ = row
     if signatures not in SCHEMES or evidence_rules not in (None, *PROTOCOLS):
         raise ValueError
-    text = zlib.decompressobj().decompress(packed, MAX_GENESIS_BYTES)
     return Origin(
-        genesis=msgspec.json.decode(text, type=Genesis),
+        genesis=msgspec.json.decode(decompressed(packed), type=Genesis),
         protocol=str(protocol),
         signatures=signatures,
         vote_type=vote_type and str(vote_type),

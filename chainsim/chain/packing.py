@@ -22,6 +22,8 @@ from consensus.messages import Batch, CertifiedState, Checkpoint, CoSignature, R
 from consensus.types import Digest, Member, NodeId, View
 from nodes.chain_spec import PayloadBytes, padding
 
+MAX_UNPACKED_BYTES: Final = 1 << 30
+"""Limit on the size of a batch or a genesis, so that a small file can't exhaust the memory."""
 _CRC_BYTES: Final = 4
 
 
@@ -39,7 +41,8 @@ class _PackedRequest(msgspec.Struct, array_like=True):
     """The length of the usual padding of zeros, or any other padding itself."""
 
 
-_BATCHES: Final = msgspec.msgpack.Decoder(tuple[View, int, NodeId, list[_PackedRequest]])
+_BATCHES: Final = msgspec.msgpack.Decoder(tuple[View, int, NodeId, list[_PackedRequest] | bytes])
+_REQUESTS: Final = msgspec.msgpack.Decoder(list[_PackedRequest])
 _CHECKPOINTS: Final = msgspec.msgpack.Decoder(
     tuple[CheckpointState, int, list[tuple[NodeId, bytes]]]
 )
@@ -61,7 +64,9 @@ def pack_batch(chain: Digest, view: View, batch: Batch) -> bytes:
         )
         for request in batch.requests
     ]
-    return _with_crc(encode((view, batch.time_us, batch.proposer, requests)))
+    # Several requests repeat keys and field names, and compress to half their size.
+    packed = zlib.compress(encode(requests), level=1) if len(requests) > 1 else requests
+    return _with_crc(encode((view, batch.time_us, batch.proposer, packed)))
 
 
 def _packed_padding(request: Request) -> int | bytes:
@@ -75,6 +80,8 @@ def _packed_padding(request: Request) -> int | bytes:
 def unpack_batch(chain: Digest, data: object) -> tuple[View, Batch]:
     """The view and the batch that ``pack_batch`` packed."""
     view, time_us, proposer, packed = _BATCHES.decode(_without_crc(data))
+    if isinstance(packed, bytes):
+        packed = _REQUESTS.decode(decompressed(packed))
     requests = tuple(
         Request(
             chain if request.chain is None else request.chain,
@@ -127,6 +134,14 @@ class CheckpointPacker:
             for sender, signature in signatures
         )
         return CertifiedState(state, proof)
+
+
+def decompressed(data: bytes) -> bytes:
+    """Reverses ``zlib.compress``, but stops at ``MAX_UNPACKED_BYTES``."""
+    try:
+        return zlib.decompressobj().decompress(data, MAX_UNPACKED_BYTES)
+    except zlib.error as error:
+        raise ValueError(str(error)) from None
 
 
 def _with_crc(content: bytes) -> bytes:
