@@ -6,6 +6,8 @@ from collections import Counter
 from functools import cached_property
 from typing import Final
 
+from msgspec.structs import replace
+
 from chainsim.browse.outcomes import Outcomes, Stage, deal_of
 from chainsim.browse.source import Source
 from chainsim.browse.values import Entry, Outcome
@@ -66,7 +68,7 @@ class Entries:
             return system_line(receipt.type, receipt.data, subjects)
         return transaction_line(receipt.sender, receipt.body, subjects, is_accepted=is_accepted)
 
-    def of(self, receipt: ReceiptRow) -> Entry:
+    def of(self, receipt: ReceiptRow, *, has_line: bool = True) -> Entry:
         end = self.outcomes.stages(receipt)[-1]
         request = self.request(receipt)
         queued_us = None
@@ -76,7 +78,7 @@ class Entries:
             id=id_of(receipt),
             sender=receipt.sender,
             type=receipt.type,
-            line=self.line(receipt),
+            line=self.line(receipt) if has_line else "",
             outcome=end.outcome,
             code=receipt.code,
             reason=self._reason(receipt, end),
@@ -145,10 +147,21 @@ class Entries:
         )
 
     @cached_property
-    def all(self) -> list[Entry]:
-        """Every transaction in the order of the chain, then the requests that are in no block."""
+    def _ordered(self) -> dict[tuple[int | None, int | None], ReceiptRow]:
         receipts = lookup.with_hash(self.source.database, "")
-        return [*map(self.of, receipts), *map(self.of_unordered, self.unordered)]
+        return {(receipt.height, receipt.position): receipt for receipt in receipts}
+
+    @cached_property
+    def all(self) -> list[Entry]:
+        """Every transaction in the order of the chain, then the requests that are in no block.
+        Lines are costly, so ``with_line`` adds them only to the entries that are selected."""
+        entries = [self.of(receipt, has_line=False) for receipt in self._ordered.values()]
+        return [*entries, *map(self.of_unordered, self.unordered)]
+
+    def with_line(self, entry: Entry) -> Entry:
+        if entry.line:
+            return entry
+        return replace(entry, line=self.line(self._ordered[entry.height, entry.position]))
 
     def sent_by(self, party: str) -> list[Entry]:
         receipts = lookup.receipts(self.source.database, sender=party)

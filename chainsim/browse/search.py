@@ -1,6 +1,6 @@
 """Finds what a user's name for something on a chain stands for.
 
-Case doesn't matter. A first word such as ``block`` or ``party`` restricts the kind. The ids of the
+Case doesn't matter. A first or last word such as ``block`` restricts the kind. The ids of the
 chain come before the names of lists, and those before references and hashes.
 """
 
@@ -11,6 +11,8 @@ from collections.abc import Callable, Iterable
 from difflib import get_close_matches
 from itertools import starmap
 from typing import Final, get_args
+
+from msgspec.structs import replace
 
 from chainsim.browse.blocks import BlockReader
 from chainsim.browse.entries import FAILED, UNSETTLED, Entries, id_of, references_of
@@ -29,7 +31,7 @@ _KINDS: Final = {
     **dict.fromkeys(("reference", "payment", "trade", "auction", "offer"), "reference"),
     **dict.fromkeys(("account", "party", "statement", "balance", "validator"), "account"),
     **dict.fromkeys(("asset", "holders", "series", "bond", "bill", "currency"), "asset"),
-    **dict.fromkeys(("list", "transactions", "payments"), "list"),
+    **dict.fromkeys(("list", "transactions", "payments", "trades", "bids"), "list"),
 }
 _OUTCOMES: Final[dict[str, tuple[str, ...]]] = {
     **{outcome: (outcome,) for outcome in get_args(Outcome)},
@@ -71,17 +73,22 @@ class Search:
         """Raises ``NotFound`` with the nearest names."""
         name = valid_unicode(name).strip()
         word, _, rest = name.partition(" ")
-        # The whole name goes first, since a party may be called "Trade Bank".
-        found = self._first(name, kind)
-        if found is None and rest and word.lower() in _KINDS:
-            name, kind = rest.strip().removeprefix("of "), _KINDS[word.lower()]
-            found = self._first(name, kind)
-        if found is None:
-            kind = "block" if name.isdecimal() and not kind else kind
-            what = f'no {kind} "{name}"' if kind else f'nothing called "{name}"'
-            message = f"{self._source.name} has {what}. {self._hint(name)}"
-            raise NotFound(one_line(" ".join((message, *self._source.notes))))
-        return found
+        if word.lower() not in _KINDS:
+            rest, _, word = name.rpartition(" ")
+        word, rest = word.lower(), rest.strip().removeprefix("of ")
+        has_kind = bool(rest) and word in _KINDS
+        # The kind goes first, so that a sender's reference "block 5" can't hide that block.
+        if has_kind and (found := self._first(rest, _KINDS[word])) is not None:
+            return _narrowed(found, word)
+        if (found := self._first(name, kind)) is not None:
+            return found
+        if has_kind:
+            name, kind = rest, _KINDS[word]
+        elif name.isdecimal():
+            kind = kind or "block"
+        what = f'no {kind} "{name}"' if kind else f'nothing called "{name}"'
+        message = f"{self._source.name} has {what}. {self._hint(name)}"
+        raise NotFound(one_line(" ".join((message, *self._source.notes))))
 
     def _first(self, name: str, kind: str) -> Found | None:
         finders: dict[str, tuple[Callable[[str], Found | None], ...]] = {
@@ -207,7 +214,8 @@ class Search:
             selected = [entry for entry in entries.all if entry.code.lower() == word]
         else:
             return None
-        return Transactions(self._source.notes, name=word, transactions=tuple(selected))
+        listed = tuple(map(entries.with_line, selected))
+        return Transactions(self._source.notes, name=word, transactions=listed)
 
     def _some(self, name: str, entries: list[Entry]) -> Found | None:
         if len(entries) > 1:
@@ -240,6 +248,15 @@ class Search:
         nearest = list(dict.fromkeys(known[key] + mark + number for key in near))[:5]
         hint = f"The nearest names: {', '.join(nearest)}. " if nearest else ""
         return f"{hint}For a list, use one of: {', '.join(_LISTS)}."
+
+
+def _narrowed(found: Found, noun: str) -> Found:
+    """Restricts a list to one kind of business, for a name such as ``slowest payments``."""
+    types = _TYPES.get(noun.removesuffix("s") + "s")
+    if types and isinstance(found, Transactions) and found.name in ("slowest", *_OUTCOMES):
+        own = (entry for entry in found.transactions if entry.type in types)
+        return replace(found, transactions=tuple(own))
+    return found
 
 
 def _named(name: str, aliases: dict[str, list[str]]) -> list[str]:

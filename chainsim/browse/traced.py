@@ -28,7 +28,8 @@ def records(path: Path, pattern: bytes, spans: Sequence[tuple[int, int]] = ()) -
     with suppress(*damage), gzip.open(path) as file:
         while chunk := file.read(_CHUNK_BYTES) + file.readline():
             first, last = _TIME.search(chunk), _TIME.search(chunk, chunk.rfind(b"\n", 0, -1))
-            if spans and first and last:
+            # A violation may be written long after the time that it states.
+            if spans and first and last and b'"record":"violation"' not in chunk:
                 starts = [start for start, end in spans if end + _DISORDER_US >= int(first[1])]
                 if not starts:
                     return

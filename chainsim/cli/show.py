@@ -68,6 +68,8 @@ def _folder(argument: str, *, wants_chain: bool) -> Path | None:
     from scenarios.loader import shipped
 
     path = Path(argument)
+    if path.name == run_folder.CHAIN:
+        return run_folder.find(run_folder.as_argument(path.parent))
     try:
         is_folder = path.is_dir()
         is_file = not is_folder and (path.suffix == ".toml" or path.exists())

@@ -14,16 +14,15 @@ from contextlib import redirect_stdout
 import msgspec
 from rich.cells import cell_len
 
+from chainsim.api.chains import block_source
 from chainsim.api.results import Run
 from chainsim.browse.layout import Link
 from chainsim.cli.show import command
+from consensus.protocol import declaration_of
+from nodes.ledger.execution import Ledger
+from nodes.ledger.kinds import DVP, PAYMENT
+from nodes.ledger.transactions import decode
 
-OUTCOMES = {
-    "overruled": "cancelled",
-    "planned-cancellation": "cancelled",
-    "never-agreed": "waiting",
-}
-"""The endings of settlements that have another name as outcomes."""
 DEALS = ("PAYMENT_QUEUE", "DVP_PROPOSE", "BID", "BID_REVEAL", "SUBSCRIBE", "TENDER")
 
 
@@ -59,20 +58,22 @@ def balances_agree(run: Run) -> Iterator[str]:
 
 
 def outcomes_agree(run: Run) -> Iterator[str]:
-    """Deals end as in the table of settlements, which follows the audit's books."""
+    """Payments and trades end as in the ledger's state; bids and orders as in the settlements."""
     assert run.result is not None
     entries = run.chain.find("transactions").transactions
     deals = [entry for entry in entries if entry.type in DEALS and entry.code == "OK"]
     rows = run.result.measures.tables.settlements.rows
-    endings = {
-        row.opened_by.hex(): row.ending.kind if row.ending else "waiting"
-        for row in rows
-        if row.kind in ("payment", "trade")
-    }
+    ledger = _final_ledger(run)
     for entry in deals:
-        if entry.type in DEALS[:2]:
-            ending = endings[entry.hash]
-            yield _equal(entry.outcome, OUTCOMES.get(ending, ending), entry)
+        block = run.result.chain[entry.height - 1]
+        if entry.type == "PAYMENT_QUEUE":
+            deal = ledger.get(PAYMENT, dict(block.receipts[entry.position].data)["payment"])
+        elif entry.type == "DVP_PROPOSE":
+            deal = ledger.get(DVP, decode(block.batch.requests[entry.position].operation).body.id)
+        else:
+            continue
+        has_ended = deal.status in ("SETTLED", "EXPIRED", "CANCELLED")
+        yield _equal(entry.outcome, deal.status.lower() if has_ended else "waiting", entry.id)
     sales = Counter[str]()
     for row in rows:
         if row.kind in ("allotment", "buy-back") and row.ending:
@@ -80,6 +81,16 @@ def outcomes_agree(run: Run) -> Iterator[str]:
     told = Counter(entry.outcome for entry in deals if entry.type in DEALS[2:])
     for outcome in ("settled", "lapsed"):
         yield _equal(told[outcome], sales[outcome], f"{outcome} bids and orders")
+
+
+def _final_ledger(run: Run) -> Ledger:
+    with block_source(run.folder) as source:
+        origin = source.origin
+    ledger = Ledger(origin.genesis, None, origin.verifier(), declaration_of(origin.protocol))
+    time_us = 0
+    for block in run.result.chain:
+        time_us = ledger.execute_block(block.header.height, time_us, block.batch).time_us
+    return ledger
 
 
 def screens_agree(run: Run) -> Iterator[str]:

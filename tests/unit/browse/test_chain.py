@@ -64,12 +64,18 @@ def test_a_statement_has_exact_running_balances():
         *((guess, "9") for guess in ("block 9", "#9", "last", "block latest")),
         *((guess, BOND) for guess in (BOND.lower(), "bond", f"holders of {BOND}")),
         ("bank b (fictional)", "bank-b"),
+        (f"{BOND} holders", BOND),
+        ("slowest transactions", "slowest"),
         ("too-large", "exchange-a#2"),
         ("trade sale", "bank-a#2"),
     ],
 )
 def test_a_first_guess_finds_what_it_means(guess, name):
     assert gridlock().find(guess) == gridlock().find(name)
+
+
+def test_a_list_can_be_narrowed_to_one_kind_of_business():
+    assert [entry.id for entry in gridlock().find("settled trades").transactions] == ["bank-a#2"]
 
 
 def test_blocks_and_transactions_are_found_by_the_start_of_their_hash():
@@ -122,9 +128,9 @@ def test_one_freeze_cancels_two_trades_although_its_stored_receipt_names_one():
     assert outcomes == ["waiting", "cancelled", "cancelled"]
 
 
-@pytest.mark.parametrize("seed", sized([2, 5], range(50)))
-def test_a_generated_market_ends_as_its_balances_and_settlements_say(seed):
-    run = chainsim.run("explore-money", seed=seed)
+@pytest.mark.parametrize("seed", sized([2, 47], range(50)))
+def test_a_generated_market_ends_as_its_balances_and_settlements_say(tmp_path, seed):
+    run = chainsim.run("explore-money", seed=seed, out=tmp_path)
     assert set(balances_agree(run)) == set(outcomes_agree(run)) == {""}
 
 

@@ -53,6 +53,11 @@ def test_every_screen_of_a_fork_names_the_branch(chainsim):
         assert "on branch" in chainsim("show", str(RUNS["fork-bond-1-86045493"]), what).stdout
 
 
+def test_a_violation_at_the_end_of_a_trace_hides_no_part_of_a_life():
+    life = open_run(RUNS["colluders-fork-1-eb706c95"]).chain.transaction("ac91812b").life
+    assert "sent-again" in [event.kind for event in life]
+
+
 def test_a_run_of_the_protocol_alone_says_why_it_has_no_blocks(chainsim):
     done = chainsim("show", str(STORED / "e9ebb4c/lie-and-twin-1-bb1d4ec1"))
     assert (done.returncode, "the protocol ran alone" in done.stdout) == (0, True)
