@@ -20,6 +20,7 @@ pytest_plugins = [
     "chainsim.pytest_plugin",
     "pytester",
     "tests.shared_runs",
+    "tests.shipped_runs",
     "tests.strictness",
     "tests.timing.brief_reports",
     "tests.timing.plugin",

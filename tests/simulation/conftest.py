@@ -1,4 +1,4 @@
-"""Enforces the marker ``runs_shipped``, which exempts a scenario from the library's test."""
+"""Enforces the marker ``runs_shipped``: a test's own run takes the place of the library's."""
 
 from __future__ import annotations
 
@@ -6,24 +6,37 @@ from collections.abc import Iterator
 
 import pytest
 
+from chainsim.results.summary import RunSummary
 from chainsim.runs.build import Simulation
+from chainsim.runs.recorded import Played, run_recorded
 from chainsim.simulation.swaps import code_is_unpatched
 from scenarios import loader
 from scenarios.schema import Scenario
-from tests.simulation.library import RUN_ELSEWHERE
+from tests.simulation.library import RUN_ELSEWHERE, check_shipped_run
+
+StoredRuns = dict[str, tuple[RunSummary, Scenario]]
 
 
 @pytest.fixture(scope="module", autouse=True)
-def passed_scenarios() -> Iterator[list[Scenario]]:
-    """The exempt scenarios whose runs have passed in this file, where tests may share a run."""
-    passed: list[Scenario] = []
+def passed_scenarios(
+    request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
+) -> Iterator[StoredRuns]:
+    """Stores the first passing run of each scenario that the library leaves to this file, whose
+    tests may share a run."""
+    passed: StoredRuns = {}
     run = Simulation.run
 
     def observed_run(simulation: Simulation, *arguments, **options):
         result = run(simulation, *arguments, **options)
         scenario = simulation.scenario
-        if scenario.name in RUN_ELSEWHERE and result.exit_code == 0 and code_is_unpatched():
-            passed.append(scenario)
+        if RUN_ELSEWHERE.get(scenario.name) != request.path.stem or scenario.name in passed:
+            return result
+        if result.exit_code == 0 and code_is_unpatched() and is_as_shipped(scenario):
+            # Stored at once, because the test may change or discard the simulation.
+            played = Played(scenario, simulation, result)
+            runs = tmp_path_factory.mktemp("runs")
+            summary = run_recorded(scenario, runs, "off", player=lambda *_: played)
+            passed[scenario.name] = summary, scenario
         return result
 
     with pytest.MonkeyPatch.context() as patch:
@@ -33,14 +46,16 @@ def passed_scenarios() -> Iterator[list[Scenario]]:
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_call(item: pytest.Function) -> Iterator[None]:
-    """Fails a marked test unless its scenario has passed; only seed and signatures may differ."""
+    """Fails a marked test unless its scenario has run, and passes the library's checks."""
     yield
     for marker in item.iter_markers("runs_shipped"):
         (name,) = marker.args
         passed = item.funcargs["passed_scenarios"]
-        assert any(is_as_shipped(name, scenario) for scenario in passed), f"{name} has not passed"
+        assert name in passed, f"{name} has not passed"
+        check_shipped_run(*passed[name])
 
 
-def is_as_shipped(name: str, scenario: Scenario) -> bool:
+def is_as_shipped(scenario: Scenario) -> bool:
+    """Whether only the seed and the signatures differ from the shipped scenario of that name."""
     signatures = f"consensus.signatures={scenario.consensus.signatures}"
-    return scenario == loader.load(name, [signatures], scenario.seed)
+    return scenario == loader.load(scenario.name, [signatures], scenario.seed)

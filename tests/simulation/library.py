@@ -1,8 +1,15 @@
-"""The shipped scenarios that are short enough to run in tests."""
+"""The shipped scenarios that are short enough to run in tests, and what their runs must pass."""
 
 from __future__ import annotations
 
+from pathlib import Path
+
+from chainsim.api.chains import verify_folder
+from chainsim.results.story.facts import story_of
+from chainsim.results.story.wording import sentences_of
+from chainsim.results.summary import RunSummary
 from scenarios import loader
+from scenarios.schema import Scenario
 
 LONG = ("crash-while-paying-10000", "lossy-100-validators", "national-day")
 """The longest scenarios, which ``make scenarios`` runs."""
@@ -12,6 +19,7 @@ RUN_ELSEWHERE = {
     "chaotic-start": "test_classics",
     "checkpoint-lag-state-transfer": "test_state_transfer",
     "colluders-fork": "test_forensics",
+    "diverged-validator": "test_diverge",
     "key-rotation": "test_membership",
     "lone-prepared-is-discarded": "test_classics",
     "missed-two-view-changes": "test_classics",
@@ -23,3 +31,15 @@ RUN_ELSEWHERE = {
     "weekly-bills-egypt": "test_weekly_bills",
 }
 """Scenarios that ``test_library`` leaves to a test marked ``runs_shipped`` in another module."""
+
+
+def check_shipped_run(summary: RunSummary, scenario: Scenario) -> None:
+    """Asserts that a stored run met its expectations, attributes its losses, and verifies."""
+    story = " ".join(sentences_of(story_of(summary, scenario)))
+    assert summary.exit_code == 0, story
+    missed = [check for check in summary.checks if check.kind == "coverage" and check.findings]
+    assert not missed, missed
+    assert "expect.beside" not in story, "a scenario with faults and losses must compare"
+    verification = verify_folder(Path(summary.run_dir))
+    assert verification.intact, verification
+    assert verification.complete, verification

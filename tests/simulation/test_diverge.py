@@ -127,6 +127,7 @@ def test_raft_never_notices_even_after_a_restart_and_the_run_warns_of_different_
         assert details[name].endswith("apart from the diverged blocks of v1")
 
 
+@pytest.mark.runs_shipped("diverged-validator")
 def test_validator_that_stopped_voting_is_not_listed_as_caught_up(tmp_path, capsys):
     assert cli("run", "diverged-validator", "--out", str(tmp_path)) == 0
     (row,) = (line for line in capsys.readouterr().out.splitlines() if line.startswith("  v1 "))

@@ -6,16 +6,11 @@ from importlib import import_module
 
 import pytest
 
-from chainsim.results.story.facts import story_of
-from chainsim.results.story.wording import sentences_of
-from chainsim.runs.build import build
-from chainsim.runs.recorded import summarise
 from scenarios import loader
 from tests.cases import sized
-from tests.simulation.library import NAMES, RUN_ELSEWHERE
-from tools.acceptance.scenarios import FAST
+from tests.shipped_runs import ShippedRun
+from tests.simulation.library import NAMES, RUN_ELSEWHERE, check_shipped_run
 
-SEED = 4
 UNDER_LOAD = ("delayed-proposals", "flooding-client", "forced-view-changes")
 """Attacks under a long load, of which other files have short versions."""
 CASES = sized([name for name in NAMES if name not in (*RUN_ELSEWHERE, *UNDER_LOAD)], NAMES)
@@ -40,13 +35,10 @@ def test_each_scenario_skipped_here_has_a_test_in_ci_that_must_run_it(
 
 
 @pytest.mark.parametrize("name", CASES)
-def test_every_shipped_scenario_meets_its_expectations_and_attributes_its_losses(name: str) -> None:
-    scenario = loader.load(name, FAST, SEED)
-    result = build(scenario, memoise=True).run()
-    story = " ".join(sentences_of(story_of(summarise(scenario, result, 0), scenario)))
-    assert result.exit_code == 0, story
-    assert not [check for check in result.checks if check.kind == "coverage" and check.findings]
-    assert "expect.beside" not in story, "a scenario with faults and losses must compare"
+def test_every_shipped_scenario_meets_its_expectations_and_attributes_its_losses(
+    shipped_run: ShippedRun, name: str
+) -> None:
+    check_shipped_run(shipped_run(name), loader.load(name))
 
 
 def test_the_national_day_attributes_its_losses() -> None:

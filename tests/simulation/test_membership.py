@@ -33,6 +33,10 @@ def run(name: str, seed: int = 1, *overrides: str) -> tuple[Simulation, list[Rec
     return simulation, records
 
 
+shared_run = cache(run)
+"""For the tests that only read a run."""
+
+
 def epochs(records: list[Record], node: str) -> list[str]:
     return [
         record.cause
@@ -43,7 +47,7 @@ def epochs(records: list[Record], node: str) -> list[str]:
 
 @pytest.mark.runs_shipped("add-and-remove-validator")
 def test_rule_27_added_and_removed_validators_vote_only_in_their_epochs() -> None:
-    simulation, records = run("add-and-remove-validator")
+    simulation, records = shared_run("add-and-remove-validator")
     for node in ("v0", "v1", "v2", "v3", "exchange-b"):
         assert epochs(records, node) == [
             "epoch 1: v0, v1, v2, v3, exchange-b",
@@ -60,7 +64,7 @@ def test_rule_27_added_and_removed_validators_vote_only_in_their_epochs() -> Non
 
 
 def test_rule_29_active_clients_learn_the_current_committee() -> None:
-    simulation, _ = run("add-and-remove-validator")
+    simulation, _ = shared_run("add-and-remove-validator")
     planned = Counter(submission.party for submission in simulation.plan)
     busy = [
         host.node
@@ -101,7 +105,7 @@ def test_rule_25_a_validator_with_a_lost_disk_never_votes_without_a_new_key() ->
 
 @pytest.mark.runs_shipped("proactive-recovery")
 def test_rule_26_proactive_recovery_rotates_all_keys_within_the_fault_budget() -> None:
-    simulation, records = run("proactive-recovery")
+    simulation, records = shared_run("proactive-recovery")
     assert len(epochs(records, "v0")) == 5
     node = simulation.world.node("v1")
     assert isinstance(node, Validator)
@@ -121,7 +125,7 @@ def test_rule_26_proactive_recovery_rotates_all_keys_within_the_fault_budget() -
 
 
 def test_rule_26_a_vote_signed_with_a_rotated_key_is_rejected() -> None:
-    simulation, _ = run("proactive-recovery")
+    simulation, _ = shared_run("proactive-recovery")
     stolen = simulation.keys.validator("v1")
     node = simulation.world.node("v2")
     assert isinstance(node, Validator)

@@ -3,16 +3,20 @@
 from __future__ import annotations
 
 import html
+import io
 import json
 import re
+import shutil
 from pathlib import Path
 
 import pytest
 from msgspec.structs import replace
+from rich.console import Console
 
 import chainsim as api
 from chainsim.dashboard.app import App
 from chainsim.explore.shrink.listing import step_lines
+from chainsim.terminal.summary import print_summary
 from scenarios.loader import load, load_text
 from scenarios.workload.script import Script, Step
 from tests.unit.dashboard.support import finish, live, screen
@@ -128,10 +132,13 @@ def test_listed_bid_is_a_face_value_of_the_series_of_its_auction() -> None:
 @pytest.mark.parametrize(
     "name", ["sovereign-day", "cap-race", "euro-retail-bond", "stale-vault-attestation", "gridlock"]
 )
-def test_no_output_of_a_shipped_scenario_has_a_raw_amount(chainsim, tmp_path, name: str) -> None:
+def test_no_output_of_a_shipped_scenario_has_a_raw_amount(chainsim, shipped_run, name: str) -> None:
     pytest.importorskip("bokeh", reason="Bokeh draws the report: the extra `report`")
-    summary = chainsim("run", name, "--set", "consensus.signatures=fast", COLUMNS="80").stdout
-    (folder,) = (tmp_path / "runs").glob(f"{name}-*")
+    run = shipped_run(name)
+    folder = Path(shutil.copytree(run.run_dir, f"runs/{name}"))
+    console = Console(file=io.StringIO(), width=80, color_system=None)
+    print_summary(console, replace(run, run_dir=str(folder)), scenario=load(name))
+    summary = console.file.getvalue()
     assert chainsim("report", str(folder)).returncode == 0
     expected = chainsim("show", name).stdout.partition("\nExpected")[2]
     assert expected

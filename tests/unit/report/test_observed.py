@@ -17,7 +17,7 @@ from chainsim.runs.recorded import run_recorded
 from chainsim.simulation.status import Progress
 from chainsim.trace.records import Worked
 from scenarios.loader import load, load_text
-from tests.unit.report.conftest import recorded, scenario_text
+from tests.unit.report.conftest import scenario_text
 
 
 def test_collected_message_counts_match_the_summary(observed: Observed, summary: Any) -> None:
@@ -88,9 +88,9 @@ def test_ledger_measures_cover_the_receipts_in_the_summary(
     assert ledger.measures(observed.folder / "nowhere", observed.scenario) is None
 
 
-def test_a_series_that_a_transaction_defines_is_shown_in_major_units(tmp_path: Path) -> None:
-    scenario = load("wrong-allotment")
-    found = ledger.measures(recorded(tmp_path, scenario), scenario)
+def test_a_series_that_a_transaction_defines_is_shown_in_major_units(shipped_run) -> None:
+    folder = Path(shipped_run("wrong-allotment").run_dir)
+    found = ledger.measures(folder, load(str(folder / "scenario.toml")))
     assert found is not None
     assert any(type_ == "SERIES_DEFINE" for type_, _, _ in found.receipts)
     assert [text for _, text, _ in found.totals if "minor units" in text] == []

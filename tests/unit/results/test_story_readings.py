@@ -3,7 +3,6 @@
 import pytest
 from msgspec.structs import replace
 
-import chainsim
 from chainsim.results.story.facts import story_of
 from chainsim.results.story.wording import sentences_of
 from chainsim.runs.build import build
@@ -39,8 +38,8 @@ def told(summary):
         ("cascading-primary-crashes", "Of 3 attempts to install a new leader, 1", "replaced"),
     ],
 )
-def test_a_shipped_story_gives_the_context_of_its_facts(name, wanted, unwanted):
-    story = told(chainsim.run(name, ["consensus.signatures=fast"]).summary)
+def test_a_shipped_story_gives_the_context_of_its_facts(shipped_run, name, wanted, unwanted):
+    story = told(shipped_run(name))
     assert wanted in story
     assert unwanted not in story
 
@@ -53,8 +52,8 @@ def test_a_loss_beside_a_fault_is_not_attributed_without_a_comparison():
     assert "Because" not in story
 
 
-def test_the_story_says_whether_censored_bids_got_in():
-    summary = chainsim.run("ministry-censors-bids").summary
+def test_the_story_says_whether_censored_bids_got_in(shipped_run):
+    summary = shipped_run("ministry-censors-bids")
     assert "censored 2 bids" in told(summary)
     assert "accepted every censored bid" in told(summary)
 
@@ -68,8 +67,8 @@ def test_the_story_says_whether_censored_bids_got_in():
     assert "accepted" not in told_with(None)
 
 
-def test_the_ledger_is_called_intact_only_if_lies_to_users_explain_every_failure():
-    summary = chainsim.run("liars-fool-a-client").summary
+def test_the_ledger_is_called_intact_only_if_lies_to_users_explain_every_failure(shipped_run):
+    summary = shipped_run("liars-fool-a-client")
     story = told(summary)
     assert "The ledger itself is intact" in story
     assert [words for words in ("uncertain", "may not stand", "were lost") if words in story] == []
