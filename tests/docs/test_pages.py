@@ -12,9 +12,9 @@ from types import ModuleType
 import pytest
 import rich_click as click
 
+from chainsim.chain.schema import RUN_TABLES, SCHEMA, SIGNED_SCHEMA
 from chainsim.cli.group import COMMANDS, cli
 from chainsim.exit_codes import ExitCode
-from chainsim.export import sqlite
 from chainsim.results import summary as run_summary
 from chainsim.trace import records
 from scenarios import loader
@@ -195,7 +195,7 @@ def test_commands_page_lists_every_exit_code() -> None:
         ),
         (
             "## Tables of chain.sqlite",
-            (*re.findall(r"CREATE TABLE (\w+)", sqlite.SCHEMA), *sqlite.RUN_TABLES),
+            (*re.findall(r"CREATE TABLE (\w+)", SCHEMA + SIGNED_SCHEMA), *RUN_TABLES),
         ),
     ],
 )
