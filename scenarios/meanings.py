@@ -11,7 +11,7 @@ from typing import Any, Final, Literal, get_args
 
 from nodes.ledger.rules import Rule
 
-Schema = Literal[1, 2, 3, 4]
+Schema = Literal[1, 2, 3, 4, 5]
 SCHEMAS: Final[tuple[Schema, ...]] = get_args(Schema)
 """The schemas that this release reads, oldest first."""
 
