@@ -43,3 +43,5 @@ class Meanings:
     stated_cities = Rule(4)  # A city has one spelling, and its faults rely on no default city.
     strict_weights = Rule(4)  # A weight of metal without a unit is a question.
     ordered_transfers = Rule(4)  # In real days, cash transfers keep their planned order.
+
+    rules_v8 = Rule(5)  # A chain starts with rules version 8: no authority creates its co-signer.

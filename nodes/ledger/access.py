@@ -17,6 +17,7 @@ import msgspec
 
 from nodes.ledger.codes import E_KEY, E_LICENCE, E_PAUSED, E_ROLE, Refused
 from nodes.ledger.compliance.conditions import licence_holder
+from nodes.ledger.compliance.parties import check_second_authority
 from nodes.ledger.context import TxContext
 from nodes.ledger.governance import validators
 from nodes.ledger.kinds import MINTER, PAUSED
@@ -24,8 +25,6 @@ from nodes.ledger.transactions import Body, CashBurn, KeyRotate
 from nodes.ledger.versions import RULES_V1
 
 ANY: Final = "any"
-AUTHORITIES: Final = ("mof", "sbp", "pvara")
-"""Roles of which any two can pause the ledger."""
 
 
 class Row(msgspec.Struct, frozen=True):
@@ -112,10 +111,7 @@ def _role_signs(role: str) -> Callable[[TxContext, Body], None]:
 
 
 def _another_authority(ctx: TxContext, body: Body) -> None:
-    for party in ctx.cosigners:
-        if party.role in AUTHORITIES and party.role != ctx.sender.role:
-            return
-    raise Refused(E_ROLE, "another of mof, sbp, pvara must co-sign")
+    check_second_authority(ctx)
 
 
 def _account_owner(ctx: TxContext, body: Body) -> None:

@@ -118,6 +118,7 @@ PLACEMENT: Final = _kind("placement", "offer", "account", value=market.Placement
 DVP: Final = _kind("dvp", "id", value=market.Instruction)
 PAYMENT: Final = _kind("payment", "id", value=market.Payment)
 QUEUE: Final = _kind("queue", *_optional("party"), value=market.QueueCount)
+QUEUE_SHARE: Final = _kind("queue-share", "firm", value=int)  # the places that its customers take
 
 # Intraday credit
 COLLATERAL: Final = _kind("collateral", "series", value=records.Collateral)

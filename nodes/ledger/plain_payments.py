@@ -7,21 +7,24 @@ cache. Call ``store`` before the ledger executes a block or is read, and ``load`
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterable
 from typing import Final, Generic, TypeVar
 
 import msgspec
 from msgspec.structs import replace
 
+from nodes.ledger import queue_rules
 from nodes.ledger.codes import Refused
-from nodes.ledger.kinds import BALANCE, PAYMENT, QUEUE, Key
+from nodes.ledger.kinds import BALANCE, PARTY, PAYMENT, QUEUE, QUEUE_SHARE, RULES_VERSION, Key
 from nodes.ledger.market_records import Arrival, Lot, Payment, QueueCount
 from nodes.ledger.payment_lines import Holding
 from nodes.ledger.queue_rules import QueueRules
 from nodes.ledger.receipts import PAYMENT_EXPIRE, PAYMENT_SETTLE, Receipt
 from nodes.ledger.records import NO_BALANCE
+from nodes.ledger.rules import RuleSet
 from nodes.ledger.state import State
+from nodes.ledger.versions import RULES_V1
 
 
 class PlainPayment(msgspec.Struct, frozen=True, gc=False):
@@ -65,13 +68,15 @@ class PlainPayments(Generic[Order]):
         """The records that the state lacks, and None for those that it must drop."""
         self._counts: Final = defaultdict[str, int](int)
         """The number of waiting payments and matched trades of each party."""
+        self._share_changes: Final = Counter[str]()
+        """The change of each firm's share of the queue since the last ``store``."""
         self._total = 0
         self._entered = 0
 
     def has_room(self, party: str, earlier: int) -> bool:
         """Whether the queue would take a party's payment, even after ``earlier`` more of them."""
         try:
-            self._rules.check_room(party, self._counts[party] + earlier, self._total + earlier)
+            self._check_room(party, earlier)
         except Refused:
             return False
         return True
@@ -81,7 +86,7 @@ class PlainPayments(Generic[Order]):
         may be paid at once instead; return whether it was."""
         rules = self._rules
         rules.check_deadline(order.deadline_us, time_us)
-        rules.check_room(order.payer, self._counts[order.payer], self._total)
+        self._check_room(order.payer, 0)
         self._entered += 1
         free = self.free[order.source]
         if is_last and rules.settles_at_once(order.source, order.amount, free):
@@ -90,8 +95,7 @@ class PlainPayments(Generic[Order]):
             if self.waiting:
                 rules.fund(order.target, self.free[order.target])
             return True
-        self._total += 1
-        self._counts[order.payer] += 1
+        self._count(order.payer, 1)
         payment = Payment(
             id=order.id,
             payer=order.payer,
@@ -158,6 +162,11 @@ class PlainPayments(Generic[Order]):
             payer = (payment or values[PAYMENT, id_]).payer
             count = values.get((QUEUE, payer)) or QueueCount()
             changes[QUEUE, payer] = replace(count, waiting=self._counts[payer])
+        for firm, places in self._share_changes.items():
+            if places:
+                share = (values.get((QUEUE_SHARE, firm)) or 0) + places
+                changes[QUEUE_SHARE, firm] = share or None
+        self._share_changes.clear()
         changes[QUEUE,] = QueueCount(self._entered, self._total)
         self._state.adopt(changes, self._state.tree)
         self.free.clear()
@@ -184,10 +193,32 @@ class PlainPayments(Generic[Order]):
         self._total = values[QUEUE,].waiting
         return ended[PAYMENT_EXPIRE], ended[PAYMENT_SETTLE]
 
+    def _check_room(self, party: str, earlier: int) -> None:
+        total = self._total + earlier
+        self._rules.check_room(party, self._counts[party] + earlier, total)
+        # No share can be used up in a shorter queue, which spares most payments the look-up.
+        if total >= queue_rules.MAX_WAITING_PER_CUSTODIAN and (firm := self._firm_of(party)):
+            stored = self._state.values.get((QUEUE_SHARE, firm)) or 0
+            self._rules.check_share(firm, stored + self._share_changes[firm] + earlier, total)
+
+    def _firm_of(self, party: str) -> str:
+        """The firm to whose share of the queue a party's payments count; empty if there is none."""
+        values = self._state.values
+        known = values.get((PARTY, party))
+        if known is None or not known.custodian:
+            return ""
+        rules = RuleSet(values.get(RULES_VERSION) or RULES_V1)
+        return known.custodian if rules.queue_shares else ""
+
+    def _count(self, party: str, places: int) -> None:
+        self._total += places
+        self._counts[party] += places
+        if firm := self._firm_of(party):
+            self._share_changes[firm] += places
+
     def _finish(self, payment: Payment) -> Order:
         self._rules.remove(payment)
-        self._total -= 1
-        self._counts[payment.payer] -= 1
+        self._count(payment.payer, -1)
         if self._unstored.pop(payment.id, None) is None:
             self._unstored[payment.id] = None
         return self.waiting.pop(payment.id)[0]

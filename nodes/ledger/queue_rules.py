@@ -22,6 +22,12 @@ MAX_WAITING: Final = 10_000
 
 MAX_WAITING_PER_PARTY: Final = 1_000
 
+MAX_WAITING_PER_CUSTODIAN: Final = 5_000
+"""The most places that one firm's customers take together, from rules version 8 on."""
+
+OPEN_TO_CUSTOMERS: Final = 8_000
+"""The length from which the queue admits only firms, likewise. No one firm can fill the rest."""
+
 
 class QueueRules(PaymentLines):
     """The waiting payments, and every decision on them. The caller carries the decisions out, and
@@ -48,6 +54,17 @@ class QueueRules(PaymentLines):
             )
         if total >= MAX_WAITING:
             raise Refused(E_CAP, f"{MAX_WAITING} payments and trades are waiting")
+
+    @staticmethod
+    def check_share(firm: str, share: int, total: int) -> None:
+        """Refuse a customer if its firm's customers have their ``share`` of the places, or if the
+        remaining places are reserved."""
+        if share >= MAX_WAITING_PER_CUSTODIAN:
+            raise Refused(E_CAP, f"{share} payments and trades of {firm}'s customers are waiting")
+        if total >= OPEN_TO_CUSTOMERS:
+            raise Refused(
+                E_CAP, f"{total} payments and trades are waiting; only firms may add more"
+            )
 
     @staticmethod
     def is_overdue(payment: Payment, clock_us: int) -> bool:

@@ -80,3 +80,7 @@ class RuleSet:
     intraday_credit = Rule(7)  # Banks can borrow from the central bank against securities.
     urgent_payments = Rule(7)  # An urgent queued payment goes before its payer's ordinary ones.
     negative_yields = Rule(7)  # The yield of a bid or of a cut-off may be below zero.
+
+    joint_admission = Rule(8)  # Two authorities register an authority, registrar, bank or vault.
+    independent_claims = Rule(8)  # No party vouches for itself, or unverifies a supervisor.
+    queue_shares = Rule(8)  # Customers get only a part of the queue, and one firm's only half.

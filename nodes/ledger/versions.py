@@ -22,5 +22,7 @@ RULES_V6: Final = 6
 """The rules of release 0.7.0."""
 RULES_V7: Final = 7
 """The rules of release 0.8.0."""
-LATEST_RULES: Final = RULES_V7
+RULES_V8: Final = 8
+"""The rules of release 0.12.0."""
+LATEST_RULES: Final = RULES_V8
 """The highest version that this release executes."""

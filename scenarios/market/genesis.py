@@ -30,7 +30,7 @@ from nodes.ledger.records import (
 )
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.terms import COUPON_TERMS
-from nodes.ledger.versions import RULES_V4, RULES_V5
+from nodes.ledger.versions import RULES_V4, RULES_V5, RULES_V8
 from scenarios.calendar.weekdays import weekend_of
 from scenarios.data_files import shipped_holidays
 from scenarios.keys import Keys
@@ -175,6 +175,8 @@ def rules_version(scenario: Scenario) -> int:
     accounts = entries("accounts", genesis.accounts, AccountSpec)
     is_new |= any(it.cash_account not in (None, it.id) for _, it in accounts)
     needed.append(RULES_V5 if is_new else RULES_V4)
+    if scenario.meanings.rules_v8:
+        needed.append(RULES_V8)
     return genesis.rules_version or max(needed)
 
 

@@ -46,7 +46,7 @@ class Step(Table, frozen=True, kw_only=True, rename={"from_": "from"}):
     at: Time
     """The virtual time at which the transaction is sent."""
     from_: PartyId
-    """The sending party."""
+    """The sending party: one of genesis, or one that a script registers."""
     tx: str
     """The transaction type, such as TRANSFER; docs/reference/transactions.md lists all."""
     body: dict[str, Any] = {}  # noqa: RUF012 - msgspec copies it
@@ -131,6 +131,14 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
         for step in self._accepted("COUPON_DECLARE", "COUPON_PAY", "REDEEM"):
             yield step.body.get("series")
 
+    def registrations(self) -> Iterator[tuple[str, Step]]:
+        """Yield each party that a step tries to register, with that step."""
+        for _, step in entries("steps", self.steps, Step):
+            if step.tx == "PARTY_REGISTER" and isinstance(step.body, dict):
+                party = step.body.get("id")
+                if isinstance(party, str):
+                    yield party, step
+
     def replaces_key(self, party: str, until_us: int) -> bool:
         """Whether a step up to this time rotates a party's key, or states a key for it."""
         for step in self._accepted("KEY_ROTATE", "KEY_RECOVER", "PARTY_REGISTER"):
@@ -150,6 +158,9 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
 
     def problems(self, context: Context) -> Iterator[ScenarioError]:
         parties = dict.fromkeys(party.id for party in context.genesis.parties)
+        for script in context.workloads:
+            if isinstance(script, Script):
+                parties.update((party, None) for party, _ in script.registrations())
         for base, step in entries("steps", self.steps, Step):
             named = [(f"{base}.from", step.from_)]
             named += entries(f"{base}.cosigners", step.cosigners, str)

@@ -61,6 +61,8 @@ def site_market(seed: int) -> Table:
     market["faults"] += _divergence(Stream(seed, "sites/diverge"), market)
     if seed % 2:
         market["expect"]["checks"] = ["tests.own_checks:Bookkeeper"]
+    if seed % 4 < 2:
+        market["genesis"]["rules_version"] = 8
     return market
 
 

@@ -201,6 +201,8 @@ class Audit:
             books.counts[check] += 1
             for objection in objections:
                 self._report(record, label(receipt), objection)
+            if isinstance(judge := self._checks.get(AUTHORITY), authority.Authority):
+                judge.on_success(record, step)
         else:
             books.counts["refusals"] += not is_resubmitted(receipt)
             if next(objections, None) is None:

@@ -4,6 +4,9 @@ The check applies roles.csv to the state just before each transaction, and verif
 expiry height (ledger invariant 12). The validator set changes only through transactions, one change
 at a time, and keeps at least four members. A validator with a revoked licence must be removed once
 four others remain and no reconfiguration is pending. Evidence never flags an honest validator.
+
+A transaction that needs two authorities must not succeed with keys that one party alone brought in.
+That is only a warning if it did so before rules version 8, or if genesis has a single authority.
 """
 
 from __future__ import annotations
@@ -14,7 +17,12 @@ from functools import cache
 from importlib import resources
 from typing import Final, NamedTuple
 
+from msgspec.structs import replace
+
+from chainsim.checks.base import CheckResult, Text
+from chainsim.checks.context import CheckContext
 from chainsim.checks.money.books import Books
+from chainsim.checks.money.dual_control import AUTHORITIES, KeyOrigins
 from chainsim.checks.money.step import (
     AUTHORITY,
     UNDECIDED,
@@ -24,6 +32,8 @@ from chainsim.checks.money.step import (
     Rule,
     Step,
 )
+from chainsim.checks.results import label
+from chainsim.trace.records import Executed
 from consensus.crypto import Verifier
 from consensus.encoding import digest_of
 from consensus.messages import Request
@@ -34,12 +44,13 @@ from nodes.ledger.transactions import (
     CashBurn,
     Evidence,
     KeyRotate,
+    PartyRegister,
     RulesUpgrade,
     Transaction,
     ValidatorUpdate,
 )
 
-AUTHORITIES: Final = ("mof", "sbp", "pvara")
+PRIVILEGED: Final = (*AUTHORITIES, "secp", "dealer", "vault")
 MIN_VALIDATORS: Final = 4
 
 
@@ -49,6 +60,34 @@ class Authority(MoneyProperty):
     name = AUTHORITY
     phrase = "a party acted without authority"
     formal = True
+
+    def __init__(self, context: CheckContext) -> None:
+        super().__init__(context)
+        self._origins: Final = KeyOrigins()
+        self._doubt = ""
+
+    def on_success(self, record: Executed, step: Step) -> None:
+        """Judge whether the authorities that signed a transaction are independent."""
+        sole = self._origins.sole_control(step) if step.signers else None
+        self._origins.follow(step)
+        if sole is None or not _needs_two_authorities(step):
+            return
+        what = Text(
+            "{} needs two authorities, but {} alone brought in the key of {}",
+            label(step.receipt),
+            sole.party,
+            " and of ".join(sole.others),
+        )
+        if began_with_one_authority(self.books):
+            self._doubt = self._doubt or f"{what}, as a genesis with one authority allows"
+        elif sole.under_old_rules:
+            self._doubt = self._doubt or f"{what}, as rules before version 8 allow"
+        else:
+            self.fail_at(record, what)
+
+    def result(self) -> CheckResult:
+        result = super().result()
+        return replace(result, doubt=self._doubt) if result.ok else result
 
     def empty(self) -> str:
         return "" if self.books.counts["successes"] else "no transaction succeeded"
@@ -141,6 +180,37 @@ def permitted(step: Step, request: Request) -> Objections:
         yield Objection(AUTHORITY, "not allowed with a licence that is {}", firm.licence)
     if row.co_signers and not _is_cosigned(step, row.co_signers, sender.role):
         yield Objection(AUTHORITY, "{} didn't co-sign", row.co_signers)
+
+
+def began_with_one_authority(books: Books) -> bool:
+    """Whether genesis lacks two authorities of different roles, which could check each other."""
+    return len({party.role for party in books.genesis.parties if party.role in AUTHORITIES}) < 2
+
+
+def _is_joint(books: Books, role: str) -> bool:
+    """Whether it takes two authorities to register a party of this role."""
+    is_covered = books.rules.joint_admission and role in PRIVILEGED
+    return is_covered and not began_with_one_authority(books)
+
+
+def admitted(step: Step, role: str) -> Objections:
+    """Yield an objection if the registration of a party lacks a second authority that it needs."""
+    books = step.books
+    if not _is_joint(books, role):
+        return
+    if not _is_cosigned(step, "another of the three", books.party(step.sender).role):
+        yield Objection(AUTHORITY, "no authority of another role co-signed")
+
+
+def _needs_two_authorities(step: Step) -> bool:
+    books = step.books
+    sender = books.parties.get(step.sender)
+    if sender is None or sender.role not in AUTHORITIES:
+        return False
+    if isinstance(step.body, PartyRegister):
+        return _is_joint(books, step.body.role)
+    row = _permissions().get((step.receipt.type, sender.role))
+    return row is not None and row.co_signers in (*AUTHORITIES, "another of the three")
 
 
 def _is_cosigned(step: Step, wanted: str, own_role: str) -> bool:

@@ -143,6 +143,8 @@ class Books:
         self.entered: Final = Counter[str]()
         self.waiting: Final = Counter[str]()
         """By party: the payments and trades that it has queued or matched, and those still live."""
+        self.customers_waiting: Final = Counter[str]()
+        """By firm: the sum of ``waiting`` over its customers."""
         self.auctions: Final[dict[str, Auction]] = {}
         self.offers: Final[dict[str, Offer]] = {}
         self.offers_of: Final = defaultdict[str, list[str]](list)
@@ -341,7 +343,7 @@ class Books:
         if trade.series in self.securities:
             self.securities[trade.series].trades.pop(trade.id, None)
         if self.matched.pop(trade.id, None):
-            self.waiting[trade.counterparty] -= 1
+            self.count_waiting(trade.counterparty, -1)
 
     def queue_payment(self, id_: str, payment: QueuedPayment) -> None:
         if id_ in self.payments:
@@ -358,7 +360,12 @@ class Books:
         self.lines.leave(payment.holding, payment.position)
         if payment.deadline_us is not None:
             self.payment_deadlines.remove((payment.deadline_us, id_))
-        self.waiting[payment.payer] -= 1
+        self.count_waiting(payment.payer, -1)
+
+    def count_waiting(self, party: str, change: int) -> None:
+        self.waiting[party] += change
+        if party in self.parties and (firm := self.parties[party].custodian):
+            self.customers_waiting[firm] += change
 
     def freeze(self, account: str, asset: str, order: tuple[str, str], change: int) -> None:
         """Add ``change`` to the amount of an account's asset that one freeze order blocks."""

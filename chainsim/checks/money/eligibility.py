@@ -8,6 +8,7 @@ transfer.
 
 from __future__ import annotations
 
+from datetime import date
 from typing import Final
 
 from msgspec.structs import replace
@@ -140,13 +141,24 @@ def may_transfer(
             books.claims[seller, "approval", asset].remove(narrowest)
 
 
+def _is_protected(books: Books, subject: Party, topic: str) -> bool:
+    """Whether the claim is a supervisor's identity, under rules that let no party end it."""
+    is_supervisor = subject.role in ("mof", "sbp", "pvara", "secp")
+    return books.rules.independent_claims and is_supervisor and topic == "identity"
+
+
 def _add_claim(step: Step, body: ClaimAdd) -> Objections:
     books = step.books
     names = {step.sender, books.party(step.sender).role}
     topics = books.policies.claim_topics
     if not any(it.topic == body.topic and names.intersection(it.issuers) for it in topics):
         yield Objection(ELIGIBILITY, "the sender is not trusted for {}", body.topic)
-    books.party(body.subject)
+    if books.rules.independent_claims and body.subject == step.sender:
+        yield Objection(ELIGIBILITY, "the sender makes a claim about itself")
+    if _is_protected(books, books.party(body.subject), body.topic) and body.expires:
+        for old in books.claims.get((body.subject, body.topic, body.scope), ()):
+            if old.issuer == step.sender and body.expires < (old.expires or date.max):
+                yield Objection(ELIGIBILITY, "ends the identity of a supervisor sooner")
     if body.buyer:
         books.party(body.buyer)
     if body.expires and books.today and body.expires < books.today:
@@ -163,6 +175,8 @@ def _add_claim(step: Step, body: ClaimAdd) -> Objections:
 def _revoke_claim(step: Step, body: ClaimRevoke) -> Objections:
     books, key = step.books, (body.subject, body.topic, body.scope)
     subject, claims = books.party(body.subject), books.claims.get(key, [])
+    if _is_protected(books, subject, body.topic):
+        yield Objection(ELIGIBILITY, "revokes the identity of a supervisor")
     if subject.custodian:
         is_registrar = step.sender == subject.custodian
     else:

@@ -185,7 +185,8 @@ def _trades(books: Books, entries: Entries) -> None:
         books.queue_payment(it.id, QueuedPayment(it.payer, order, it.arrival.time_us, it.clock_us))
     for key, count in entries["queue"].items():
         if key:
-            books.entered[key[0]], books.waiting[key[0]] = count.entered, count.waiting
+            books.entered[key[0]] = count.entered
+            books.count_waiting(key[0], count.waiting)
 
 
 def _auctions(books: Books, entries: Entries) -> None:

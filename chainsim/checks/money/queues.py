@@ -43,6 +43,8 @@ from scenarios.units import Amount
 
 MAX_WAITING: Final = 10_000
 MAX_WAITING_PER_PARTY: Final = 1_000
+MAX_WAITING_PER_CUSTODIAN: Final = 5_000
+OPEN_TO_CUSTOMERS: Final = 8_000
 MAX_PASSES: Final = 8
 
 _TODAY: Final = ("today",)
@@ -55,11 +57,17 @@ _TRIAL: Final = Receipt(0, SYSTEM_INDEX, "", 0, DVP_SETTLE, "")
 
 def _take_place(step: Step) -> Objections:
     books = step.books
-    is_full = len(books.payments) + len(books.matched) >= MAX_WAITING
-    if is_full or books.waiting[step.sender] >= MAX_WAITING_PER_PARTY:
+    length = len(books.payments) + len(books.matched)
+    if length >= MAX_WAITING or books.waiting[step.sender] >= MAX_WAITING_PER_PARTY:
         yield Objection(CONSENT, "the queue is full")
+    firm = books.party(step.sender).custodian
+    is_limited = firm and books.rules.queue_shares
+    if is_limited and length >= OPEN_TO_CUSTOMERS:
+        yield Objection(CONSENT, "the rest of the queue is reserved for firms")
+    if is_limited and books.customers_waiting[firm] >= MAX_WAITING_PER_CUSTODIAN:
+        yield Objection(CONSENT, "the customers of {} have used up their part of the queue", firm)
     if step.succeeded:
-        books.waiting[step.sender] += 1
+        books.count_waiting(step.sender, 1)
         books.entered[step.sender] += 1
 
 

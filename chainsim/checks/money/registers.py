@@ -16,7 +16,7 @@ from typing import Final
 from msgspec.structs import asdict, replace
 
 from chainsim.checks.context import RunEnd
-from chainsim.checks.money import coupon_books, eligibility, stored, terms
+from chainsim.checks.money import authority, coupon_books, eligibility, stored, terms
 from chainsim.checks.money.entries import Numbering
 from chainsim.checks.money.step import (
     AUTHORITY,
@@ -86,6 +86,7 @@ def _register(step: Step, body: PartyRegister) -> Objections:
     by_custodian = books.party(step.sender).role in CUSTODIANS
     if by_custodian != (body.role == "investor"):
         yield Objection(AUTHORITY, "the sender may not register a party of role {}", body.role)
+    yield from authority.admitted(step, body.role)
     is_known_entity = bool(body.lei) and body.lei in books.leis
     if body.id in books.parties or body.public_key in books.keys or is_known_entity:
         yield Objection(REGISTERS, "{}, its key or its LEI is registered already", body.id)
@@ -137,6 +138,8 @@ def _open_account(step: Step, body: AccountOpen) -> Objections:
             yield Objection(REGISTERS, "{} has not made the sender its custodian", owner.id)
         if step.succeeded:
             books.parties[owner.id] = replace(owner, custodian=step.sender)
+            books.customers_waiting[owner.custodian] -= books.waiting[owner.id]
+            books.customers_waiting[step.sender] += books.waiting[owner.id]
     if step.succeeded:
         custodian = "" if owner.id == step.sender else step.sender
         books.accounts[body.id] = Account(id=body.id, owner=owner.id, custodian=custodian)

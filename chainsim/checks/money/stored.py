@@ -78,6 +78,7 @@ FACTS: Final[dict[str, Callable[[Any], object]]] = {
         (it.status, it.clock_us, bool(it.urgent)) if it.status == "QUEUED" else "ended"
     ),
     "queue": attrgetter("entered", "waiting"),
+    "queue-share": int,
     "price": attrgetter("price_e4"),
     "reference": attrgetter("code", "height", "index"),
     "stopped": lambda it: None if it == Stopped() else it,
@@ -198,6 +199,8 @@ def _of_market(books: Books) -> Iterator[tuple[Key, object]]:
             yield ("payment", id_), "ended"
     yield from ((("queue", id_), (it, books.waiting[id_])) for id_, it in books.entered.items())
     yield ("queue",), books.entered and (books.entered.total(), books.waiting.total())
+    if books.rules.queue_shares:
+        yield from ((("queue-share", id_), share) for id_, share in books.customers_waiting.items())
     for id_, it in books.auctions.items():
         yield ("auction", id_), (it.status, len(it.entries), it.cutoff_e4, it.amount)
         for kind, bids in (("bid-reference", it.entries), ("commitment", it.commitments)):

@@ -24,7 +24,15 @@ from nodes.ledger.transactions import (
     Transaction,
     decode,
 )
-from nodes.ledger.versions import RULES_V1, RULES_V2, RULES_V3, RULES_V4, RULES_V6, RULES_V7
+from nodes.ledger.versions import (
+    RULES_V1,
+    RULES_V2,
+    RULES_V3,
+    RULES_V4,
+    RULES_V6,
+    RULES_V7,
+    RULES_V8,
+)
 
 MAX_PRICE_E4: Final = 10**9
 """The highest price in an offer of debt, and under earlier rules in any offer."""
@@ -55,6 +63,10 @@ class AuditRules:
         self.strict_outcomes: Final = version >= RULES_V3  # An unfair result is a violation.
 
         self.ministry_accounts: Final = version >= RULES_V4
+
+        self.joint_admission: Final = version >= RULES_V8
+        self.independent_claims: Final = version >= RULES_V8
+        self.queue_shares: Final = version >= RULES_V8
 
 
 rules_of: Final = cache(AuditRules)

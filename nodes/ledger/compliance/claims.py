@@ -3,7 +3,8 @@
 Genesis lists who is trusted for which topic. A claim of the topic ``identity`` verifies its subject
 until it expires or its issuer revokes it. Registering a party as verified makes such a claim
 without an expiry date, which can be revoked in the same way. A barred party isn't verified,
-whatever claims there are.
+whatever claims there are. From rules version 8, no party makes a claim about itself, and a
+supervisor's identity can't be revoked.
 
 A series may require claims of its holders (``Rules.topics``), and an ``approval`` of each transfer.
 An approval names series and amount, and may name the buyer. Approvals add up: each is good for one
@@ -19,7 +20,7 @@ import msgspec
 from msgspec.structs import replace
 
 from nodes.ledger.bodies import Amount, Body, Name
-from nodes.ledger.codes import E_DATE, E_ISSUER, E_TOPIC, E_UNVERIFIED, Refused
+from nodes.ledger.codes import E_DATE, E_ISSUER, E_ROLE, E_TOPIC, E_UNVERIFIED, Refused
 from nodes.ledger.context import TxContext
 from nodes.ledger.kinds import BARRED, CLAIM, DAY, PARTY, KeyOf
 from nodes.ledger.records import Claim, Claims, Party
@@ -28,6 +29,8 @@ __all__ = ["ClaimAdd", "ClaimRevoke"]
 
 IDENTITY: Final = "identity"
 APPROVAL: Final = "approval"
+SUPERVISORS: Final = ("mof", "sbp", "pvara", "secp")
+"""Roles that are never barred: the market runs through their accounts."""
 
 
 class ClaimAdd(Body, frozen=True, kw_only=True, tag="CLAIM_ADD"):
@@ -49,6 +52,8 @@ def add(ctx: TxContext, body: ClaimAdd) -> None:
     """CLAIM_ADD: add a claim about a party, replacing one of the same issuer, topic and scope.
     Transfer approvals accumulate instead."""
     _check_trusted(ctx, body.topic)
+    if ctx.rules.independent_claims and body.subject == ctx.sender.id:
+        raise Refused(E_ISSUER, f"{body.subject} may not make a claim about itself")
     if ctx.party(body.subject) is None:
         raise Refused(E_UNVERIFIED, f"no party {body.subject}")
     if body.buyer and ctx.party(body.buyer) is None:
@@ -56,6 +61,10 @@ def add(ctx: TxContext, body: ClaimAdd) -> None:
     if body.expires is not None and _expired(ctx, body.expires):
         raise Refused(E_DATE, f"{body.expires} has passed")
     key = _key(body.subject, body.topic, body.scope)
+    for old in _claims(ctx, key):
+        # Replacing a claim with one that expires sooner is a delayed revocation.
+        if old.issuer == ctx.sender.id and (body.expires or date.max) < (old.expires or date.max):
+            _check_revocable(ctx, body)
     others = [
         claim
         for claim in _claims(ctx, key)
@@ -84,10 +93,19 @@ def revoke(ctx: TxContext, body: ClaimRevoke) -> None:
     registered = body.topic == IDENTITY and subject is not None and _registrar_of(ctx, subject)
     if len(left) == len(claims) and not registered:
         raise Refused(E_ISSUER, f"{ctx.sender.id} made no such claim")
+    _check_revocable(ctx, body)
     ctx.put(key, Claims(left) if left else None)
     if registered:
         assert subject is not None
         ctx.put((PARTY, subject.id), replace(subject, verified=False))
+
+
+def _check_revocable(ctx: TxContext, body: ClaimAdd | ClaimRevoke) -> None:
+    """Raise E_ROLE for a supervisor's identity, whose loss would have the effect of a bar."""
+    if not ctx.rules.independent_claims or body.topic != IDENTITY:
+        return
+    if ctx.existing((PARTY, body.subject)).role in SUPERVISORS:
+        raise Refused(E_ROLE, f"{body.subject} supervises the market")
 
 
 def _registrar_of(ctx: TxContext, subject: Party) -> bool:

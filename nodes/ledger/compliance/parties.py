@@ -10,6 +10,7 @@ from typing import Annotated, Final
 import msgspec
 from msgspec.structs import replace
 
+from nodes.ledger import queue_shares
 from nodes.ledger.bodies import Body, Name, NewName, PublicKey, Text
 from nodes.ledger.codes import (
     E_CUSTODY,
@@ -22,8 +23,9 @@ from nodes.ledger.codes import (
     E_UNVERIFIED,
     Refused,
 )
-from nodes.ledger.compliance.claims import is_verified
+from nodes.ledger.compliance.claims import SUPERVISORS, is_verified
 from nodes.ledger.context import BlockScope, TxContext
+from nodes.ledger.genesis import Genesis
 from nodes.ledger.identifiers import valid_lei
 from nodes.ledger.kinds import ACCOUNT, BARRED, KEY, LEI, NUMBERS, OLD_KEY, PARTY
 from nodes.ledger.records import Account, Party, Role
@@ -32,12 +34,18 @@ __all__ = ["AccountOpen", "KeyRecover", "KeyRotate", "PartyBar", "PartyReadmit",
 
 CUSTODIANS: Final = ("vasp", "dealer")
 """Roles that register investors and keep their accounts."""
-SUPERVISORS: Final = ("mof", "sbp", "pvara", "secp")
-"""Roles that are never barred: the market runs through their accounts."""
+AUTHORITIES: Final = ("mof", "sbp", "pvara")
+"""Roles of which any two can pause the ledger."""
+ADMITTED_ALONE: Final = ("investor", "vasp", "validator")
+"""Roles that have no power over others without a licence or a place in the validator set."""
 
 
 class PartyRegister(Body, frozen=True, kw_only=True, tag="PARTY_REGISTER"):
-    """Registers a party. Custodians register investors; authorities register all others."""
+    """Registers a party. Custodians register investors; authorities register all others.
+
+    From rules version 8, an authority of another role co-signs for an authority, registrar, bank or
+    vault, unless genesis has authorities of only one role.
+    """
 
     id: NewName
     role: Role
@@ -61,6 +69,8 @@ def register(ctx: TxContext, body: PartyRegister) -> None:
     entity = (LEI, body.lei)
     if body.lei and ctx.get(entity) is not None:
         raise Refused(E_DUP, f"{body.lei} is registered already")
+    if ctx.rules.joint_admission and is_admitted_jointly(ctx.genesis, body.role):
+        check_second_authority(ctx)
     party = Party(
         id=body.id,
         role=body.role,
@@ -75,6 +85,22 @@ def register(ctx: TxContext, body: PartyRegister) -> None:
     ctx.put(key, body.id)
     if body.lei:
         ctx.put(entity, body.id)
+
+
+def is_admitted_jointly(genesis: Genesis, role: str) -> bool:
+    """Whether ``RuleSet.joint_admission`` applies to a new party of this role."""
+    if role in ADMITTED_ALONE:
+        return False
+    # A chain that began with one authority has no second one to ask.
+    return len(set(AUTHORITIES).intersection(genesis.roles.values())) > 1
+
+
+def check_second_authority(ctx: TxContext) -> None:
+    """Raise E_ROLE unless an authority of another role than the sender's has co-signed."""
+    for party in ctx.cosigners:
+        if party.role in AUTHORITIES and party.role != ctx.sender.role:
+            return
+    raise Refused(E_ROLE, "another of mof, sbp, pvara must co-sign")
 
 
 class KeyRotate(Body, frozen=True, kw_only=True, tag="KEY_ROTATE"):
@@ -201,4 +227,5 @@ def _change_custodian(ctx: TxContext, client: Party) -> None:
     if client not in ctx.cosigners:
         raise Refused(E_CUSTODY, f"{client.id} must co-sign to move to {ctx.sender.id}")
     ctx.put((PARTY, client.id), replace(client, custodian=ctx.sender.id))
+    queue_shares.move(ctx, client, ctx.sender.id)
     ctx.note("moved_from", client.custodian)

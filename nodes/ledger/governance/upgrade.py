@@ -6,9 +6,11 @@ from typing import Annotated
 
 import msgspec
 
+from nodes.ledger import queue_shares
 from nodes.ledger.bodies import Body
 from nodes.ledger.context import TxContext
 from nodes.ledger.kinds import RULES_VERSION
+from nodes.ledger.rules import RuleSet
 from nodes.ledger.versions import LATEST_RULES, RULES_V2
 
 __all__ = ["RulesUpgrade"]
@@ -26,5 +28,7 @@ class RulesUpgrade(Body, frozen=True, kw_only=True, tag="RULES_UPGRADE"):
 def upgrade(ctx: TxContext, body: RulesUpgrade) -> None:
     """RULES_UPGRADE: switch to a later rules version, from the next transaction on."""
     version = max(ctx.rules_version, body.version)
+    if RuleSet(version).queue_shares and not ctx.rules.queue_shares:
+        queue_shares.count_waiting(ctx)
     ctx.put(RULES_VERSION, version)
     ctx.note("version", version)

@@ -11,6 +11,7 @@ from typing import Literal
 import msgspec
 from msgspec.structs import replace
 
+from nodes.ledger import queue_shares
 from nodes.ledger.bodies import Body, Digest, Money, Name, NewName, Text, TimeUs
 from nodes.ledger.codes import E_AMOUNT, E_DEADLINE, E_DUP, E_FUNDS, E_ROLE, E_STATE, Refused
 from nodes.ledger.compliance.conditions import (
@@ -21,7 +22,7 @@ from nodes.ledger.compliance.conditions import (
     verified_account,
 )
 from nodes.ledger.context import TxContext
-from nodes.ledger.kinds import PAYMENT, QUEUE
+from nodes.ledger.kinds import PAYMENT, QUEUE, QUEUE_SHARE
 from nodes.ledger.market_records import Arrival, Lot, Payment, QueueCount
 from nodes.ledger.queue_rules import QueueRules
 from nodes.ledger.records import Account
@@ -132,6 +133,9 @@ def enter(ctx: TxContext) -> Arrival:
     own = ctx.get((QUEUE, ctx.sender.id)) or QueueCount()
     total = ctx.get((QUEUE,)) or QueueCount()
     QueueRules.check_room(ctx.sender.id, own.waiting, total.waiting)
+    if (firm := ctx.sender.custodian) and ctx.rules.queue_shares:
+        QueueRules.check_share(firm, ctx.get((QUEUE_SHARE, firm)) or 0, total.waiting)
+        queue_shares.count(ctx, ctx.sender.id, 1)
     ctx.put((QUEUE, ctx.sender.id), QueueCount(own.entered + 1, own.waiting + 1))
     ctx.put((QUEUE,), QueueCount(total.entered + 1, total.waiting + 1))
     return Arrival(total.entered + 1, ctx.block.time_us)
@@ -142,6 +146,7 @@ def leave(ctx: TxContext, party: str, arrival: Arrival) -> None:
     for key in ((QUEUE, party), (QUEUE,)):
         count = ctx.existing(key)
         ctx.put(key, QueueCount(count.entered, count.waiting - 1))
+    queue_shares.count(ctx, party, -1)
     ctx.note("queued_us", ctx.block.time_us - arrival.time_us)
 
 

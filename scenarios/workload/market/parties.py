@@ -12,11 +12,13 @@ from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.records import Licence, Role
+from nodes.ledger.rules import RuleSet
 from scenarios.workload.market.cycle import Cycle, Feature
 from scenarios.workload.market.payments import trusted_issuer
 from scenarios.workload.market.plan import UNKNOWN
 
 LEI_BODY_DIGITS: Final = 18
+JOINTLY_ADMITTED: Final[tuple[Role, ...]] = ("mof", "sbp", "pvara", "secp", "dealer", "vault")
 
 
 def _lei(cycle: Cycle) -> str:
@@ -25,7 +27,9 @@ def _lei(cycle: Cycle) -> str:
     return f"{body:0{LEI_BODY_DIGITS}d}{98 - body * 100 % 97:02d}"
 
 
-def _register(cycle: Cycle, registrar: str, role: Role, *, verified: bool = True) -> str:
+def _register(
+    cycle: Cycle, registrar: str, role: Role, *cosigners: str, verified: bool = True
+) -> str:
     """Register a new party and return its id."""
     plan = cycle.plan
     id_, other = plan.name(role), plan.name(role)
@@ -37,7 +41,9 @@ def _register(cycle: Cycle, registrar: str, role: Role, *, verified: bool = True
         country=plan.pick("PK", "PK", "AE"),
         verified=verified,
     )
-    cycle.send(registrar, body)
+    if cosigners:
+        cycle.wrong_first(registrar, [body], *plan.pick((), plan.participants.of_role("secp")))
+    cycle.send(registrar, body, *cosigners)
     twin = replace(body, id=other, public_key=plan.key_of(other))
     wrong = [
         twin,
@@ -46,7 +52,7 @@ def _register(cycle: Cycle, registrar: str, role: Role, *, verified: bool = True
         replace(twin, lei="", role="sbp" if role == "investor" else "investor"),
         replace(twin, lei="", public_key=body.public_key),
     ]
-    cycle.wrong(registrar, wrong)
+    cycle.wrong(registrar, wrong, *cosigners)
     return id_
 
 
@@ -60,7 +66,7 @@ def onboarding(cycle: Cycle) -> None:
     issuer = custodian.id
     if not verified:
         cycle.wrong_first(custodian.id, [opening])
-        issuer = trusted_issuer(cycle, "identity") or issuer
+        issuer = trusted_issuer(cycle, "identity", client) or issuer
         claim = tx.ClaimAdd(subject=client, topic="identity", expires=plan.date_of(cycle.day + 1))
         wrong = [
             replace(claim, topic=UNKNOWN),
@@ -140,6 +146,11 @@ def recoveries(cycle: Cycle) -> None:
     if custodians and plan.one_in(2):
         sender = plan.trader(among=custodians).id
         party = _register(cycle, sender, "investor")
+    elif RuleSet(plan.genesis.rules_version).joint_admission:
+        role = plan.stream.pick(JOINTLY_ADMITTED)
+        sender, party = sbp, _register(cycle, sbp, role, pvara)
+        unverifying = tx.ClaimRevoke(subject=sbp, topic="identity")
+        cycle.wrong(pvara, [unverifying, tx.ClaimAdd(subject=pvara, topic="identity")])
     else:
         sender, party = sbp, _register(cycle, sbp, "dealer")
     recovery = tx.KeyRecover(party=party, public_key=plan.key_of(plan.name("key")))

@@ -10,6 +10,7 @@ from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.records import MAX_AMOUNT, Series
+from nodes.ledger.rules import RuleSet
 from scenarios.workload.market.cycle import TRADERS, Cycle, Feature
 from scenarios.workload.market.participants import Lot, Trader
 from scenarios.workload.market.plan import ROUNDS_PER_DAY
@@ -129,7 +130,7 @@ def meet_rules(cycle: Cycle, lot: Lot, receiver: Trader) -> None:
             )
         claims.append(plan.pick(approval, replace(approval, buyer=approval.buyer or receiver.id)))
     for claim in claims:
-        if (issuer := trusted_issuer(cycle, claim.topic)) and not (
+        if (issuer := trusted_issuer(cycle, claim.topic, claim.subject)) and not (
             cycle.misses() and plan.one_in(2)
         ):
             cycle.put(issuer, claim)
@@ -137,13 +138,15 @@ def meet_rules(cycle: Cycle, lot: Lot, receiver: Trader) -> None:
         cycle.wait()
 
 
-def trusted_issuer(cycle: Cycle, topic: str) -> str:
+def trusted_issuer(cycle: Cycle, topic: str, subject: str) -> str:
     """A random party that is trusted for claims of a topic; empty if there is none."""
     plan, participants = cycle.plan, cycle.plan.participants
     topics = plan.genesis.policies.claim_topics
     trusted = {name for entry in topics if entry.topic == topic for name in entry.issuers}
     able = [*participants.of_role("pvara"), *(t.id for t in participants.trading("dealer", "vasp"))]
     found = [id_ for id_ in able if trusted & {id_, participants.parties[id_].role}]
+    if RuleSet(plan.genesis.rules_version).independent_claims and not cycle.misses():
+        found = [id_ for id_ in found if id_ != subject]
     return plan.stream.pick(found) if found else ""
 
 

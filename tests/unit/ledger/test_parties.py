@@ -47,7 +47,7 @@ def test_party_registration_checks_role_lei_and_duplicates(
     sender: str, changes: dict[str, Any], code: str
 ) -> None:
     desk = Desk()
-    assert desk.do(sender, "PARTY_REGISTER", **register(**changes)).code == code
+    assert desk.do(sender, "PARTY_REGISTER", "mof", **register(**changes)).code == code
     if code == "OK":
         party = desk.ledger.get("party", "new")
         assert party.licence == "NONE"
@@ -57,7 +57,7 @@ def test_party_registration_checks_role_lei_and_duplicates(
 
 def test_registering_a_duplicate_lei_is_refused() -> None:
     desk = Desk()
-    desk.ok("sbp", "PARTY_REGISTER", **register(lei=REAL_LEI))
+    desk.ok("sbp", "PARTY_REGISTER", "mof", **register(lei=REAL_LEI))
     again = register(id="other", public_key=key("other"), lei=REAL_LEI)
     assert desk.do("sbp", "PARTY_REGISTER", **again).code == "E_DUP"
     desk = Desk(with_party("dealer-1", lei=REAL_LEI))

@@ -16,7 +16,7 @@ from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.model import FaultModel, cast_of
 from consensus.protocol import CLOCK_DRIFT_US
 from nodes.hostile_clients import ATTACKS
-from nodes.ledger.compliance.parties import SUPERVISORS
+from nodes.ledger.compliance.claims import SUPERVISORS
 from scenarios.faults import FAULTS, Fault
 from scenarios.faults.client import FASTEST_US, ClientFault
 from scenarios.faults.process import Diverge

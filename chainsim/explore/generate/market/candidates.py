@@ -18,7 +18,8 @@ from chainsim.explore.generate.market.fields import leaves
 from chainsim.explore.generate.market.trials import Preview
 from nodes.ledger import kinds
 from nodes.ledger import transactions as tx
-from nodes.ledger.access import AUTHORITIES, ROWS
+from nodes.ledger.access import ROWS
+from nodes.ledger.compliance.parties import AUTHORITIES
 from nodes.ledger.kinds import Key
 from nodes.ledger.records import MAX_AMOUNT, NO_BALANCE
 from scenarios.rng import Stream

@@ -87,7 +87,13 @@ class Conditions:
                     subject=owner, topic=topic, scope=scope, amount=amount, expires=expires
                 )
                 if not scope or not self._state.get((kinds.CLAIM, owner, topic, scope)):
-                    yield Draft(plan.participants.first("dealer"), body)
+                    yield Draft(self._issuer_for(owner), body)
+
+    def _issuer_for(self, subject: str) -> str:
+        """A firm that makes a claim about ``subject``; the latest rules refuse its own claims."""
+        participants = self._plan.participants
+        firms = [*participants.of_role("dealer"), *(it.id for it in participants.trading("vasp"))]
+        return next((firm for firm in firms if firm != subject), subject)
 
     def remedy(self) -> Draft | None:
         """Supply the fixing, attestation or cash for lack of which the ledger refuses the step."""
@@ -233,8 +239,9 @@ class Conditions:
         plan, mof, lot = self._plan, self._plan.participants.mof, tx.Money(series.id, amount)
         buyer = plan.trader(among=plan.participants.trading("dealer"))
         target = target or buyer.securities
+        issuer = self._issuer_for(buyer.id)
         steps = [
-            Draft(buyer.id, tx.ClaimAdd(subject=buyer.id, topic=it)) for it in series.rules.topics
+            Draft(issuer, tx.ClaimAdd(subject=buyer.id, topic=it)) for it in series.rules.topics
         ]
         if series.metal:
             minting = tx.CommodityMint(series=series.id, account=target, amount=amount)

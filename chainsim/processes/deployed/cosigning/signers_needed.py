@@ -1,7 +1,8 @@
 """Names the co-signatures that a transaction lacks, from ``roles.csv`` and a folder's files.
 
 A folder has only the genesis and the newest validator set. If a requirement depends on more, such
-as the role of a party that was registered later, it is left to the ledger to check.
+as the role of a party that was registered later or an upgrade of the rules, it is left to the
+ledger to check.
 """
 
 from __future__ import annotations
@@ -11,8 +12,10 @@ from collections.abc import Collection, Sequence
 from chainsim.processes.deployed.cosigning.request_text import printable
 from chainsim.processes.deployed.folder import NODE_KEY, Folder, Unusable
 from consensus.types import quorum_size
-from nodes.ledger.access import AUTHORITIES, ROWS, row_for
-from nodes.ledger.transactions import CashBurn, Transaction, ValidatorUpdate, decode
+from nodes.ledger.access import ROWS, row_for
+from nodes.ledger.compliance.parties import AUTHORITIES, is_admitted_jointly
+from nodes.ledger.rules import RuleSet
+from nodes.ledger.transactions import CashBurn, PartyRegister, Transaction, ValidatorUpdate, decode
 
 
 def missing(
@@ -71,6 +74,9 @@ def _by_rule(folder: Folder, sender: str, transaction: Transaction, signed: Coll
     row = row_for(transaction.type, roles.get(sender, ""))
     rules = {each.co_signers for each in ROWS if each.transaction == transaction.type}
     rule = row.co_signers if row else rules.pop() if len(rules) == 1 else ""
+    is_joint = isinstance(body, PartyRegister) and is_admitted_jointly(genesis, body.role)
+    if is_joint and RuleSet(genesis.rules_version).joint_admission:
+        rule = "another of the three"
     match rule:
         case "":
             return ""

@@ -1,0 +1,43 @@
+"""Counts the places in the queue that each firm's customers take, from rules version 8 on.
+
+A firm can register any number of customers, so the limit for each party doesn't bound them. A
+firm's share is always the number of waiting payments and matched trades of its present customers.
+"""
+
+from __future__ import annotations
+
+from nodes.ledger.context import TxContext
+from nodes.ledger.indexes import SEPARATOR
+from nodes.ledger.kinds import DVP, PARTY, PAYMENT, QUEUE, QUEUE_SHARE
+from nodes.ledger.records import Party
+
+
+def count(ctx: TxContext, party: str, places: int) -> None:
+    """Add places to the share of the party's custodian, if it has one."""
+    if ctx.rules.queue_shares:
+        _add(ctx, ctx.existing((PARTY, party)).custodian, places)
+
+
+def move(ctx: TxContext, customer: Party, firm: str) -> None:
+    """Move a customer's places to the share of its new custodian."""
+    if ctx.rules.queue_shares and (own := ctx.get((QUEUE, customer.id))):
+        _add(ctx, customer.custodian, -own.waiting)
+        _add(ctx, firm, own.waiting)
+
+
+def count_waiting(ctx: TxContext) -> None:
+    """Count what already waits when an upgrade introduces the shares."""
+    parties = [ctx.existing((PAYMENT, id_)).payer for id_ in ctx.group("queued")]
+    # The index of matched trades lacks those of this block, so look at all live ones.
+    for member in ctx.group("trades"):
+        trade = ctx.existing((DVP, member.partition(SEPARATOR)[2]))
+        if trade.arrival:
+            parties.append(trade.counterparty)
+    for party in parties:
+        _add(ctx, ctx.existing((PARTY, party)).custodian, 1)
+
+
+def _add(ctx: TxContext, firm: str, places: int) -> None:
+    if firm and places:
+        share = (ctx.get((QUEUE_SHARE, firm)) or 0) + places
+        ctx.put((QUEUE_SHARE, firm), share or None)
