@@ -112,9 +112,9 @@ class Roster:
 class Observer:
     """A ``Node`` that follows a chain through proofs, without keeping the ledger.
 
-    It verifies the receipts and balances of the accounts or parties in ``watch``, for ``assets``
-    and any asset seen in their receipts. It polls every ``poll_us`` and waits ``answer_us`` for a
-    response. All times are local.
+    It verifies the receipts of the names in ``watch``. For those that are not ``parties``, it also
+    verifies the balances of ``assets`` and of any asset seen in their receipts. It polls every
+    ``poll_us`` and waits ``answer_us`` for a response. All times are local.
     """
 
     def __init__(
@@ -125,6 +125,7 @@ class Observer:
         verifier: Verifier,
         *,
         watch: tuple[str, ...] = (),
+        parties: frozenset[str] = frozenset(),
         assets: tuple[str, ...] = ("PKR",),
         poll_us: int = 1_000_000,
         answer_us: int = 1_000_000,
@@ -144,6 +145,7 @@ class Observer:
         self._chain: Final = chain
         self._verify: Final = verifier.verify
         self._watch: Final = watch
+        self._accounts: Final = [name for name in watch if name not in parties]
         self._assets: Final = list(assets)
         self._poll_us: Final = poll_us
         self._answer_us: Final = answer_us
@@ -376,7 +378,7 @@ class Observer:
         if newest is None:
             self._wait_for_poll()
             return
-        self._round = Round(self._anchor, newest, self._watch, self._assets)
+        self._round = Round(self._anchor, newest, self._watch, self._accounts, self._assets)
         self._advance()
 
     def _is_certified(self, certified: CertifiedState, committee: Committee) -> bool:

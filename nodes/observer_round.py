@@ -44,13 +44,18 @@ class Round:
     """Collects and verifies the headers, balances and receipts from ``anchor`` to ``target``."""
 
     def __init__(
-        self, anchor: Anchor, target: CertifiedState, watch: tuple[str, ...], assets: list[str]
+        self,
+        anchor: Anchor,
+        target: CertifiedState,
+        watch: tuple[str, ...],
+        accounts: list[str],
+        assets: list[str],
     ) -> None:
         self.target: Final = target
         self.headers: Final[dict[Sequence, Header]] = {}
         self.balances: Final[Holdings] = {}
         self.receipts: Final[dict[str, list[Receipt]]] = {}
-        self.wanted: list[tuple[str, str]] = [(name, asset) for name in watch for asset in assets]
+        self.wanted = [(account, asset) for account in accounts for asset in assets]
         """The balances that are still to be fetched."""
         self.unread: list[str] = list(watch)
         """The watched accounts or parties whose receipts are still to be fetched."""

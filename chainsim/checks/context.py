@@ -34,6 +34,8 @@ class Watching(msgspec.Struct, frozen=True):
     names: tuple[str, ...]
     """The accounts and parties whose balances and receipts it requests."""
     max_age_us: int
+    parties: frozenset[str] = frozenset()
+    """The names that are no account, and so have no balance."""
 
 
 class CheckContext(msgspec.Struct, frozen=True, kw_only=True, dict=True):

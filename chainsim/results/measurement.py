@@ -244,7 +244,7 @@ class Measurement:
             height=len(chain),
             nodes=end.nodes,
             messages=messages,
-            watchers=self._watchers.lines(),
+            watchers=self._watchers.lines(chain),
             baseline=baseline.tables if baseline else None,
         )
         measures, planned = Measures(tables), tables.requests.planned

@@ -21,6 +21,7 @@ from nodes.client_retries import max_retry_us
 from nodes.ledger.succession import first_state, opening_balances
 from nodes.mempool import block_room
 from scenarios.calendar.timetable import CLOCK_DAY_US
+from scenarios.plan.watching import watch_list
 from scenarios.schema import Scenario, ledger_nodes, light_observers, own_values
 from scenarios.validation.fault_budget import total_clock_error_us
 
@@ -68,6 +69,10 @@ def check_context(
     has_clock_times = setup.FOLLOWS_PLAN and scenario.calendar.day == CLOCK_DAY_US
     machines = [host.machine for host in setup.world.validators]
     entry_nodes = {client: setup.spec.entry_nodes.of(party) for client, party in clients.items()}
+    watching = {}
+    for observer in light_observers(scenario):
+        names, parties = watch_list(observer.watch, setup.genesis, setup.plan)
+        watching[observer.id] = Watching(names, observer.max_age, parties)
     return CheckContext(
         committee=committee,
         chain=setup.genesis.hash,
@@ -96,7 +101,7 @@ def check_context(
         sometimes=scenario.expect.sometimes,
         genesis=setup.genesis,
         watchers=frozenset(observer.id for observer in light_observers(scenario)),
-        watching={it.id: Watching(it.watch, it.max_age) for it in light_observers(scenario)},
+        watching=watching,
         clock=clock_of(scenario) if has_clock_times else Clock(),
         node_of=setup.world.node if is_simulated else lambda _id: None,
         statuses=partial(standings, setup.world) if is_simulated else dict,

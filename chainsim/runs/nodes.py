@@ -31,6 +31,7 @@ from scenarios.places.cities import client_cities, default_city, investor_cities
 from scenarios.places.sites import NEAREST, party_standbys
 from scenarios.plan.clients import active_parties, room_problem
 from scenarios.plan.membership import Council, council_secretary, later_terms
+from scenarios.plan.watching import WatchList, watch_list
 from scenarios.schema import Observer, Scenario, client_id, ledger_nodes, light_observers
 from scenarios.workload.base import Submission
 from scenarios.workload.evidence import EvidenceDesk, Prosecutor
@@ -103,12 +104,13 @@ class NodeFactories:
         self._miscalculations = world.faults.miscalculations
         self._miscalculations.spec = self._spec
         self._add_validators(world)
-        cosigners = self._cosigners(tuple(plan), world)
+        plan = tuple(plan)
+        cosigners = self._cosigners(plan, world)
         if problem := room_problem(self._scenario, len(cosigners)):
             raise Refused(problem)
         self._add_clients(world, cosigners)
         # Added last, so that observers don't shift the other nodes' random draws.
-        self._add_observers(world)
+        self._add_observers(world, plan)
         return {self.client_of(party): party for party in cosigners}
 
     def client_of(self, party: str) -> NodeId:
@@ -151,14 +153,15 @@ class NodeFactories:
     def _public_keys(self, id_: NodeId) -> list[bytes]:
         return [signer.public_key for signer in self.key_rings[id_].held]
 
-    def _observer(self, observer: Observer) -> LightObserver:
+    def _observer(self, observer: Observer, watched: WatchList) -> LightObserver:
         interval_us = self._spec.parameters.status_interval_us
         return LightObserver(
             observer.id,
             self._genesis.hash,
             self._genesis.committee,
             self._spec.verifier,
-            watch=observer.watch,
+            watch=watched.names,
+            parties=watched.parties,
             assets=self._genesis.currencies,
             poll_us=interval_us,
             answer_us=interval_us,
@@ -224,12 +227,13 @@ class NodeFactories:
                 )
             )
 
-    def _add_observers(self, world: World) -> None:
+    def _add_observers(self, world: World, plan: tuple[Submission, ...]) -> None:
         for observer in light_observers(self._scenario):
+            watched = watch_list(observer.watch, self._genesis, plan)
             world.add_node(
                 NodeSpec(
                     observer.id,
-                    partial(self._observer, observer),
+                    partial(self._observer, observer, watched),
                     kind="observer",
                     role=observer.role,
                     city=observer.city,

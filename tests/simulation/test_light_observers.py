@@ -8,8 +8,11 @@ from typing import Any
 import msgspec
 import pytest
 
+import chainsim
 from chainsim.exit_codes import ExitCode
 from chainsim.results.run_result import RunResult
+from chainsim.results.story.facts import story_of
+from chainsim.results.story.wording import sentences_of
 from chainsim.runs import recorded
 from chainsim.runs.build import Simulation, build
 from chainsim.trace.recorder import Recorder
@@ -156,3 +159,18 @@ def test_rule_29_an_observer_receives_only_headers_and_proofs() -> None:
     moved = [record for record in as_shipped()[2] if isinstance(record, MessageMoved)]
     kinds = {m.type for m in moved if m.node == "auditor" and m.what == "delivered"}
     assert kinds == {"state-proof", "headers", "receipt-proof", "balance-proof"}
+
+
+@pytest.mark.parametrize(("interval", "height", "outdated"), [(4, 8, True), (1, 9, False)])
+def test_a_watched_party_has_its_accounts_proven_and_the_story_dates_them(
+    interval: int, height: int, outdated: bool
+) -> None:
+    observer = {"id": "auditor", "light": True, "watch": ["bank-a"]}
+    settings = {"observers": [observer], "consensus.checkpoint_interval": interval}
+    done = chainsim.run("gridlock", settings)
+    [watcher] = done.summary.watchers
+    assert all(check.ok for check in done.summary.checks)
+    assert watcher.outdated == (("bank-a/bonds", "bank-a/cash") if outdated else ())
+    story = " ".join(sentences_of(story_of(done.summary)))
+    assert f"The newest proof of auditor is for block {height} of 9" in story
+    assert ("are out of date" in story) == outdated

@@ -106,8 +106,9 @@ class ObserverProgress(Rules):
             if (gap := self._gaps.get(record.node)) and not gap.ended_us:
                 self._gaps[record.node] = gap._replace(ended_us=record.at_us)
             self._heights[record.node] = record.sequence, record.at_us
-            if self._could_fetch_balances(*key):
-                self._unproven[key] = record.at_us, set(self._watched(record.node))
+            settings = self._context.watching.get(record.node)
+            if settings and self._could_fetch_balances(*key):
+                self._unproven[key] = record.at_us, set(settings.names) - settings.parties
         elif record.what == "balance" and key in self._unproven:
             self._unproven[key][1].discard(record.account)
 

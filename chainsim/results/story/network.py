@@ -12,7 +12,7 @@ from chainsim.results.story.names import Names
 from chainsim.results.summary import FaultLine, RunSummary
 from chainsim.results.summary_parts.highlight_values import Highlights, Reconfiguration
 from chainsim.results.validators.tolerance import shielding, voters_of, worst_coalition
-from chainsim.text.prose import MAX_NAMED, listed
+from chainsim.text.prose import MAX_NAMED, first_few, listed
 from chainsim.text.quantities import long_duration, plural
 from nodes.byzantine import traits_of
 from scenarios.units import PPM
@@ -88,6 +88,7 @@ def aftermath(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[s
         balances = plural(sum(watcher.balances for watcher in summary.watchers), "balance")
         who = names.of(watcher.id for watcher in summary.watchers)
         yield f"from proofs alone, {who} verified {receipts} and {balances}"
+        yield from _age_of_proofs(summary, names)
     # In real days, the money says what users noticed, and seconds don't matter.
     if not (summary.clock.is_real and summary.money.totals):
         yield from _pace(summary)
@@ -137,6 +138,21 @@ def _fate_of_censored(summary: RunSummary, names: Names) -> Iterator[str]:
 
 def _tried_to_fake(fault: FaultLine) -> bool:
     return bool(fault.censored) and traits_of(fault.behaviour).ONLY_DECEIVES_CLIENTS
+
+
+def _age_of_proofs(summary: RunSummary, names: Names) -> Iterator[str]:
+    for watcher in summary.watchers:
+        if watcher.block_time_us is None:
+            continue
+        # A proposer's clock may run ahead of the simulation's.
+        age = long_duration(max(0, summary.virtual_time_us - watcher.block_time_us))
+        yield (
+            f"the newest proof of {names.of([watcher.id])} is for block {watcher.height:,} of "
+            f"{summary.height:,}, which was {age} old at the end"
+        )
+        if watcher.outdated:
+            accounts = listed(first_few(watcher.outdated))
+            yield f"its proven balances of {accounts} are out of date"
 
 
 def _membership(

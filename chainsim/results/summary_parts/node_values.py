@@ -67,6 +67,11 @@ class WatcherLine(msgspec.Struct, frozen=True, kw_only=True):
     """Blocks whose headers and receipts the observer did not see."""
     stopped: str = ""
     """The reason why the observer stopped; empty if it didn't."""
+    block_time_us: int | None = None
+    """The time of the block at ``height``; None if it is not on the stored chain, and up to release
+    0.11.0."""
+    outdated: tuple[str, ...] = ()
+    """The accounts whose final balance is not the one that the observer last verified."""
 
 
 class Censored(msgspec.Struct, frozen=True):

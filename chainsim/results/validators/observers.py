@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+from collections import Counter
+from collections.abc import Reversible
 from typing import Final
 
+from chainsim.chain.rows import all_receipts
 from chainsim.results.summary import WatcherLine
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Proven, Reached, Record
 from consensus.types import Digest, NodeId, Sequence
+from nodes.block import Block
 from nodes.observer import blamed
 
 
@@ -16,6 +20,9 @@ class _Watched:
 
     def __init__(self) -> None:
         self.height: Sequence = 0
+        self.hash: Digest = b""
+        self.account_heights: dict[str, Sequence] = {}
+        """The last block after which each account's balances were verified."""
         self.receipts: set[tuple[object, ...]] = set()
         self.balances: set[tuple[object, ...]] = set()
         self.committees: dict[Digest, None] = {}
@@ -32,14 +39,36 @@ class _Watched:
             case Reached(event="observer-stopped"):
                 self.stopped = record.cause
             case Proven(what="blocks"):
-                self.height = max(self.height, record.sequence)
+                if record.sequence >= self.height:
+                    self.height, self.hash = record.sequence, record.digest
                 self.skipped[record.sequence] = record.amounts[1]
             case Proven(what="receipt"):
                 self.receipts.add(record.subject)
             case Proven():
                 self.balances.add(record.subject)
+                self.account_heights[record.account] = record.sequence
 
-    def line(self, id_: NodeId) -> WatcherLine:
+    def _age(self, chain: Reversible[Block]) -> tuple[int | None, tuple[str, ...]]:
+        """The time of the last verified block, and the accounts that changed after their proofs."""
+        time_us = None
+        moved: Counter[tuple[str, str, str]] = Counter()
+        oldest = min([self.height, *self.account_heights.values()])
+        for block in reversed(chain):
+            height = block.header.height
+            if not 0 < oldest <= height:
+                break
+            if block.header.hash == self.hash:
+                time_us = block.header.time_us
+            for receipt in all_receipts(block):
+                for posting in receipt.postings:
+                    if height > self.account_heights.get(posting.account, height):
+                        moved[posting.account, posting.asset, posting.partition] += posting.delta
+        if time_us is None:  # it verified nothing, or another branch of a fork
+            return None, ()
+        return time_us, tuple(sorted({key[0] for key, delta in moved.items() if delta}))
+
+    def line(self, id_: NodeId, chain: Reversible[Block]) -> WatcherLine:
+        time_us, outdated = self._age(chain)
         return WatcherLine(
             id=id_,
             height=self.height,
@@ -49,6 +78,8 @@ class _Watched:
             liars=tuple(self.liars),
             skipped=sum(self.skipped.values()),
             stopped=self.stopped,
+            block_time_us=time_us,
+            outdated=outdated,
         )
 
 
@@ -67,6 +98,6 @@ class Watchers:
         if record.node in self._watched:
             self._watched[record.node].on_record(record)
 
-    def lines(self) -> tuple[WatcherLine, ...]:
+    def lines(self, chain: Reversible[Block]) -> tuple[WatcherLine, ...]:
         """One summary row per observer, in order of id."""
-        return tuple(watched.line(id_) for id_, watched in self._watched.items())
+        return tuple(watched.line(id_, chain) for id_, watched in self._watched.items())

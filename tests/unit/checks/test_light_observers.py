@@ -58,7 +58,7 @@ def test_a_repeated_proof_counts_once_in_the_check_and_the_summary() -> None:
     watchers = Watchers(frozenset({"auditor"}))
     for record in trace.records:
         watchers.on_record(record)
-    (line,) = watchers.lines()
+    (line,) = watchers.lines(())
     assert (line.receipts, line.balances) == (2, 2)
     assert judge(trace).detail.startswith("2 receipts, 2 balances and 1 headers")
 

@@ -1,0 +1,29 @@
+"""Resolves the parties that a light observer watches to their accounts."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import NamedTuple
+
+from nodes.ledger.genesis import Genesis
+from nodes.ledger.transactions import AccountOpen, decode
+from scenarios.workload import Submission
+
+
+class WatchList(NamedTuple):
+    """The accounts and parties whose receipts a light observer requests."""
+
+    names: tuple[str, ...]
+    parties: frozenset[str]
+    """The names that are no account, and so have no balance."""
+
+
+def watch_list(watch: tuple[str, ...], genesis: Genesis, plan: Iterable[Submission]) -> WatchList:
+    """Adds the accounts that each watched party owns at genesis, or that ``plan`` opens for it."""
+    owners = {account.id: account.owner for account in genesis.accounts}
+    for submission in plan:
+        sent = decode(submission.operation) if submission.type == "ACCOUNT_OPEN" else None
+        if sent is not None and isinstance(sent.body, AccountOpen):
+            owners.setdefault(sent.body.id, sent.body.owner)
+    owned = [id_ for id_, owner in owners.items() if owner in watch and id_ not in watch]
+    return WatchList((*watch, *owned), frozenset(watch).difference(owners))
