@@ -41,6 +41,10 @@ class Checkpoints:
         """The quorum of CHECKPOINTs for the low watermark; empty at genesis."""
         return () if self.certified is None else self.certified.proof
 
+    def unstable(self) -> list[tuple[CheckpointState, Checkpoint]]:
+        """The states that this replica has signed, but for which it has seen no quorum yet."""
+        return [(state, self.own[at]) for at, state in self._states.items() if at in self.own]
+
     def is_boundary(self, sequence: Sequence) -> bool:
         """Whether a checkpoint is taken at ``sequence``."""
         return sequence % self.core.parameters.checkpoint_interval == 0

@@ -32,6 +32,8 @@ from chainsim.simulation.status import BaselineProgress, Progress
 from chainsim.trace.recorder import Recorder
 from scenarios.schema import Scenario
 
+CHECKPOINT_WAIT_US: Final = 2_000_000
+"""The longest time for which a finished run waits for its last checkpoint."""
 POLL_S: Final = 0.01
 """Interval for polling the children; a fault may start this much later than planned."""
 
@@ -114,6 +116,7 @@ class RealRun:
             closing = yield from self._read(last=False)
             simulation.seal()
             yield from self._until(self._is_decided)
+        yield from self._await_checkpoint()
         last = yield from self._read(last=True)
         world.processes.close()
         baseline = None if self._interrupted else (yield from self._baseline())
@@ -131,6 +134,16 @@ class RealRun:
             yield
             self.world.processes.poll()
         self.world.begin()
+
+    def _await_checkpoint(self) -> Steps[None]:
+        """Lets the votes for the last checkpoint arrive, without which its blocks have no proof."""
+        simulation, world = self.simulation, self.world
+        if simulation.context.protocol.opaque or not simulation.settled():
+            return
+        height, until_us = world.progress().height, world.now_us + CHECKPOINT_WAIT_US
+        due = height - height % simulation.parameters.checkpoint_interval
+        stable = simulation.measurement.checkpoints
+        yield from self._until(lambda: stable.height >= due or world.now_us >= until_us)
 
     def _until(self, is_done: Callable[[], bool]) -> Steps[None]:
         while not self._interrupted and not is_done():
