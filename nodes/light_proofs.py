@@ -90,8 +90,12 @@ def evidence_of(block: Block, subject: str) -> tuple[ReceiptEvidence, ...]:
     """The block's receipts that concern ``subject``, each with its proof."""
     receipts = (*block.receipts, *block.system_receipts)
     places = [place for place, receipt in enumerate(receipts) if concerns(receipt, subject)]
-    if not places:
-        return ()
+    return evidence_at(block, places) if places else ()
+
+
+def evidence_at(block: Block, places: Items[int]) -> tuple[ReceiptEvidence, ...]:
+    """The receipts at these leaves of the block's tree of receipts, each with its proof."""
+    receipts = (*block.receipts, *block.system_receipts)
     leaves = [receipt.digest for receipt in receipts]
     requests = block.batch.requests
     ordered = [request.digest for request in requests]

@@ -154,6 +154,15 @@ class StateTree:
         """The changes that ``update`` needs to turn this tree into ``after``."""
         return _differences(self.top, after.top)
 
+    def get(self, key: bytes) -> bytes | None:
+        """The value of ``key``; None if it is absent."""
+        node = self.top
+        for digit in path_of(key):
+            if not isinstance(node, Branch):
+                break
+            node = node.child(_POSITION[digit])
+        return node[1] if isinstance(node, tuple) and node[0] == key else None
+
     def prove(self, key: bytes) -> Proof:
         """Evidence for ``verify`` that ``key`` has its value, or that it is absent."""
         path = path_of(key)

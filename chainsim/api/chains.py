@@ -100,7 +100,7 @@ def verify_folder(
     summary = stored_summary(folder)
     if result.intact and (mismatch := _mismatch(folder, result, summary)):
         result = replace(result, problem=Problem(None, mismatch))
-    return replace(result, fork=_fork(summary), notes=tuple(_notes(result, summary)))
+    return replace(result, fork=fork_note(summary), notes=tuple(_notes(result, summary)))
 
 
 def _verify_validator(
@@ -153,7 +153,8 @@ def _mismatch(folder: Path, result: Verification, summary: RunSummary | None) ->
     return ""
 
 
-def _fork(summary: RunSummary | None) -> str | None:
+def fork_note(summary: RunSummary | None) -> str | None:
+    """Says that a run recorded a fork, and which branch it stored; None without a fork."""
     if summary is None:
         return None
     if fork := summary.fork:
@@ -169,7 +170,7 @@ def _notes(result: Verification, summary: RunSummary | None) -> Iterator[str]:
         yield f"{run_folder.SUMMARY} can't be read, so it is unknown whether the ledger forked."
     elif result.problem is not None:
         may_mix = not RELEASES.get(summary.version, CURRENT).stores_longest_branch
-        if may_mix and result.problem.is_broken_link and _fork(summary):
+        if may_mix and result.problem.is_broken_link and fork_note(summary):
             yield (
                 f"Release {summary.version} stored a mix of a fork's branches, which explains a "
                 "broken link without any tampering. Run its scenario.toml again for one branch."

@@ -19,7 +19,8 @@ if TYPE_CHECKING:
     from chainsim.chain.entries import Chain
     from nodes.ledger.genesis import Genesis
 
-FORMATS = ("beancount", "goaml", "csv", "xlsx")
+FORMATS = ("beancount", "goaml", "csv", "xlsx", "genesis")
+_SUFFIXES = {"goaml": ".xml", "genesis": ".json"}
 
 
 @click.command("export")
@@ -30,7 +31,8 @@ FORMATS = ("beancount", "goaml", "csv", "xlsx")
     type=click.Choice(FORMATS),
     required=True,
     help="Double-entry books, reports for the Financial Monitoring Unit, or tables: csv for "
-    "programs, xlsx for spreadsheets. Tables give amounts in minor units, such as cents.",
+    "programs, xlsx for spreadsheets. Tables give amounts in minor units, such as cents. "
+    "genesis is the file against which proofs are verified.",
 )
 @click.option(
     "-o",
@@ -58,7 +60,9 @@ def command(run: str, format_: str, target: Path | None, settings: Path | None) 
     if settings is not None and format_ != "goaml":
         raise Refused("--settings requires --format goaml")
     if target is not None:
-        options.refuse_other_format(target, ".xml" if format_ == "goaml" else f".{format_}")
+        options.refuse_other_format(target, _SUFFIXES.get(format_, f".{format_}"))
+    if format_ == "genesis":
+        return _export_genesis(run, target)
     opened = _of_validator(Path(run), format_) if is_validator(Path(run)) else _of_run(run)
     try:
         with opened as source, output.writing(target or source.folder):
@@ -74,6 +78,37 @@ def command(run: str, format_: str, target: Path | None, settings: Path | None) 
     if source.gap:
         output.note(f"{source.gap}.")
     return 1 if source.gap else 0
+
+
+def _export_genesis(run: str, target: Path | None) -> int:
+    import msgspec
+
+    from chainsim.api.chains import block_source, is_validator, read_genesis
+    from chainsim.chain.source import Damage
+    from chainsim.proofs.wording import DISCLOSURE
+
+    folder = Path(run)
+    if is_validator(folder):  # it has a genesis before it has any block
+        genesis = read_genesis(folder / run_folder.GENESIS)
+    else:
+        folder = run_folder.find(run)
+        try:
+            with block_source(folder) as source:
+                genesis = source.origin.genesis
+        except Damage as damage:
+            output.note(f"Nothing was exported, because the chain in {run} is damaged: {damage}.")
+            return ExitCode.EXPECTATION
+    path = target or folder / "export" / run_folder.GENESIS
+    with output.writing(path):
+        # In a run's folder, this name marks the keys as a deployment's. A node boots from it.
+        has_chain = is_validator(path.parent) or (path.parent / run_folder.CHAIN).exists()
+        if has_chain and path.name == run_folder.GENESIS:
+            raise Refused(f"{path} would change the run or node in that folder; write it elsewhere")
+        path.parent.mkdir(parents=True, exist_ok=True)
+        write_file(path, msgspec.json.format(msgspec.json.encode(genesis)))
+    click.echo(path)
+    output.note(f"This begins chain {genesis.hash.hex()[:8]}. {DISCLOSURE}")
+    return ExitCode.OK
 
 
 class _Source(NamedTuple):

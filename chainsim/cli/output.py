@@ -142,3 +142,9 @@ def plain_lines(interval_ns: int) -> Callable[[int, str], None]:
             note(text)
 
     return show
+
+
+def verified_blocks() -> Callable[[int, int], None]:
+    """A progress callback for the verification of a chain, with a line every five seconds."""
+    show = plain_lines(5_000_000_000)
+    return lambda height, last: show(height, f"verified {height:,} of {last:,} blocks")

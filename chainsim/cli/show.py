@@ -19,6 +19,11 @@ from chainsim.results import run_folder
 @click.argument("what", nargs=-1, metavar="[WHAT]")
 @options.as_json
 @click.option("--all", "is_whole", is_flag=True, help="Don't cut the long lists of a chain.")
+@click.option(
+    "--proof",
+    type=click.Path(dir_okay=False, path_type=Path),
+    help="Write a proof of the transaction or holdings WHAT, which verify checks offline.",
+)
 @options.overrides("Override a scenario value.")
 @click.option("--toml", is_flag=True, help="Print the scenario file instead, with all defaults.")
 @options.external
@@ -27,6 +32,7 @@ def command(
     what: tuple[str, ...],
     as_json: bool,
     is_whole: bool,
+    proof: Path | None,
     overrides: tuple[str, ...],
     toml: bool,
 ) -> int:
@@ -45,7 +51,7 @@ def command(
     For a scenario's NAME or FILE, it shows the participants, load and faults, and who can halt or
     fork the network.
     """
-    folder = _folder(scenario, wants_chain=bool(what) or as_json or is_whole)
+    folder = _folder(scenario, wants_chain=bool(what or proof) or as_json or is_whole)
     if folder is None:
         _show_scenario(scenario, overrides, toml=toml)
     elif overrides or toml or own_protocol.COMMAND.get():
@@ -55,10 +61,11 @@ def command(
         from chainsim.chain.source import Damage
 
         try:
-            _browse(folder, scenario, " ".join(what), as_json=as_json, is_whole=is_whole)
+            _browse(folder, scenario, " ".join(what), proof, as_json=as_json, is_whole=is_whole)
         except Damage as damage:
             output.note(f"The chain in {folder} fails verification:")
-            output.note(f"{damage}. Use another validator's folder.")
+            other = "validator's folder" if _is_validator(folder) else "copy of the run"
+            output.note(f"{damage}. Use another {other}.")
             return ExitCode.EXPECTATION
     return ExitCode.OK
 
@@ -102,7 +109,9 @@ def _is_validator(path: Path) -> bool:
     return (path / "settings.toml").is_file()
 
 
-def _browse(folder: Path, argument: str, what: str, *, as_json: bool, is_whole: bool) -> None:
+def _browse(
+    folder: Path, argument: str, what: str, proof: Path | None, *, as_json: bool, is_whole: bool
+) -> None:
     from chainsim.api.browsing import chain_of_run, chain_of_validator
     from chainsim.browse.values import ROWS, Blocks
     from chainsim.simulation.scheduler import gc_disabled
@@ -116,6 +125,11 @@ def _browse(folder: Path, argument: str, what: str, *, as_json: bool, is_whole: 
             chain = chain_of_run(folder)
         stack.enter_context(gc_disabled())  # the rows of a long chain all stay in use
         value = chain.find(what)
+        if proof is not None:
+            from chainsim.cli.proofs import write_proof
+
+            write_proof(folder, argument, value, proof, as_json=as_json)
+            return
         if as_json:
             output.write_json(value)
             return

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 from pathlib import Path
-from typing import Final
 
 import rich_click as click
 
@@ -12,16 +11,13 @@ from chainsim.cli import options, output
 from chainsim.exit_codes import Refused
 from chainsim.results import run_folder
 
-PROGRESS_NS: Final = 5_000_000_000
-"""Interval between progress lines."""
-
 
 @click.command("verify")
 @click.argument("evidence", metavar="FOLDER|FILE", type=click.Path())
 @click.option(
     "--genesis",
     type=click.Path(dir_okay=False, path_type=Path),
-    help="The genesis.json that you trust.  [default: the folder's own genesis]",
+    help="The genesis.json that you trust; a proof needs it.  [default: the folder's own]",
 )
 @click.option(
     "--run",
@@ -31,21 +27,26 @@ PROGRESS_NS: Final = 5_000_000_000
 )
 @options.as_json
 def command(evidence: str, genesis: Path | None, run: str | None, as_json: bool) -> int:
-    """Verify a stored chain, or evidence of a validator's misbehaviour.
+    """Verify a stored chain, a proof, or evidence of a validator's misbehaviour.
 
     FOLDER is a run (a path, a unique prefix of a name in runs/, or @last) or a stopped validator.
-    Its links and signatures are checked, and each block is executed again. FILE is a file from a
-    run's evidence/ folder.
+    Its links and signatures are checked, and each block is executed again. FILE is a proof from
+    show --proof, or a file from a run's evidence/ folder.
 
     Exits with 0 if it is valid, with 1 if it is readable but wrong, and with 2 if it can't be read.
     """
+    from chainsim.proofs.file import is_proof
+
     folder = _folder(evidence)
+    has_proof = folder is None and is_proof(Path(evidence))
+    if run is not None and (folder is not None or has_proof):
+        raise Refused("--run is for evidence files; to pin a chain's keys, use --genesis FILE")
     if folder is not None:
-        if run is not None:
-            raise Refused("--run is for evidence files; to pin a chain's keys, use --genesis FILE")
         return _verify_chain(folder, genesis, as_json=as_json)
-    if genesis is not None:
-        raise Refused("--genesis is not for evidence files; to pin their keys, use --run RUN")
+    if has_proof or genesis is not None:
+        from chainsim.cli.proofs import verify_proof
+
+        return verify_proof(Path(evidence), genesis, as_json=as_json)
     from chainsim.cli.evidence import verify_evidence
 
     return verify_evidence(Path(evidence), run, as_json=as_json)
@@ -76,14 +77,9 @@ def _folder(argument: str) -> Path | None:
 def _verify_chain(folder: Path, genesis: Path | None, *, as_json: bool) -> int:
     from chainsim.api.chains import read_genesis, verify_folder
 
-    show = output.plain_lines(PROGRESS_NS)
-
-    def progress(height: int, last: int) -> None:
-        show(height, f"verified {height:,} of {last:,} blocks")
-
     with options.refusing():
         trusted = None if genesis is None else read_genesis(genesis)
-        result = verify_folder(folder, trusted, progress)
+        result = verify_folder(folder, trusted, output.verified_blocks())
     if as_json:
         output.write_json({"folder": str(folder), **result.as_json()})
     else:

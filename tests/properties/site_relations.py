@@ -40,6 +40,7 @@ from scenarios.loader import resolved_toml
 from scenarios.rng import Stream
 from scenarios.units import parse_duration
 from tests.properties.browsing import browsing_cases
+from tests.properties.proofs import proof_cases
 from tests.properties.settlement_markets import Table
 from tests.properties.sites import site_market
 from tests.unit.dashboard.support import finish, live, until
@@ -437,9 +438,11 @@ def checks_pass(trial: Trial) -> Iterator[str]:
 
 
 def browsing_agrees(trial: Trial) -> Iterator[str]:
-    """Statements, holders and outcomes match the run's tables, in the terminal as in Python."""
+    """Statements, holders and outcomes match the run's tables, on screens as in proofs."""
     with tempfile.TemporaryDirectory() as out:
-        yield from browsing_cases(chainsim.run(trial.market, out=out))
+        run = chainsim.run(trial.market, {"consensus.signatures": "ed25519"}, out=out)
+        yield from browsing_cases(run)
+        yield from proof_cases(run)
 
 
 OF_ONE_RUN = (

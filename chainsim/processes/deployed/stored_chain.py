@@ -20,7 +20,7 @@ from chainsim.processes.deployed.diagnosis import check_archive, checked_records
 from chainsim.processes.deployed.folder import DATA, Folder, Unusable
 from chainsim.processes.frames import InvalidFrame
 from chainsim.processes.journal import Reader
-from chainsim.trace.records import Executed
+from chainsim.trace.records import Certified, Executed
 from consensus.crypto import Ed25519Scheme
 from consensus.declaration import Declaration
 from consensus.messages import Batch, CertifiedState
@@ -160,9 +160,23 @@ class _Copies:
 
 
 def journal_blocks(folder: Folder) -> Iterator[Block]:
-    """Yields the blocks in a validator's trace files, reading each file up to any damage."""
+    """Yields the blocks in a validator's trace files."""
+    for entry in _journal_entries(folder):
+        if isinstance(entry, Executed) and entry.block is not None:
+            yield entry.block
+
+
+def journal_checkpoints(folder: Folder) -> dict[Digest, CertifiedState]:
+    """The unverified stable checkpoints in a validator's trace files, by their block's hash."""
+    return {
+        entry.checkpoint.state.header_hash: entry.checkpoint
+        for entry in _journal_entries(folder)
+        if isinstance(entry, Certified) and entry.checkpoint.proof
+    }
+
+
+def _journal_entries(folder: Folder) -> Iterator[object]:
+    """Reads each of a validator's trace files up to any damage."""
     for path in folder.journals(folder.id):
         with suppress(InvalidFrame):
-            for entry in Reader(path, folder.spec.declared).more():
-                if isinstance(entry, Executed) and entry.block is not None:
-                    yield entry.block
+            yield from Reader(path, folder.spec.declared).more()

@@ -82,8 +82,7 @@ def test_its_colluders_fork_the_chain(template, others):
 
 
 def test_the_checks_blame_that_fork_on_the_colluders_and_not_on_the_code(template):
-    checkpoints = 'consensus.checkpoint_interval = 4\nconsensus.protocol = "pbft"'
-    checks = run(template.replace('consensus.protocol = "pbft"', checkpoints), FORK).checks
+    checks = run(template, FORK).checks
     details = dict(zip(checks["name"], checks["detail"], strict=True))
     assert "more validators are faulty than the network" in details["one-prepared-digest"]
     assert "validators executed different batches at height 8" in details["equal-state-roots"]

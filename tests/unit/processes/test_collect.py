@@ -21,6 +21,7 @@ from chainsim.processes.deployed.submit import operation_of
 from chainsim.processes.journal import Journal, Reader
 from chainsim.trace.records import Executed, Final, Signed, Submitted
 from tests.cases import sized
+from tests.unit.cli.printed import invoke
 from tests.unit.processes.network import VALIDATORS, Network
 from tests.unit.processes.operations import broken, collected, judged
 
@@ -322,3 +323,15 @@ def test_truncated_trace_does_not_excuse_requests_that_are_missing_from_a_client
     text = collected(tmp_path, party, *(copies / "new" / name for name in VALIDATORS))
     assert "of dealer-a that are in no trace. If the copies are complete" in text
     assert "of dealer-b are not judged or counted" in text
+
+
+@pytest.mark.parametrize(("name", "checkpoint"), [("1.0", 2), ("8.0", 8)])
+def test_a_validator_and_a_collected_run_prove_a_payment(copies, tmp_path, name, checkpoint):
+    collected(tmp_path, copies / "new")
+    proof, genesis = str(tmp_path / "proof.json"), str(copies / "new" / "v1" / "genesis.json")
+    [run] = tmp_path.glob("runs/*/chain.sqlite")
+    for folder in (copies / "new" / "v0", run.parent):
+        _, text = invoke("show", str(folder), name, "--proof", proof)
+        assert f"As of block {checkpoint} " in text
+        assert "demonstration" not in text
+        assert "had executed dealer-" in invoke("verify", proof, "--genesis", genesis)[1]

@@ -1,0 +1,64 @@
+"""Proves what was found by browsing the folder of a run or a validator."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from chainsim.api.chains import block_source, fork_note, is_validator, stored_summary
+from chainsim.browse import values
+from chainsim.chain.walk import Progress
+from chainsim.exit_codes import Refused
+from chainsim.proofs import wording
+from chainsim.proofs.making import MadeProof, Subject, checkpoint_remedy, make_proof
+from chainsim.text.prose import first_few
+
+
+def prove(
+    folder: Path, found: values.Shown, progress: Progress | None = None
+) -> tuple[MadeProof, list[str]]:
+    """A proof, and what its maker should know about it. Raises ``Refused`` and ``Damage``."""
+    with block_source(folder) as source:
+        subject = _subject(found, source.origin.genesis.currency)
+        further = {}
+        if is_validator(folder):
+            from chainsim.processes.deployed.stored_chain import StoredChain, journal_checkpoints
+
+            # Without them, a proof needs every header up to the validator's last checkpoint.
+            assert isinstance(source, StoredChain)
+            further = journal_checkpoints(source.folder)
+        made = make_proof(source, subject, further, progress)
+    notes = []
+    if made.is_outdated:
+        notes.append(
+            f"This is out of date: it changed by block {source.height:,}, whose results no "
+            f"checkpoint signs. {checkpoint_remedy(source, source.height)}"
+        )
+    if fork := fork_note(stored_summary(folder)):
+        notes.append(f"{fork} Another branch may prove the opposite, and no proof shows that.")
+    if source.origin.is_seeded:
+        notes.append(wording.DEMONSTRATION)
+    return made, [*notes, wording.DISCLOSURE]
+
+
+def _subject(found: values.Shown, currency: str) -> Subject:
+    match found:
+        case values.Transaction(height=int(height), position=int(position)):
+            return Subject(height, position)
+        case values.Transaction():
+            raise Refused(f"{found.id} is in no block of this chain, so nothing proves it")
+        case values.Account(statements=held) | values.Asset(holders=held) if not held:
+            if isinstance(found, values.Account) and found.owner not in (None, found.id):
+                return Subject(holdings=((found.id, currency),))  # an account that was never used
+            raise Refused(f"{found.id} has no holdings to prove; name an account")
+        case values.Account():
+            return Subject(holdings=tuple((each.account, each.asset) for each in found.statements))
+        case values.Asset():
+            return Subject(holdings=tuple((each.account, found.id) for each in found.holders))
+        case values.Block() | values.Transactions():
+            names = [entry.id for entry in found.transactions]
+        case values.Matches():
+            names = [match.name for match in found.matches]
+        case _:
+            names = []
+    choice = f"; choose from {', '.join(first_few(names))}" if names else ""
+    raise Refused(f"--proof needs one transaction, account, party or asset as WHAT{choice}")

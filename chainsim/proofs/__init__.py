@@ -1,0 +1,5 @@
+"""Proofs of a transaction or of holdings, which anyone can check with the chain's genesis alone.
+
+``file`` is the format, ``making`` collects a proof from a stored chain, and ``checking`` verifies
+its signatures and hashes. ``facts`` reads what the verified data says, and ``wording`` prints it.
+"""

@@ -1,0 +1,42 @@
+"""Compares what proofs say about a run with what browsing derives from its tables."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+import msgspec
+
+from chainsim.api.chains import block_source
+from chainsim.api.proofs import prove
+from chainsim.api.results import Run
+from chainsim.proofs.checking import check_proof
+from chainsim.proofs.facts import ENDED
+from chainsim.proofs.file import Proof, encoded
+from chainsim.proofs.wording import sentence
+
+
+def proof_cases(run: Run) -> Iterator[str]:
+    """Proves the holders of cash, and one transaction of each type and outcome. Yields an empty
+    string for each case that holds, or else its sentence."""
+    with block_source(run.folder) as source:
+        genesis = source.origin.genesis
+        covered = max((slot.height for slot in source.slots() if slot.checkpoint), default=0)
+        if not covered or not source.origin.vote_type:
+            return
+    entries = run.chain.find("transactions").transactions
+    kinds = {(e.type, e.outcome): e.id for e in entries if e.height and e.height <= covered}
+    for shown in run.chain.transactions(kinds.values()):
+        made, _ = prove(run.folder, shown)
+        signed = check_proof(msgspec.json.decode(encoded(made.proof), type=Proof), genesis)
+        proven, text = signed.fact.transaction, sentence(signed)
+        yield "" if (proven.height, proven.line) == (shown.height, shown.line) else text
+        if proven.deal and not made.is_outdated and not shown.type.endswith("_CANCEL"):
+            status = proven.deal.status
+            expected = (status.lower(),) if status in ENDED else ("waiting", "unfilled")
+            yield "" if shown.outcome in expected else text
+    cash = run.chain.holders(genesis.currency)
+    if cash.holders:
+        made, _ = prove(run.folder, cash)
+        held = {holding.account: holding.minor for holding in made.signed.fact.holdings}
+        is_final = held == {holder.account: holder.balance.minor for holder in cash.holders}
+        yield "" if is_final or made.is_outdated else sentence(made.signed)
