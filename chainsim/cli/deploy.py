@@ -80,6 +80,7 @@ def command(
     from chainsim.cli import recovery
     from chainsim.processes.deployed.deploy import deploy
     from chainsim.processes.local.feasibility import ignored_hardware
+    from scenarios.market.genesis import rules_version
 
     if steps := [step for step in (survivors, lost, successor) if step]:
         if len(steps) > 1 or scenario or join or overrides:
@@ -112,6 +113,10 @@ def command(
         output.write(f"{out / name!s:<{width}}  {what}\n")
     if note := ignored_hardware(loaded, models_links=False):
         output.note(note)
+    recovery.warn_of_old_rules(
+        rules_version(loaded),
+        "Set genesis.rules_version = 8 and deploy again, or upgrade the rules",
+    )
     if loaded.expect.checks:
         output.note(recovery.WITHOUT_CHECKS)
     first = shlex.quote(str(out / next(iter(sites))))

@@ -15,6 +15,10 @@ from chainsim.processes.recovery import definition, move
 from chainsim.processes.recovery.definition import MEMBER, SUCCESSOR, Definition
 from chainsim.processes.recovery.rehearsal import rehearse
 from chainsim.results import run_folder
+from nodes.ledger.kinds import RULES_VERSION
+from nodes.ledger.rules import RuleSet
+from nodes.ledger.succession import first_state
+from nodes.ledger.versions import RULES_V1
 
 WITHOUT_CHECKS: Final = "expect.checks is not applied to a deployed network, nor by collect."
 
@@ -58,6 +62,15 @@ def apply(file: Path, folder: Path) -> None:
     output.note(f"{folder} now belongs to chain {found.chain[:16]}.")
 
 
+def warn_of_old_rules(version: int, remedy: str) -> None:
+    """Warns if a new network starts under rules that let one authority take it over."""
+    if not RuleSet(version).joint_admission:
+        output.note(
+            f"warning: under rules version {version}, the licensor or the central bank can "
+            f"register its own co-signer and take over the ledger. {remedy}; see docs/upgrading.md."
+        )
+
+
 def _describe(found: Definition) -> None:
     last = found.genesis.predecessor
     assert last
@@ -81,3 +94,5 @@ def _describe(found: Definition) -> None:
         lines.append("No block is in doubt.")
     lines.append("Later blocks may be lost: the destroyed validators may have committed more.")
     output.write("".join(f"{line}\n" for line in lines))
+    version = first_state(found.genesis).values.get(RULES_VERSION) or RULES_V1
+    warn_of_old_rules(version, "Send RULES_UPGRADE with version = 8")

@@ -14,6 +14,7 @@ from scenarios.plan.submissions import submissions
 from scenarios.schema import Scenario, declared, seats
 from scenarios.workload.base import Submission
 from scenarios.workload.market import Market
+from scenarios.workload.script import Script
 
 
 def reply_problems(scenario: Scenario) -> Iterator[ScenarioError]:
@@ -33,11 +34,19 @@ def reply_problems(scenario: Scenario) -> Iterator[ScenarioError]:
 
 
 def room_problems(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[ScenarioError]:
-    """Report the workload whose senders take the number of nodes above ``MAX_NODES``."""
+    """Report the workload whose senders take the number of nodes above ``MAX_NODES``, and a
+    new sender whose client would have the id of an observer."""
     room = room_for_clients(scenario)
-    # Only ``market`` has senders that genesis lacks: the parties that its life cycles register.
+    # Genesis lacks the senders that a script, or a life cycle of ``market``, registers.
+    scripts = [load for load in scenario.workload if isinstance(load, Script)]
+    newcomers = {party for script in scripts for party, _ in script.registrations()}
+    for index, observer in enumerate(scenario.observers):
+        is_taken = observer.id in newcomers and observer.id not in genesis.roles
+        if is_taken and any(s.party == observer.id for s in submissions(scenario, genesis, keys)):
+            problem = f'a script sends as the party "{observer.id}"; rename one of the two'
+            yield ScenarioError(f"observers[{index}].id", problem)
     cycles = sum(it.cycles for it in scenario.workload if isinstance(it, Market))
-    if len(genesis.parties) + 2 * cycles <= room:
+    if len(genesis.parties) + len(newcomers) + 2 * cycles <= room:
         return
     firsts: dict[str, Submission] = {}
     place = "observers"

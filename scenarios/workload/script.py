@@ -158,16 +158,21 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
 
     def problems(self, context: Context) -> Iterator[ScenarioError]:
         parties = dict.fromkeys(party.id for party in context.genesis.parties)
+        newcomers: dict[str, list[Step]] = {}
         for script in context.workloads:
             if isinstance(script, Script):
-                parties.update((party, None) for party, _ in script.registrations())
+                for party, registration in script.registrations():
+                    newcomers.setdefault(party, []).append(registration)
+        known = parties | dict.fromkeys(newcomers)
         for base, step in entries("steps", self.steps, Step):
             named = [(f"{base}.from", step.from_)]
             named += entries(f"{base}.cosigners", step.cosigners, str)
             if isinstance(step.approvals, Approving):
                 named += entries(f"{base}.approvals.by", step.approvals.by, str)
             for path, party in named:
-                yield from unknown(path, "party", party, parties)
+                yield from unknown(path, "party", party, known)
+                if whole(step) and party in newcomers and party not in parties:
+                    yield from _newcomer_problems(path, party, step, newcomers[party])
             if whole(step.at) and step.at > context.duration_us:
                 yield ScenarioError(
                     f"{base}.at", "this time is after the end of the run; raise duration"
@@ -175,6 +180,20 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
             yield from unknown(f"{base}.expect_code", "code", step.expect_code, CODES)
             if whole(step.tx):
                 yield from _body_problems(step, base, context)
+
+
+def _newcomer_problems(
+    path: str, party: str, step: Step, registrations: list[Step]
+) -> Iterator[ScenarioError]:
+    """Report a step that a party can't sign, although a script registers that party."""
+    if not all(map(whole, registrations)):
+        return
+    earlier = [each for each in registrations if each.at <= step.at]
+    if not earlier:
+        yield ScenarioError(path, f'"{party}" is registered only later; move this step after that')
+    elif all("public_key" in each.body for each in earlier):
+        problem = f'the run has no private key for "{party}"'
+        yield ScenarioError(path, f"{problem}; leave public_key out of its PARTY_REGISTER")
 
 
 def _body_problems(step: Step, base: str, context: Context) -> list[ScenarioError]:

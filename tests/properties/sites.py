@@ -63,7 +63,21 @@ def site_market(seed: int) -> Table:
         market["expect"]["checks"] = ["tests.own_checks:Bookkeeper"]
     if seed % 4 < 2:
         market["genesis"]["rules_version"] = 8
+    if seed % 8 == 5:
+        market["workload"].append(_admission(Stream(seed, "sites/admission")))
     return market
+
+
+def _admission(draw: Stream) -> Table:
+    """A script in which two authorities register a bank, which then opens an account."""
+    minute = draw.between(OPENS, CLOSES - 10)
+    registration = {"tx": "PARTY_REGISTER", "body": {"id": "newcomer", "role": "dealer"}}
+    opening = {"tx": "ACCOUNT_OPEN", "body": {"id": "newcomer/cash", "owner": "newcomer"}}
+    steps = [
+        {"at": f"{minute}m", "from": "central", "cosigners": ["treasury"]} | registration,
+        {"at": f"{minute + draw.below(5)}m", "from": "newcomer"} | opening,
+    ]
+    return {"kind": "script", "steps": steps}
 
 
 def _extend_to_standbys(draw: Stream, faults: list[Table]) -> None:

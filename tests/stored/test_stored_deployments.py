@@ -191,3 +191,32 @@ def test_a_deployment_under_rules_6_upgrades_draws_credit_and_passes_collect(
     [day] = summary["settlements"]["credit"][0]["banks"]
     assert (day["line"], day["overnight"]) == (931_000_00, None)
     assert {"overnight_credit", "urgent_unsettled", "value_unsettled"} <= set(summary["at_least"])
+
+
+async def upgrade_and_try_a_takeover(network: Network, expected: dict) -> None:
+    def registration(id_: str, byte: str) -> bytes:
+        body = f'id = "{id_}", role = "sbp", public_key = "{byte * 32}"'
+        return operation_of("PARTY_REGISTER", body)
+
+    await restart_and_pay(network, expected, from_genesis=True)
+    assert (await network.submit("pvara", registration("early", "01"))).code == "OK"
+    upgrade = operation_of("RULES_UPGRADE", "version = 8")
+    assert (await network.submit("v0", upgrade, "v1", "v2")).code == "OK"
+    await network.stop(*VALIDATORS)
+    await network.start()
+    assert (await network.submit("pvara", registration("late", "02"))).code == "E_ROLE"
+    assert (await network.submit("pvara", registration("late", "02"), "mof")).code == "OK"
+    disarming = operation_of("KEY_RECOVER", f'party = "early", public_key = "{"03" * 32}"')
+    assert (await network.submit("mof", disarming, "sbp")).code == "OK"
+    assert len(set(await network.heights())) == 1
+
+
+def test_a_deployment_under_rules_7_upgrades_with_its_hashes_and_refuses_a_takeover(
+    chainsim, tmp_path: Path
+) -> None:
+    expected = restored("c971011", "pbft", tmp_path)
+    operate(tmp_path, upgrade_and_try_a_takeover, expected)
+    height, old_tip, _ = expected["blocks"][-1]
+    assert old_tip in chainsim("show", "net/v0", str(height), "--json").stdout
+    assert "registers early" in chainsim("show", "net/v0", "PARTY_REGISTER", "--all").stdout
+    assert collected(chainsim)["rules_version"] == 7

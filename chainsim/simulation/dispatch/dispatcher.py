@@ -26,6 +26,7 @@ from chainsim.simulation.dispatch.interface import (
     Submit,
     Withheld,
 )
+from chainsim.simulation.dispatch.newcomers import Newcomers
 from chainsim.simulation.dispatch.patience import Patience
 from chainsim.simulation.dispatch.resending import Resending
 from chainsim.simulation.dispatch.steps import Probe, Queues, Sender, Step
@@ -64,6 +65,7 @@ class Dispatcher:
         self._queues: Final = Queues()
         self._funds: Final = Funds(genesis.balances if genesis else ())
         self._day_end: Final = DayEnd()
+        self._newcomers: Final = Newcomers(genesis)
         self._auctions: Final = Auctions(genesis, settings.answer_us) if genesis else None
         self._arrears: Final = (
             Arrears(genesis) if genesis and genesis.rules.intraday_credit else None
@@ -108,6 +110,7 @@ class Dispatcher:
                 self._congested_until_us = now_us + self._settings.patience_us
             if isinstance(event, Appended):
                 self._attempts.on_block(now_us, event.block)
+                self._waiting.unexamined.extend(self._newcomers.on_block(event.block))
             else:
                 self._attempts.on_netted(now_us, event)
         elif isinstance(event, Conditions):
@@ -196,12 +199,15 @@ class Dispatcher:
     def _sendable(self, now_us: int, step: Step, sender: Sender) -> Step | None:
         """Return a held step if it may be sent now, or the probe that must precede it. A step that
         must wait is queued behind whatever blocks it."""
-        absent = step.client if sender.is_absent else ""
+        absent = step.client if sender.is_absent else self._newcomers.awaited.get(step, "")
         earlier = step.wait_in_deal()
         self._waiting.defer(now_us, step, (earlier and earlier.absent) or absent)
         if earlier or absent:
             return None
         is_free = not step.wait_in_queues(may_overlap=self._may_overlap(step))
+        if is_free and (newcomer := self._newcomers.wait(step)):
+            self._waiting.defer(now_us, step, newcomer)
+            return None
         if step in self._attempts.unfunded:
             if not (is_free and self._attempts.is_funded(step)):
                 return None

@@ -45,6 +45,12 @@ def edit(path: str, old: str, new: str) -> None:
     Path(path).write_text(Path(path).read_text().replace(old, new))
 
 
+@pytest.mark.parametrize("version", [7, 8])
+def test_deploy_warns_of_rules_that_allow_a_takeover(chainsim, version: int) -> None:
+    code, text = chainsim("deploy", "quick", "--out=x", f"--set=genesis.rules_version={version}")
+    assert (code, "Set genesis.rules_version = 8" in text) == (0, version == 7)
+
+
 def test_deploy_creates_unique_private_keys_and_defaults_to_loopback(chainsim) -> None:
     assert chainsim("deploy", "quick", "--out", "a #2", "--hosts", "a, b:9,[::1],d.example")[0] == 0
     keys = list(Path().rglob("*.key"))
