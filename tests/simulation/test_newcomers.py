@@ -62,7 +62,7 @@ def test_the_takeover_fails_the_run_if_ledger_and_audit_both_lack_the_rule(monke
         (f"{STEPS}[0].at=5s", "is registered only later"),
         (f"{STEPS}[0].body.public_key={'ab' * 32}", "no private key"),
         (f"{STEPS}[0].body.id=3", 'unknown party "own"'),
-        ('observers=[{id="own"}]', "rename one of the two"),
+        ('observers=[{id="own", light=true}]', "rename one of the two"),
     ],
 )
 def test_a_party_that_could_not_sign_is_an_error(setting, problem):

@@ -51,6 +51,12 @@ from nodes.ledger.transactions import (
 )
 
 PRIVILEGED: Final = (*AUTHORITIES, "secp", "dealer", "vault")
+CO_SIGNING_AUTHORITIES: Final[dict[str, tuple[str, ...]]] = {
+    "sbp": ("sbp",),
+    "pvara": ("pvara",),
+    "another of the three": AUTHORITIES,
+}
+"""The authorities that a value of the column ``co_signers`` stands for."""
 MIN_VALIDATORS: Final = 4
 
 
@@ -102,6 +108,8 @@ class _Permission(NamedTuple):
     """Empty if any licence state will do."""
     while_paused: bool
     since: int
+    authorities: tuple[str, ...]
+    """The roles of authorities of which one must co-sign; empty if none must."""
 
 
 @cache
@@ -114,6 +122,7 @@ def _permissions() -> dict[tuple[str, str], _Permission]:
             tuple(it for it in row["licence_states"].split("|") if it not in ("", "any")),
             row["while_paused"] == "yes",
             int(row["since"] or 0),
+            CO_SIGNING_AUTHORITIES.get(row["co_signers"], ()),
         )
         for row in csv.DictReader(text.splitlines())
         for initiator in row["initiator"].split("|")
@@ -210,7 +219,7 @@ def _needs_two_authorities(step: Step) -> bool:
     if isinstance(step.body, PartyRegister):
         return _is_joint(books, step.body.role)
     row = _permissions().get((step.receipt.type, sender.role))
-    return row is not None and row.co_signers in (*AUTHORITIES, "another of the three")
+    return row is not None and bool(row.authorities)
 
 
 def _is_cosigned(step: Step, wanted: str, own_role: str) -> bool:

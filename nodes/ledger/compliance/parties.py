@@ -41,11 +41,8 @@ ADMITTED_ALONE: Final = ("investor", "vasp", "validator")
 
 
 class PartyRegister(Body, frozen=True, kw_only=True, tag="PARTY_REGISTER"):
-    """Registers a party. Custodians register investors; authorities register all others.
-
-    From rules version 8, an authority of another role co-signs for an authority, registrar, bank or
-    vault, unless genesis has authorities of only one role.
-    """
+    """Registers a party. Custodians register investors; authorities register all others. From rules
+    version 8, a second authority co-signs for an authority, registrar, bank or vault."""
 
     id: NewName
     role: Role
