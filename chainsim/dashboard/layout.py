@@ -139,8 +139,8 @@ def _branches(scene: Scene) -> list[PanelSize]:
 
 
 def _chain(rows: int) -> PanelSize:
-    """The panel of blocks, which shares a column with the events."""
-    return "chain", max(4, rows // 3), 4
+    """The panel of blocks, which shares with the events what votes, faults and finality leave."""
+    return "chain", max(4, (rows - 16) // 2), 4
 
 
 def _consensus(scene: Scene, rows: int) -> list[PanelSize]:

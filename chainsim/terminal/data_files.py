@@ -19,6 +19,7 @@ from chainsim.text.amounts import scenario_units
 from chainsim.text.moments import clock_of
 from chainsim.text.parties import labelled
 from chainsim.text.quantities import seconds
+from chainsim.text.transactions import Subjects, transaction_line
 from nodes.ledger import transactions as tx
 from scenarios.errors import printable
 from scenarios.market.genesis import make_genesis
@@ -48,6 +49,7 @@ class Preview:
         self._owners: Final = {it.id: it.owner for it in self._genesis.accounts}
         self._names: Final = obscured_names(merged(scenario).parties)
         self._units: Final = scenario_units(scenario)
+        self._subjects: Final = Subjects(self._units, self._owners)
 
     def of(self, field: str) -> Iterator[str]:
         """The lines for a field such as ``workload[0].rows``, indented and wrapped."""
@@ -133,14 +135,17 @@ class Preview:
     def _steps(self, script: Script) -> Iterator[str]:
         planned, clock = list(script.transactions(self._context)), clock_of(self._scenario)
         yield from _first(
-            f"at {clock.at(step.at)}, {step.from_} sends {step.tx}"
-            + (f": {self._action(body)}" if _legs(body) else "")
-            for step, body in planned
+            f"at {clock.at(step.at)}, {self._step(step.from_, body)}" for step, body in planned
         )
         yield from self._totals(body for _, body in planned)
 
+    def _step(self, sender: str, body: tx.Body) -> str:
+        self._subjects.learn(body)
+        name = labelled(sender, self._names)
+        return transaction_line(sender, body, self._subjects, is_accepted=False, name=name)
+
     def _action(self, body: tx.Body) -> str:
-        """A payment, delivery or trade, like "bank-a pays bank-b 100.00 PKR"."""
+        """A log's row (one or more transactions), like "bank-a pays bank-b 100.00 PKR"."""
         leg, *payment = _legs(body)
         giver, taker = self._holder(leg.source), self._holder(leg.target)
         moved = self._units.text(leg.amount.amount, leg.amount.asset)

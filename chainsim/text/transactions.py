@@ -140,24 +140,25 @@ def stored_transaction(body: str, type_name: str) -> tx.Transaction | None:
 
 
 def transaction_line(
-    sender: str, body: tx.Body | None, subjects: Subjects, *, is_accepted: bool
+    sender: str, body: tx.Body | None, subjects: Subjects, *, is_accepted: bool, name: str = ""
 ) -> str:
     """A transaction as ``bank-a pays bank-b 227.55 PKR``. ``body`` is None if it is malformed, and
-    ``is_accepted`` says whether its receipt is known to be OK."""
+    ``is_accepted`` says whether its receipt is known to be OK. ``name`` is shown for the sender."""
+    actor = name or sender
     if body is None:
-        return one_line(f"{sender} sends an operation that the ledger cannot read")
+        return one_line(f"{actor} sends an operation that the ledger cannot read")
     template = LINES[tx.TYPES[type(body)]]
     if isinstance(body, tx.Transfer) and body.amount.asset in subjects.units.series:
         template = _DELIVERY
     verb, rest = template.split(" ", 1)
-    line = f"{sender} {verb}s " if is_accepted else f"{sender} asks to {verb} "
+    line = f"{actor} {verb}s " if is_accepted else f"{actor} asks to {verb} "
     for optional, required in _PART.findall(rest):
         part = optional or required
         values = {
-            name: _field(body, name, form, sender, subjects) for name, form in _FIELD.findall(part)
+            key: _field(body, key, form, sender, subjects) for key, form in _FIELD.findall(part)
         }
         if required or None not in values.values():
-            shown = {name: '""' if text is None else text for name, text in values.items()}
+            shown = {key: '""' if text is None else text for key, text in values.items()}
             line += _FIELD.sub(r"{\1}", part).format_map(shown)
     return one_line(line)
 

@@ -23,9 +23,11 @@ from chainsim.results.money.valuation import Valuation
 from chainsim.results.story.names import unique_roles
 from chainsim.results.tables import Tables
 from chainsim.results.transactions.request_log import RequestRow
+from chainsim.text.subjects import DEFINING, Subjects
 from consensus.types import NodeId
 from scenarios.market.genesis_merge import merged
 from scenarios.market.party_names import distinct_names
+from scenarios.plan.order import body_of
 
 ROWS_PER_FRAME: Final = 100
 """While a run advances, the market is read so rarely that a frame averages this many rows."""
@@ -60,6 +62,7 @@ class Market(msgspec.Struct, frozen=True, kw_only=True, eq=False):
     """For the steps that the dispatcher has held for an absent client: that client."""
     books: Books
     names: Mapping[str, str]
+    subjects: Subjects
 
     def name(self, party: str) -> str:
         """A party's name as in the report."""
@@ -86,6 +89,11 @@ class MarketReader:
         self._is_late = False
         self._is_delayed = False
         self._names: Final = _names(run)
+        # An upcoming step may refer to an auction or a series that is not on the ledger yet.
+        self._subjects: Final = Subjects.of(simulation.genesis)
+        for step in requests.planned:
+            if step.plan and step.type in DEFINING:
+                self._subjects.learn(body_of(step.plan))
         self._finished: Final[deque[Item]] = deque()
         self._market: Market | None = None
         self._place: tuple[int, ...] = ()
@@ -151,6 +159,7 @@ class MarketReader:
             absent=run.simulation.measurement.log.absent,
             books=suite.audit.books,
             names=self._names,
+            subjects=self._subjects,
         )
 
     def _update(self) -> Update:

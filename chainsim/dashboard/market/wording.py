@@ -16,7 +16,7 @@ from chainsim.text.prose import first_few, listed
 from chainsim.text.quantities import long_duration, plural
 from chainsim.text.refusals import REFUSALS
 from chainsim.text.scales import spoken
-from nodes.ledger import transactions as tx
+from chainsim.text.transactions import transaction_line
 from nodes.ledger.codes import OK
 from scenarios.plan.order import body_of
 
@@ -83,11 +83,11 @@ def _sides(market: Market, item: Item) -> str:
 
 
 def _step(market: Market, step: RequestRow) -> str:
-    body, sender = step.plan and body_of(step.plan), market.name(party_of(step.client))
-    if isinstance(body, tx.Bid | tx.BidReveal) and body.auction in market.books.auctions:
-        currency = market.books.auctions[body.auction].opened.currency
-        return f"{sender} bids for {wording.rounded(market.money, body.amount, currency)}"
-    return f"{sender}: {step.type.lower().replace('_', ' ')}"
+    sender = party_of(step.client)
+    if step.plan is None:
+        return f"{market.name(sender)} sends {step.type}"
+    body, name = body_of(step.plan), market.name(sender)
+    return transaction_line(sender, body, market.subjects, is_accepted=step.succeeded, name=name)
 
 
 def result(market: Market, item: Item) -> tuple[str, str]:

@@ -44,7 +44,7 @@ CASES = {
     "workload[1].steps": (
         SCRIPT,
         "At,From,Tx,Source,Target,Amount\n2s,bank-a,TRANSFER,bank-a/cash,bank-b/cash,5\n",
-        ["at 2 s (2021-03-03), bank-a sends TRANSFER: bank-a pays bank-b 5.00 PKR"],
+        ["at 2 s (2021-03-03), bank-a asks to pay bank-b 5.00 PKR"],
     ),
     "genesis.balances": (
         "",
