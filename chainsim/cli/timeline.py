@@ -6,6 +6,10 @@ import textwrap
 from pathlib import Path
 from typing import Final
 
+from chainsim.api.browsing import chain_of_run
+from chainsim.browse.layout import Screen, Section, text_lines
+from chainsim.browse.values import ROWS
+from chainsim.browse.wording import entry_table
 from chainsim.checks.base import seconds
 from chainsim.cli import output, own_protocol
 from chainsim.cli.scenario_argument import load_recorded
@@ -77,8 +81,24 @@ def show_timeline(
         "… a cut. See more with --node, --index, --since and --until, or everything with --all."
     )
     head = [line for note in notes for line in textwrap.wrap(harmless(note), width)]
+    # After a replay that diverged, the stored block may not be the one that the steps decide.
+    if index and code == ExitCode.OK and scenario.schedule is None:
+        head = [*_transactions(folder, index, width, everything=everything), "", *head]
     output.write("".join(f"{line}\n" for line in (*head, "", *body)))
     return code
+
+
+def _transactions(folder: Path, height: int, width: int, *, everything: bool) -> list[str]:
+    """The lines that name the transactions of a stored block, and the branch after a fork."""
+    try:
+        block = chain_of_run(folder).block(height)
+    except Refused:
+        return [f"The run's folder has no readable block {height}."]
+    entries = (*block.transactions, *block.actions)
+    notes = Section("", [(note,) for note in block.notes])
+    sections = notes, entry_table("", entries, None if everything else ROWS)
+    screen = Screen(block.screen().title, [section for section in sections if section.rows])
+    return [line for line, _ in text_lines(screen, width, "--all shows them")]
 
 
 def _show_account(folder: Path) -> int:

@@ -175,7 +175,9 @@ def test_timeline_of_a_built_in_protocol_links_each_received_message_to_its_send
 ) -> None:
     skew = 'faults=[{kind="jump",node="b",by="100ms",at="0s"}]'
     loaded = load_text(SCENARIO, overrides=[SHORT, skew, f'consensus.protocol="{protocol}"'])
-    assert timeline(capsys, record(loaded), "--index", "1").count("decide index=1 ") == 4
+    text = timeline(capsys, record(loaded), "--index", "2")
+    assert text.count("decide index=2 ") == 4
+    assert re.search(r"(\S+)#\d+ +2 +settled +\1 pays \S+ [\d,.]+ PKR", text)
     steps = steps_of(loaded, 2_000_000)
     receipts = [it for it in steps if it.event.what == "receive" and it.event.kind != "request"]
     assert receipts
