@@ -21,12 +21,14 @@ from bokeh.resources import Resources
 from markupsafe import Markup
 
 from chainsim import __version__
+from chainsim.exit_codes import Refused
 from chainsim.external.commands import flag
 from chainsim.report import charts, differences, ledger, load_charts, spacetime, tables
 from chainsim.report.backdrop import lanes_of
 from chainsim.report.cause import cause, money_cause
 from chainsim.report.curve import curve_figure
 from chainsim.report.differences import Comparison
+from chainsim.report.explorer import explorer_of
 from chainsim.report.money import money_table
 from chainsim.report.narrative import narrative
 from chainsim.report.observed import Observed
@@ -161,6 +163,7 @@ def page(observed: Observed) -> str:
             grouped=grouped,
             figure_names=tables.figure_names,
             ledger=ledger.measures(observed.folder, observed.scenario) or ledger.EMPTY,
+            explorer=_explorer(observed),
             evidence=_evidence(observed),
             scenario=scenario[:SCENARIO_BYTES],
             scenario_cut=len(scenario) > SCENARIO_BYTES,
@@ -173,9 +176,18 @@ def page(observed: Observed) -> str:
             data=embedded(_data(observed, places, diagram.window)),
             contents=contents,
             style=Markup(asset("page.css")),
-            script=Markup(asset("page.js")),
+            script=Markup(asset("explorer.js") + asset("page.js")),
         )
     )
+
+
+def _explorer(observed: Observed) -> dict[str, str]:
+    """The explorer's packed pages and its note; without pages, the note says why."""
+    try:
+        explorer = explorer_of(observed.folder, observed.summary, observed.scenario)
+    except Refused:
+        return {"pages": "", "note": "The run's folder contains no readable chain."}
+    return {"pages": _packed(explorer.pages), "note": explorer.note}
 
 
 def _strip(service: Service) -> list[tuple[State | None, int]]:

@@ -39,12 +39,7 @@
 
   // Contents are packed: unpacked when the first message is read.
   async function unpacked() {
-    if (contents === null) {
-      const text = document.getElementById("message-contents").textContent;
-      const bytes = Uint8Array.from(atob(text), (letter) => letter.charCodeAt(0));
-      const stream = new Blob([bytes]).stream().pipeThrough(new DecompressionStream("gzip"));
-      contents = await new Response(stream).json();
-    }
+    contents ??= await unpackedJson("message-contents");
     return contents;
   }
 

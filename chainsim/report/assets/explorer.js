@@ -1,0 +1,103 @@
+"use strict";
+// Decodes an element's gzipped JSON in base64. page.js uses it too.
+function unpackedJson(id) {
+  const bytes = Uint8Array.from(atob(document.getElementById(id).textContent), (c) => c.charCodeAt(0));
+  return new Response(new Blob([bytes]).stream().pipeThrough(new DecompressionStream("gzip"))).json();
+}
+
+// Lays out and searches the pages of explorer.py. Their texts are only ever added as text nodes.
+// The address holds what is open, so that the browser's history and bookmarks work.
+(async () => {
+  const target = document.getElementById("explorer-screen");
+  if (!target) return;
+  const MAX_MATCHES = 100;
+  const explorer = document.getElementById("explorer");
+  const input = explorer.querySelector("input");
+  const pages = (await unpackedJson("explorer-pages"))
+    .map(([names, hash, [title, sections]]) => ({names, hash, title, sections}));
+  const known = new Set(pages.flatMap((page) => page.names));
+
+  function element(tag, properties, ...children) {
+    const node = Object.assign(document.createElement(tag), properties);
+    node.append(...children);
+    return node;
+  }
+
+  function link([text, name]) {
+    const absent = known.has(name) ? {} : {className: "absent", title: "not in this page"};
+    return element("a", {href: `#${new URLSearchParams({show: name})}`, ...absent}, text);
+  }
+
+  function command(name, option = "") {
+    const quoted = /^\w[\w#./-]*$/.test(name) ? name : `'${name.replaceAll("'", "'\\''")}'`;
+    return element("code", {}, `chainsim show FOLDER${name && ` ${quoted}`}${option}`);
+  }
+
+  function table(rows, columns) {
+    const width = Math.max(...rows.map((row) => row.length));
+    const side = (index) => ({className: columns[index]?.startsWith(">") ? "n" : ""});
+    const heads = columns.map((name, index) => element("th", {scope: "col", ...side(index)}, name.replace(/^>/, "")));
+    const body = rows.map((row) => element("tr", {}, ...row.map((cell, index) =>
+      element("td", row.length === 1 ? {colSpan: width} : side(index), Array.isArray(cell) ? link(cell) : cell))));
+    const head = heads.length ? element("thead", {}, element("tr", {}, ...heads)) : "";
+    return element("div", {className: "scroll"}, element("table", {}, head, element("tbody", {}, ...body)));
+  }
+
+  function drawPage(page) {
+    target.replaceChildren(element("h3", {}, page.title));
+    const height = Number(/^block (\d+)$/.exec(page.names[0])?.[1]);
+    const neighbours = [["← previous block", `block ${height - 1}`], ["next block →", `block ${height + 1}`]]
+      .filter(([, name]) => known.has(name));
+    if (neighbours.length) target.append(element("p", {className: "neighbours"}, ...neighbours.map(link)));
+    for (const [title, rows, columns, omitted] of page.sections) {
+      if (title) target.append(element("h4", {}, title));
+      target.append(table(rows, columns));
+      if (!omitted) continue;
+      const all = command(page === pages[0] ? "" : page.names[0], " --all");
+      target.append(element("p", {className: "count"}, `${omitted.toLocaleString("en")} more are not shown; `, all, " lists all."));
+    }
+  }
+
+  function draw(name, matches) {
+    if (matches.length === 1) return drawPage(matches[0]);
+    const cut = matches.length > MAX_MATCHES ? `, of which the first ${MAX_MATCHES} are listed` : "";
+    const rows = matches.slice(0, MAX_MATCHES).map((page) => element("li", {}, link([page.title, page.names[0]])));
+    target.replaceChildren(
+      element("h3", {}, `${name}: ${matches.length || "nothing"} found in this page${cut}`),
+      element("ul", {}, ...rows),
+      element("p", {}, command(name), " looks in the whole chain."));
+  }
+
+  function search(query) {
+    const text = query.toLowerCase();
+    const exact = pages.filter((page) => page.names.some((name) => name.toLowerCase() === text));
+    // A height or a transaction that was left out must not open another with a longer number.
+    if (exact.length || /^(block |.*#)\d+$|^[1-9]\d{0,6}$/.test(text)) return exact;
+    const prefix = text.replace(/^0x/, "");
+    const words = text.replaceAll(",", "").split(/\s+/);
+    return pages.filter((page) => {
+      const about = [page.title, ...page.names].join(" ").toLowerCase().replaceAll(",", "");
+      return (prefix.length >= 4 && page.hash.startsWith(prefix)) || words.every((word) => about.includes(word));
+    });
+  }
+
+  function follow() {
+    const address = new URLSearchParams(location.hash.slice(1));
+    const name = address.get("show"), query = address.get("search");
+    input.value = query ?? "";
+    if (name) draw(name, pages.filter((page) => page.names.includes(name)));
+    else if (query) draw(query, search(query));
+    else return drawPage(pages[0]);
+    explorer.scrollIntoView({behavior: "instant"});
+    if (name) target.focus({preventScroll: true});  // the link that had the focus is gone
+  }
+
+  const lists = pages.filter((page) => page === pages[0] || page.names[0].startsWith("list "));
+  document.getElementById("explorer-lists").append(...lists.map(({names}) => link([names[1], names[0]])));
+  explorer.querySelector("form").addEventListener("submit", (event) => {
+    event.preventDefault();
+    location.hash = new URLSearchParams({search: input.value.trim()});
+  });
+  addEventListener("hashchange", follow);
+  follow();
+})();
