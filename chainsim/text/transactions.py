@@ -10,6 +10,7 @@ import re
 from collections import defaultdict
 from collections.abc import Mapping
 from decimal import Decimal
+from functools import cache
 from typing import Final
 
 import msgspec
@@ -150,17 +151,26 @@ def transaction_line(
     template = LINES[tx.TYPES[type(body)]]
     if isinstance(body, tx.Transfer) and body.amount.asset in subjects.units.series:
         template = _DELIVERY
-    verb, rest = template.split(" ", 1)
+    verb, parts = _parsed(template)
     line = f"{actor} {verb}s " if is_accepted else f"{actor} asks to {verb} "
+    for text, fields, is_optional in parts:
+        values = [_field(body, key, form, sender, subjects) for key, form in fields]
+        if None not in values:
+            line += text.format(*values)
+        elif not is_optional:  # a sender may leave a name empty
+            line += text.format(*('""' if value is None else value for value in values))
+    return one_line(line)
+
+
+@cache
+def _parsed(template: str) -> tuple[str, list[tuple[str, list[tuple[str, str]], bool]]]:
+    """A template's verb, and each part as (format string, fields with forms, is optional)."""
+    verb, rest = template.split(" ", 1)
+    parts = []
     for optional, required in _PART.findall(rest):
         part = optional or required
-        values = {
-            key: _field(body, key, form, sender, subjects) for key, form in _FIELD.findall(part)
-        }
-        if required or None not in values.values():
-            shown = {key: '""' if text is None else text for key, text in values.items()}
-            line += _FIELD.sub(r"{\1}", part).format_map(shown)
-    return one_line(line)
+        parts.append((_FIELD.sub("{}", part), _FIELD.findall(part), bool(optional)))
+    return verb, parts
 
 
 def _field(body: tx.Body, name: str, form: str, sender: str, subjects: Subjects) -> str | None:
