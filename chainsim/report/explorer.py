@@ -16,10 +16,11 @@ from typing import Final, NamedTuple, TypeVar
 import msgspec
 
 from chainsim.browse import values
+from chainsim.browse.entries import UNSETTLED
 from chainsim.browse.layout import Link, Screen
 from chainsim.browse.reader import Chain
 from chainsim.browse.source import Source
-from chainsim.browse.wording import entry_link
+from chainsim.browse.wording import entry_link, link
 from chainsim.results import run_folder
 from chainsim.results.summary import RunSummary
 from chainsim.text.json_input import decode_json
@@ -30,21 +31,22 @@ from scenarios.market.genesis import make_genesis
 from scenarios.schema import Scenario
 
 SHARES: Final = {
-    "lists": 70_000,
-    "assets": 30_000,
-    "accounts and parties": 130_000,
+    "lists": 60_000,
+    "assets": 20_000,
+    "accounts and parties": 230_000,
     "blocks": 150_000,
-    "transactions": 300_000,
+    "transactions": 250_000,
 }
 """Compressed bytes for each kind of screen. With a third more for base64, all stay below 1 MB."""
 MAX_ROWS: Final = 100
 """The number of rows to which a screen's tables are cut."""
+MAX_RANGE: Final = 1_000
+"""The rows of a range of blocks, which exceed the number of blocks that fit their share."""
 MAX_FEATURED: Final = 200
 """The number of refused, of slowest and of otherwise unsettled transactions that go first."""
 MAX_LIVES: Final = 2_000
 """The number of transactions whose lives are read, which limits the time."""
-LISTS: Final = ("transactions", "refused", "slowest", "accounts")
-GENESIS: Final = "block 0"
+LISTS: Final = ("transactions", "refused", "slowest", "accounts", "parties", "assets")
 HOME: Final = "block blocks"
 """The name of the first screen, which no party or asset can shadow."""
 
@@ -55,6 +57,8 @@ class ExplorerPage(NamedTuple):
     """A screen with the names that open it. ``Chain.find`` takes the first for the same value."""
 
     names: tuple[str, ...]
+    aliases: tuple[str, ...]
+    """Names for the search only. A sender's reference may equal the id of something else."""
     hash: str
     screen: Screen
 
@@ -64,27 +68,32 @@ class Explorer:
 
     def __init__(self, source: Source) -> None:
         with source.reading():
-            ids = {"parties": [*source.parties], "assets": [*source.assets]}
-            accounts = [f"account {id_}" for id_ in (*source.subjects.owners, *source.parties)]
-        chain = Chain(source)
-        self.pages: Final = [ExplorerPage((HOME, "blocks"), "", chain.blocks.screen())]
-        self._chain: Final = chain
+            assets = [link(id_, "asset") for id_ in source.assets]
+            accounts = [link(id_, "account") for id_ in (*source.subjects.owners, *source.parties)]
+            has_rows = {"parties": bool(source.parties), "assets": bool(assets)}
+        self._chain: Final = Chain(source)
         self._cut: Final[list[str]] = []
-        featured = self._featured()
+        home = self._chain.blocks.screen()
+        self.pages: Final = [ExplorerPage((HOME, "blocks"), (), "", home)]
+        suggested = {cell.target for cell in links(home)}
+
+        lists = [link(name, "list") for name in LISTS if has_rows.get(name, True)]
+        outcomes = [link(outcome, "list") for outcome in UNSETTLED]
+        lists += [cell for cell in outcomes if cell.target in suggested]
+        self._add_named("lists", [*lists, link(0, "block"), *_ranges(home)])
 
         # The blocks of the first screen must open, and so must those of the featured transactions.
-        heights = [entry.height for entry in featured if entry.height]
-        heights += [block.height for block in chain.blocks]
-        blocks = [*self._linked("block"), *(f"block {height}" for height in heights)]
-        lists = [*LISTS, *(name for name in ids if ids[name])]
-        linked = self._linked("list", "blocks")
-        self._add_named("lists", [*(f"list {name}" for name in lists), GENESIS, *linked])
+        featured = self._featured()
+        blocks = [link(entry.height, "block") for entry in featured if entry.height]
+        blocks += [link(block.height, "block") for block in self._chain.blocks]
+        blocks.sort(key=lambda cell: cell.target not in suggested)
         self._add_transactions(featured, self._add_named("blocks", blocks))
-        self._add_named("assets", [f"asset {id_}" for id_ in ids["assets"]])
+        self._add_named("assets", assets)
 
         # The accounts with the most links to them go first.
-        mentions = Counter(self._linked("account"))
-        self._add_named("accounts and parties", sorted(accounts, key=lambda name: -mentions[name]))
+        mentions = Counter(cell.target for page in self.pages for cell in links(page.screen))
+        accounts.sort(key=lambda cell: -mentions[cell.target])
+        self._add_named("accounts and parties", accounts)
 
     @property
     def note(self) -> str:
@@ -96,7 +105,7 @@ class Explorer:
             "and the slowest transactions were chosen first."
         )
 
-    def _add(self, kind: str, names: list[str], read: Iterable[S]) -> list[S]:
+    def _add(self, kind: str, names: list[Link], read: Iterable[S]) -> list[S]:
         """Add pages until the share of their kind is used, and return their values."""
         compressor, size = zlib.compressobj(), 0
         added = []
@@ -110,30 +119,16 @@ class Explorer:
             added.append(value)
         return added
 
-    def _add_named(self, kind: str, names: list[str]) -> list[values.Shown]:
+    def _add_named(self, kind: str, names: list[Link]) -> list[values.Shown]:
         """Like ``_add``, but reads only the values that fit, and notes if some don't."""
         names = list(dict.fromkeys(names))
-        added = self._add(kind, names, map(self._read, names))
+        added = self._add(kind, names, (self._chain.find(name.target) for name in names))
         if len(added) < len(names):
             self._cut.append(f"{len(added):,} of {len(names):,} {kind}")
         return added
 
-    def _read(self, target: str) -> values.Shown:
-        """The value of a link. ``find`` alone would first search all references for its name."""
-        kind, _, name = target.partition(" ")
-        if kind == "block" and target != GENESIS:
-            return self._chain.block(name)
-        if kind == "account":
-            return self._chain.account(name)
-        return self._chain.holders(name) if kind == "asset" else self._chain.find(target)
-
-    def _linked(self, *kinds: str) -> list[str]:
-        """The targets of these kinds to which the pages so far link, in their order."""
-        targets = (link.target for page in self.pages for link in links(page.screen))
-        return [target for target in targets if target.partition(" ")[0] in kinds]
-
     def _entries(self, name: str) -> tuple[values.Entry, ...]:
-        selected = self._chain.find(f"list {name}")
+        selected = self._chain.find(link(name, "list").target)
         assert isinstance(selected, values.Transactions)
         return selected.transactions
 
@@ -150,9 +145,10 @@ class Explorer:
             assert isinstance(block, values.Block)
             entries += (*block.transactions[:MAX_ROWS], *block.actions[:MAX_ROWS])
         entries += every
-        wanted = list(dict.fromkeys(entry_link(entry).target for entry in entries))
+        wanted = list(dict.fromkeys(map(entry_link, entries)))
         names = wanted[:MAX_LIVES]
-        added = self._add("transactions", names, self._chain.transactions(names))
+        lives = self._chain.transactions(name.target for name in names)
+        added = self._add("transactions", names, lives)
         count = sum(1 for value in added if value.sender or value.hash)
         if count < len(every):
             self._cut.append(f"{count:,} of {len(every):,} transactions")
@@ -179,14 +175,26 @@ def links(screen: Screen) -> Iterator[Link]:
             yield from (cell for cell in row if isinstance(cell, Link))
 
 
-def _page(name: str, value: values.Shown) -> ExplorerPage:
-    names = [name, name.split(" ", 1)[-1]]
+def _ranges(home: Screen) -> list[Link]:
+    """The links to the blocks that the first screen skips, each of which fills a row."""
+    rows = [row for section in home.sections for row in section.rows]
+    return [row[0] for row in rows if len(row) == 1 and isinstance(row[0], Link)]
+
+
+def row_limit(value: values.Shown) -> int:
+    """The number of rows to which the tables of a value's page are cut."""
+    return MAX_RANGE if isinstance(value, values.Blocks) else MAX_ROWS
+
+
+def _page(name: Link, value: values.Shown) -> ExplorerPage:
+    aliases: tuple[str, ...] = ()
     digest = value.hash if isinstance(value, values.Block | values.Transaction) else None
     if isinstance(value, values.Transaction):
-        names += (value.id, *value.references)
+        aliases = value.references
     elif isinstance(value, values.Account) and value.id == value.owner:
-        names.append(value.name)
+        aliases = (value.name,)
     elif isinstance(value, values.Asset):
-        names += (value.terms.get("name", ""), value.terms.get("isin", ""))
-    distinct = tuple(dict.fromkeys(filter(None, names)))
-    return ExplorerPage(distinct, digest or "", value.screen(MAX_ROWS))
+        aliases = (value.terms.get("name", ""), value.terms.get("isin", ""))
+    return ExplorerPage(
+        (name.target, name.text), aliases, digest or "", value.screen(row_limit(value))
+    )

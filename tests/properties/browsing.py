@@ -22,6 +22,7 @@ from consensus.protocol import declaration_of
 from nodes.ledger.execution import Ledger
 from nodes.ledger.kinds import DVP, PAYMENT
 from nodes.ledger.transactions import decode
+from tests.unit.report.explorer import explorer_agrees
 
 DEALS = ("PAYMENT_QUEUE", "DVP_PROPOSE", "BID", "BID_REVEAL", "SUBSCRIBE", "TENDER")
 
@@ -31,6 +32,8 @@ def browsing_cases(run: Run) -> Iterator[str]:
     yield from balances_agree(run)
     yield from outcomes_agree(run)
     yield from screens_agree(run)
+    assert run.folder is not None
+    yield from explorer_agrees(run.folder)
 
 
 def _equal(found: object, expected: object, what: object) -> str:

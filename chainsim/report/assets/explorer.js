@@ -14,7 +14,7 @@ function unpackedJson(id) {
   const explorer = document.getElementById("explorer");
   const input = explorer.querySelector("input");
   const pages = (await unpackedJson("explorer-pages"))
-    .map(([names, hash, [title, sections]]) => ({names, hash, title, sections}));
+    .map(([names, aliases, hash, [title, sections]]) => ({names, aliases, hash, title, sections}));
   const known = new Set(pages.flatMap((page) => page.names));
 
   function element(tag, properties, ...children) {
@@ -59,7 +59,11 @@ function unpackedJson(id) {
   }
 
   function draw(name, matches) {
-    if (matches.length === 1) return drawPage(matches[0]);
+    if (matches.length === 1) drawPage(matches[0]);
+    else drawMatches(name, matches);
+  }
+
+  function drawMatches(name, matches) {
     const cut = matches.length > MAX_MATCHES ? `, of which the first ${MAX_MATCHES} are listed` : "";
     const rows = matches.slice(0, MAX_MATCHES).map((page) => element("li", {}, link([page.title, page.names[0]])));
     target.replaceChildren(
@@ -70,15 +74,18 @@ function unpackedJson(id) {
 
   function search(query) {
     const text = query.toLowerCase();
-    const exact = pages.filter((page) => page.names.some((name) => name.toLowerCase() === text));
-    // A height or a transaction that was left out must not open another with a longer number.
-    if (exact.length || /^(block |.*#)\d+$|^[1-9]\d{0,6}$/.test(text)) return exact;
+    const equal = (field) => pages.filter((page) => page[field].some((name) => name.toLowerCase() === text));
+    const named = equal("names"), aliased = equal("aliases");
+    if (named.length) return draw(query, named);
+    // If a block or a transaction was left out, nothing else may open in its place.
+    if (/^(block |.*#)\d+$|^[1-9]\d{0,6}$/.test(text)) return drawMatches(query, aliased);
+    if (aliased.length) return draw(query, aliased);
     const prefix = text.replace(/^0x/, "");
     const words = text.replaceAll(",", "").split(/\s+/);
-    return pages.filter((page) => {
-      const about = [page.title, ...page.names].join(" ").toLowerCase().replaceAll(",", "");
+    draw(query, pages.filter((page) => {
+      const about = [page.title, ...page.aliases].join(" ").toLowerCase().replaceAll(",", "");
       return (prefix.length >= 4 && page.hash.startsWith(prefix)) || words.every((word) => about.includes(word));
-    });
+    }));
   }
 
   function follow() {
@@ -86,7 +93,7 @@ function unpackedJson(id) {
     const name = address.get("show"), query = address.get("search");
     input.value = query ?? "";
     if (name) draw(name, pages.filter((page) => page.names.includes(name)));
-    else if (query) draw(query, search(query));
+    else if (query) search(query);
     else return drawPage(pages[0]);
     explorer.scrollIntoView({behavior: "instant"});
     if (name) target.focus({preventScroll: true});  // the link that had the focus is gone

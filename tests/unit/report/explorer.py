@@ -7,7 +7,7 @@ from pathlib import Path
 
 from chainsim.api.browsing import chain_of_run
 from chainsim.api.loading import load_recorded
-from chainsim.report.explorer import MAX_ROWS, Explorer, explorer_of, links
+from chainsim.report.explorer import Explorer, explorer_of, links, row_limit
 from chainsim.report.observed import read_summary
 from consensus.protocol import without_users_code
 from scenarios.loader import load_text
@@ -26,11 +26,18 @@ tx = "TRANSFER"
 body = {{ source = "b/cash", target = "bsp/cash", amount = "5000000.00 PHP" }}
 reference = "{MARKUP}"
 expect_code = "E_FREE_BAL"
+
+[[workload.steps]]
+at = "24h31m"
+from = "b"
+tx = "NOOP"
+reference = "b#1"
 """
 
 
 def with_refusal() -> Scenario:
-    """A day with an outage and a late refused payment. A name and a reference contain HTML."""
+    """A day with an outage and a late refused payment. A name and a reference contain HTML,
+    and another reference is the id of an earlier transaction."""
     return load_text(HOLIDAY + REFUSED, overrides=["genesis.rules_version=7"])
 
 
@@ -46,7 +53,8 @@ def explorer_agrees(folder: Path) -> Iterator[str]:
     yield "" if home.screen == chain.blocks.screen() else "the first screen differs"
     # Python reads the trace for each single life, so only a sample of the pages is compared.
     for page in pages[:: 1 + len(pages) // 40]:
-        is_same = page.screen == chain.find(page.names[0]).screen(MAX_ROWS)
+        value = chain.find(page.names[0])
+        is_same = page.screen == value.screen(row_limit(value))
         yield "" if is_same else f"the page {page.names[0]} differs"
     if explorer.note:
         return
