@@ -40,11 +40,11 @@ def room_problems(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[
     # Genesis lacks the senders that a script, or a life cycle of ``market``, registers.
     scripts = [load for load in scenario.workload if isinstance(load, Script)]
     newcomers = {party for script in scripts for party, _ in script.registrations()}
-    for index, observer in enumerate(scenario.observers):
+    for position, observer in enumerate(scenario.observers):
         is_taken = observer.id in newcomers and observer.id not in genesis.roles
         if is_taken and any(s.party == observer.id for s in submissions(scenario, genesis, keys)):
             problem = f'a script sends as the party "{observer.id}"; rename one of the two'
-            yield ScenarioError(f"observers[{index}].id", problem)
+            yield ScenarioError(f"observers[{position}].id", problem)
     cycles = sum(it.cycles for it in scenario.workload if isinstance(it, Market))
     if len(genesis.parties) + len(newcomers) + 2 * cycles <= room:
         return
