@@ -42,7 +42,7 @@ from scenarios.market.raw_genesis import RawGenesis
 from scenarios.notation import Notation, written
 from scenarios.overridden import override_warnings
 from scenarios.places.city_names import unify_cities
-from scenarios.plan.owners import with_owners_resolved
+from scenarios.plan.selectors import with_owners_resolved
 from scenarios.plan.submissions import context_of
 from scenarios.programmes.expansion import Programmes
 from scenarios.programmes.first_week import first_week_warnings

@@ -437,16 +437,6 @@ def own_values(scenario: Scenario) -> Iterator[tuple[str, str, str]]:
                 yield f"{field}[{index}].{name}", node.id, name
 
 
-def selected(scenario: Scenario, selector: str) -> list[str] | None:
-    """Return the ids of the ledger nodes that a selector picks; None if only known at run time."""
-    kind, _, value = selector.partition(":")
-    if selector == "primary" or (kind == "random" and value):
-        return None
-    if kind in ("role", "city") and value:
-        return [node.id for node in ledger_nodes(scenario) if getattr(node, kind) == value]
-    return [node.id for node in ledger_nodes(scenario) if node.id == selector]
-
-
 def client_id(party: str, validators: Collection[str]) -> str:
     """Return a party's client node id; it ends in ``.desk`` if the party is also a validator."""
     return f"{party}.desk" if party in validators else party

@@ -69,7 +69,7 @@ class AttackJob:
             write_or_refuse(file, text)
             assert row.demonstration is not None
             saved = replace(row.demonstration, file=str(file))
-            self.rows[row.goal] = replace(row, demonstration=saved)
+            self.rows[row.goal] = self._planner.with_powers(replace(row, demonstration=saved))
             progress(done, len(plans))
 
     def _demonstrate(self, plans: list[AttackPlan], jobs: int) -> Iterator[tuple[GoalResult, str]]:
@@ -92,7 +92,8 @@ class AttackJob:
         findings = findings_of(self.market, list(self.rows.values()))
         wording = AttackWording(findings, self.market.scenario)
         templates = environment("chainsim.attack_testing", "chainsim.stress_testing.page")
-        sheet = templates.get_template(PAGE).render(wording=wording, version=__version__)
+        named = AttackWording(findings, self.market.scenario, self.market.names)
+        sheet = templates.get_template(PAGE).render(wording=named, version=__version__)
         write_or_refuse(self.folder / PAGE, sheet)
         return wording
 
@@ -110,7 +111,12 @@ class AttackTest:
         sentences = (wording.title(), wording.verdict(), *wording.alarms(), *wording.remedy())
         self.verdict: Final = " ".join(sentences)
         """The result and the remedy, in a few sentences."""
-        self.notes: Final = (*wording.remarks(), *wording.assumptions(), wording.limits())
+        self.notes: Final = (
+            *wording.remarks(),
+            *wording.powers(),
+            *wording.assumptions(),
+            wording.limits(),
+        )
         """The sentences on proof, on the members' roles, and on what the runs assume."""
 
     @property

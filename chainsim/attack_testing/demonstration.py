@@ -14,6 +14,7 @@ from chainsim.attack_testing.values import Aim, Answer, Demonstration, GoalResul
 from chainsim.results.validators.coalitions import Prospect
 from nodes.ledger.codes import E_QUORUM, OK
 from scenarios.faults.byzantine import ByzantineFault
+from scenarios.faults.process import Crash
 from scenarios.schema import Scenario
 
 MAX_ATTEMPTS: Final = 8
@@ -92,9 +93,11 @@ def _under_attack(plan: AttackPlan, conditions: Conditions, first: int) -> Scena
         title=f"An attack on {base.name}, without its later business and settlements",
         validators=base.validators[first:] + base.validators[:first],
     )
+    begins_us = max(0, request.at - SECOND_US)
+    if plan.switched_off:
+        return replace(scenario, faults=(Crash(nodes=plan.switched_off, at=begins_us),))
     if not plan.behaviour:
         return scenario
-    begins_us = max(0, request.at - SECOND_US)
     fault = ByzantineFault(nodes=members.seated, behaviour=plan.behaviour, at=begins_us)
     if plan.row.goal is Aim.SURVIVE_VOTE:  # its sender may be a mere validator, and no party
         fault = replace(fault, transactions=(request.tx,))

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from chainsim.attack_testing.market import AttackedMarket
 from chainsim.attack_testing.plans import serves_operator
-from chainsim.attack_testing.values import Aim, AttackFindings, GoalResult, Means, SeatRemedy
+from chainsim.attack_testing.values import Aim, AttackFindings, GoalResult, Means, Power, SeatRemedy
 from chainsim.results.validators.coalitions import ANALYSED, Prospect, sittings
 
 
@@ -15,6 +15,8 @@ def findings_of(market: AttackedMarket, goals: Sequence[GoalResult]) -> AttackFi
     scenario, members = market.scenario, market.members
     protocol = scenario.consensus.protocol
     outsiders = members.others(party.id for party in market.genesis.parties)
+    dependants = tuple(filter(members.serve, outsiders))
+    used = {node for party in dependants for node in members.route(party)}
     has_freeze = any(row.goal is Aim.VETO_FREEZE and row.demonstration for row in goals)
     has_scripted_change = any(map(market.changes_validators, market.plan))
     return AttackFindings(
@@ -26,14 +28,18 @@ def findings_of(market: AttackedMarket, goals: Sequence[GoalResult]) -> AttackFi
         quorum=members.quorum,
         goals=tuple(goals),
         remedy=_remedy(market, goals) if protocol in ANALYSED else None,
-        powers=members.powers,
-        dependants=tuple(filter(members.serve, outsiders)),
+        powers=tuple(power for power in Power if power in market.powers.shown),
+        dependants=dependants,
+        entry_nodes=tuple(sorted(used & members.owned)),
         has_open_bids=any(step.type == "BID" for step in market.plan),
         added_parties=tuple(market.added),
         has_own_freeze=has_freeze and market.own_freeze is not None,
         reaction_us=market.reaction_us,
         changes_validators=has_scripted_change or len(list(sittings(scenario))) > 1,
         unapplied_checks=scenario.expect.checks or (),
+        evidence=tuple(market.powers.shown.values()),
+        rules_version=market.genesis.rules_version,
+        assumed_roles=tuple(market.assumed_roles),
     )
 
 
@@ -43,12 +49,13 @@ def _remedy(market: AttackedMarket, goals: Sequence[GoalResult]) -> SeatRemedy:
     possible = (row for row in goals if row.is_open and row.prospect is not Prospect.IMPOSSIBLE)
     by_seats = (row.goal for row in possible if row.means is Means.SEATS)
     prevents = tuple(goal for goal in by_seats if not serves_operator(market, goal))
-    if members.removable:
+    prevents = tuple(goal for goal in prevents if not market.powers.reach(goal))
+    if market.powers.changes_validators:
         prevents = ()
     return SeatRemedy(
         max_seats=members.tolerated,
         add_validators=max(0, 3 * len(members.seated) + 1 - len(members.validators)),
         prevents=prevents,
-        is_reversible=members.removable > 0,
+        is_reversible=market.powers.changes_validators,
         quorum_replies=Aim.FAKE_PAYMENT in prevents and not members.has_quorum,
     )

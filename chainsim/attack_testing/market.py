@@ -14,6 +14,7 @@ from msgspec.structs import replace
 
 from chainsim.attack_testing.excerpt import Excerpt, ExcerptRun
 from chainsim.attack_testing.members import Members
+from chainsim.attack_testing.powers import Powers
 from chainsim.attack_testing.values import Subject
 from nodes.ledger import kinds
 from nodes.ledger.bodies import Money
@@ -33,10 +34,12 @@ from nodes.ledger.transactions import (
 from scenarios.expect_spec import Expect
 from scenarios.keys import Keys
 from scenarios.market.genesis import make_genesis, rules_version, under_rules
-from scenarios.market.genesis_spec import AccountSpec, PartySpec
+from scenarios.market.genesis_merge import merged
+from scenarios.market.genesis_spec import PARTY_ROLES, AccountSpec, PartySpec
+from scenarios.market.party_names import distinct_names
 from scenarios.plan.order import phase_of
 from scenarios.plan.submissions import of_workload
-from scenarios.schema import Scenario, conduct, seats
+from scenarios.schema import Scenario, conduct, ledger_nodes, seats
 from scenarios.workload.base import Submission
 from scenarios.workload.script import Script, Step, step_of
 from scenarios.workload.steady import Steady
@@ -104,7 +107,7 @@ class AttackedMarket:
         self.scenario: Final = scenario
         self._keys: Final = Keys(scenario.seed, scenario.consensus.signatures)
         self.genesis: Final = make_genesis(scenario, self._keys)
-        self.members: Final = Members(scenario, self.genesis, who)
+        self.members: Final = Members(scenario, who)
         self.added: Final[list[str]] = []
         self.base = replace(
             under_rules(scenario, rules_version(scenario)),
@@ -127,6 +130,36 @@ class AttackedMarket:
         """A generous estimate of the time to replace up to f members as leaders, in turn."""
         epoch_us = (tuning.window + tuning.checkpoint_interval) * self.block_us
         self.watch_us: Final = max(MIN_WATCH_US, self.delay_us + 2 * epoch_us)
+
+    @cached_property
+    def names(self) -> dict[str, str]:
+        """The full names of the parties and nodes that have one, by id."""
+        names = {node.id: node.name for node in ledger_nodes(self.scenario) if node.name}
+        names |= {party.id: party.name for party in self.genesis.parties if party.name}
+        return distinct_names(names)
+
+    @cached_property
+    def assumed_roles(self) -> dict[str, str]:
+        """The ledger roles of the members and exchanges that run a node but are no parties. A file
+        that omits the party of its licensor's validator must not make that licensor harmless."""
+        stated = {party.id for party in merged(self.scenario).parties}
+        roles = {}
+        for node in ledger_nodes(self.scenario):
+            role = PARTY_ROLES.get(node.role, "validator")
+            matters = node.id in self.members.parties or role == "vasp"
+            if matters and node.id not in stated and role != "validator":
+                roles[node.id] = role
+        return roles
+
+    @cached_property
+    def powers(self) -> Powers:
+        """What the members' keys can do to this market without any validator."""
+        parties = {party.id: party for party in self.genesis.parties}
+        for id_, role in self.assumed_roles.items():
+            licence = "LICENSED" if role == "vasp" else "NONE"
+            parties[id_] = replace(parties[id_], role=role, licence=licence)
+        genesis = replace(self.genesis, parties=tuple(parties.values()))
+        return Powers(genesis, self.members.parties, self.plan, self.names)
 
     def _planned(self) -> Iterator[Submission]:
         for index, workload in enumerate(self.scenario.workload):

@@ -1,45 +1,37 @@
-"""The members of a coalition, and what their seats, roles and entry nodes allow them."""
+"""The members of a coalition, and what their seats and entry nodes allow them."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from chainsim.attack_testing.values import Power
 from chainsim.exit_codes import Refused
 from consensus.types import max_byzantine, quorum_size
-from nodes.ledger.genesis import Genesis
 from scenarios.errors import did_you_mean
-from scenarios.market.genesis_spec import plain_role
 from scenarios.places.sites import entry_nodes
-from scenarios.plan.owners import named_owners, owner_of
+from scenarios.plan.owners import OWNER, named_owners, owner_of
+from scenarios.plan.selectors import group_selectors, selected
 from scenarios.schema import Scenario, declared, ledger_nodes, seats
-
-AUTHORITIES: Final = frozenset({"ministry", "central-bank", "licensor"})
 
 
 def groups_of(scenario: Scenario) -> dict[str, list[str]]:
-    """The nodes that keep a ledger, by the selector of each role, city and owner."""
+    """The nodes that keep a ledger, by the selector of each role, city and named owner."""
     nodes = ledger_nodes(scenario)
-    owners = named_owners(nodes)
-    groups: dict[str, list[str]] = {}
-    for node in nodes:
-        groups.setdefault(f"role:{node.role}", []).append(node.id)
-        groups.setdefault(f"city:{node.city}", []).append(node.id)
-        if owner_of(node) in owners:
-            groups.setdefault(f"owner:{owner_of(node)}", []).append(node.id)
-    return dict(sorted(groups.items()))
+    selectors = {selector for node in nodes for selector in group_selectors(node)}
+    named = named_owners(nodes)
+    selectors -= {OWNER + node.id for node in nodes if node.id not in named}
+    return {selector: selected(scenario, selector) or [] for selector in sorted(selectors)}
 
 
 def _selected(scenario: Scenario, who: Sequence[str]) -> set[str]:
-    known = groups_of(scenario) | {node.id: [node.id] for node in ledger_nodes(scenario)}
+    known = [*groups_of(scenario), *(node.id for node in ledger_nodes(scenario))]
     nodes: set[str] = set()
     errors = []
     for argument in who:
         words = [argument] if argument in known else argument.split(",")
         for word in map(str.strip, words):
-            if word in known:
-                nodes.update(known[word])
+            if ids := selected(scenario, word):
+                nodes.update(ids)
             else:
                 errors.append(f'"{word}" selects no validator{did_you_mean(word, known)}')
     if errors:
@@ -50,9 +42,9 @@ def _selected(scenario: Scenario, who: Sequence[str]) -> set[str]:
 class Members:
     """The coalition that ids and selectors name. Raises ``Refused`` if it has no validator."""
 
-    def __init__(self, scenario: Scenario, genesis: Genesis, who: Sequence[str]) -> None:
+    def __init__(self, scenario: Scenario, who: Sequence[str]) -> None:
         self.nodes: Final = _selected(scenario, who)
-        """The members' validators and observers; either kind can be an entry node."""
+        """The validators and observers that were named."""
         self.validators: Final = tuple(seat.id for seat in seats(scenario))
         self.seated: Final = tuple(id_ for id_ in self.validators if id_ in self.nodes)
         self.honest: Final = tuple(id_ for id_ in self.validators if id_ not in self.nodes)
@@ -66,24 +58,22 @@ class Members:
         own = [node for node in ledger_nodes(scenario) if node.id in self.nodes]
         self.parties: Final = self.nodes | set(map(owner_of, own))
         """The institutions behind the nodes."""
-        roles = {plain_role(party.role) for party in genesis.parties if party.id in self.parties}
-        self.powers: Final = _powers(roles | {node.role for node in own})
-        exchanges = {party.id for party in genesis.parties if party.role == "vasp"}
-        exchanges |= {seat.id for seat in seats(scenario) if seat.role == "exchange"}
-        self.removable = 0
-        """The number of honest validators that the members' roles alone can remove."""
-        if Power.PAUSE in self.powers:  # two authorities can replace the keys that sign a removal
-            self.removable = len(self.honest)
-        elif Power.REVOKE in self.powers:
-            self.removable = len(exchanges.intersection(self.honest))
+        owned = {node.id for node in ledger_nodes(scenario) if owner_of(node) in self.parties}
+        self.owned: Final = self.nodes | owned
+        """All nodes of those institutions, named or not; any of them can be an entry node."""
 
     def route(self, party: str) -> tuple[str, ...]:
         """A party's entry nodes, with the members first, as after time-outs of the others."""
         return tuple(sorted(self._routes.of(party), key=lambda node: node not in self.seated))
 
     def serve(self, party: str) -> bool:
-        """Whether a member is among a party's entry nodes."""
-        return not self.nodes.isdisjoint(self._routes.of(party))
+        """Whether one of a party's entry nodes belongs to the members' institutions."""
+        return not self.owned.isdisjoint(self._routes.of(party))
+
+    def can_cut_off(self, party: str) -> bool:
+        """Whether all of a party's entry nodes are observers that the members can switch off."""
+        observers = self.owned.difference(self.validators)
+        return self.serve(party) and observers.issuperset(self._routes.of(party))
 
     def exposure(self, party: str) -> tuple[bool, bool]:
         """A key that ranks parties by how easily the members deceive them. A party without entry
@@ -103,19 +93,3 @@ class Members:
             return [id_ in self.nodes for id_ in order]
 
         return max(range(len(self.validators)), key=series)
-
-
-def _powers(roles: set[str]) -> tuple[Power, ...]:
-    """The powers over other parties that the ledger's access rules give to these roles together."""
-    has_two_authorities = len(roles & AUTHORITIES) >= 2
-    granted = {
-        Power.FREEZE: bool(roles & {"licensor", "central-bank"}),
-        Power.REVOKE: "licensor" in roles,
-        Power.MINT: "central-bank" in roles,
-        Power.FORCE_TRANSFER: {"licensor", "central-bank"} <= roles,
-        Power.PAUSE: has_two_authorities,
-        # With the licensor's signature, a custodian replaces the keys of its own clients.
-        Power.REPLACE_KEYS: has_two_authorities
-        or ("licensor" in roles and bool(roles & {"exchange", "bank"})),
-    }
-    return tuple(power for power in Power if granted[power])

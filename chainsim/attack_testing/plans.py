@@ -58,6 +58,8 @@ class AttackPlan(msgspec.Struct, frozen=True):
     """Empty if the members need no Byzantine behaviour."""
     slack_us: int = 0
     """The time from the attacked request to its deadline, if it has one."""
+    switched_off: tuple[str, ...] = ()
+    """The members' observers that stop before the attacked request."""
 
 
 def untried(row: GoalResult, why: Untried) -> GoalResult:
@@ -108,8 +110,31 @@ class Planner:
         row = self.by_seats(aim)
         if self._market.scenario.consensus.protocol not in ANALYSED:
             return untried(replace(row, needs=1, means=Means.SEATS), Untried.NO_TOLERANCE)
-        if self._has_role_for(aim):
-            return untried(_without_seats(row, Means.ROLE), Untried.ROLE)
+        plan = self._by_nodes(row)
+        if isinstance(plan, GoalResult):
+            return self.with_powers(plan)
+        # An attack that may succeed is always made, so that a power never weakens its answer.
+        if plan.row.prospect is not Prospect.IMPOSSIBLE:
+            return plan
+        if self._market.powers.reach(aim):
+            return self.with_powers(row)
+        if self._is_possible_in_another_set(aim):
+            return untried(replace(row, means=Means.ROLE), Untried.OTHER_SET)
+        if serves_operator(self._market, aim):
+            return untried(_without_seats(row, Means.ENTRY_NODE), Untried.OPERATOR)
+        return plan
+
+    def with_powers(self, row: GoalResult) -> GoalResult:
+        """The result of a goal, given that the members' keys may do what their nodes did not."""
+        is_settled = row.answer in (Answer.YES, Answer.NOT_APPLICABLE)
+        if is_settled or not self._market.powers.reach(row.goal):
+            return row
+        why = Untried.OWN_LICENSOR if row.goal is Aim.SURVIVE_REVOCATION else Untried.ROLE
+        return untried(_without_seats(row, Means.ROLE), why)
+
+    def _by_nodes(self, row: GoalResult) -> AttackPlan | GoalResult:
+        """The attack that the members' seats and entry nodes allow."""
+        aim = row.goal
         # A quorum can certify any state, and add validators of its own. So nothing is impossible.
         lacks_attack = aim is Aim.FORGE or row.prospect is Prospect.IMPOSSIBLE
         if self._members.has_quorum and (lacks_attack or not self._members.honest):
@@ -128,43 +153,32 @@ class Planner:
             Aim.EXPEL: self._expel,
             Aim.FORGE: self._forge,
         }
-        plan = planners[aim](row)
-        is_excluded = isinstance(plan, AttackPlan) and plan.row.prospect is Prospect.IMPOSSIBLE
-        if is_excluded and self._is_possible_in_another_set(aim):
-            return untried(replace(row, means=Means.ROLE), Untried.OTHER_SET)
-        if is_excluded and serves_operator(self._market, aim):
-            return untried(_without_seats(row, Means.ENTRY_NODE), Untried.OPERATOR)
-        return plan
+        return planners[aim](row)
 
     def _is_possible_in_another_set(self, aim: Aim) -> bool:
         """Whether the members' roles can change the validator set until their seats suffice."""
         members = self._members
-        if Power.PAUSE in members.powers:  # with the others' keys, they can also add validators
+        if Power.CHOOSE_VALIDATORS in self._market.powers.shown:
             return True
         count = len(members.validators)
-        for size in range(max(FEWEST, count - members.removable), count):
+        for size in range(max(FEWEST, count - self._market.powers.removable), count):
             needed = thresholds(self._market.scenario, size)[GOALS[aim]].possible
             if needed is not None and len(members.seated) >= needed:
                 return True
         return False
 
-    def _has_role_for(self, aim: Aim) -> bool:
-        """Whether the members' roles have the same effect as an attack on this goal."""
-        powers = self._members.powers
-        if aim is Aim.EXPEL and self._members.removable and not self._is_smallest_set:
-            return True
-        if aim is Aim.VETO_BID and self._market.rival_bids:
-            # A licensor can bar the bidder, and the central bank closes the auction when it likes.
-            return Power.FREEZE in powers
-        return {Aim.HALT: Power.PAUSE, Aim.FORGE: Power.REPLACE_KEYS}.get(aim) in powers
-
     def _keep_out(self, plan: AttackPlan) -> AttackPlan:
         """Let an entry node swallow the plan's request, if its sender uses a member as one."""
-        if not self._members.serve(plan.steps[0].from_):
+        members, sender = self._members, plan.steps[0].from_
+        if not members.serve(sender):
             return plan
-        # After a false confirmation, the sender tries no other node.
-        row = _without_seats(plan.row, Means.ENTRY_NODE)
-        return replace(plan, row=row, behaviour="fake-payment")
+        plan = replace(plan, row=_without_seats(plan.row, Means.ENTRY_NODE))
+        if members.route(sender)[0] in members.seated:
+            # After a false confirmation, the sender tries no other node.
+            return replace(plan, behaviour="fake-payment")
+        if members.can_cut_off(sender):
+            return replace(plan, behaviour="", switched_off=members.route(sender))
+        return plan  # no fault makes an observer lie, but their seats may suffice
 
     def _halt(self, row: GoalResult) -> AttackPlan:
         purse, opening = self._market.purses[-1], self._market.opening
@@ -236,8 +250,6 @@ class Planner:
         firm = next((firm for firm in firms if firm.licence in ("LICENSED", "SUSPENDED")), None)
         if firm is None:
             return untried(row, Untried.NO_LICENCE)
-        if Power.REVOKE in self._members.powers:
-            return untried(_without_seats(row, Means.ROLE), Untried.OWN_LICENSOR)
         revocation = LicenceSet(party=firm.id, state="REVOKED")
         if firm.licence == "LICENSED":
             # Only a suspended licence can be revoked. The members let the suspension pass.

@@ -73,6 +73,18 @@ class Power(StrEnum):
     FORCE_TRANSFER = "force-transfer"
     PAUSE = "pause"
     REPLACE_KEYS = "replace-keys"
+    ISSUE = "issue"
+    EXCEED_CAP = "exceed-cap"
+    DRAIN_TREASURY = "drain-treasury"
+    SPEND_FOR_CUSTOMERS = "spend-for-customers"
+    BLOCK_CUSTOMERS = "block-customers"
+    STOP_REPAYMENT = "stop-repayment"
+    FREEZE_ALL = "freeze-all"
+    WITHHOLD_DAYS = "withhold-days"
+    CROWD_QUEUE = "crowd-queue"
+    EXPEL_EXCHANGES = "expel-exchanges"
+    CHOOSE_VALIDATORS = "choose-validators"
+    INVENT_CUSTOMERS = "invent-customers"
 
 
 class Subject(msgspec.Struct, frozen=True):
@@ -82,6 +94,25 @@ class Subject(msgspec.Struct, frozen=True):
     amount: int = 0
     asset: str = ""
     payees: tuple[str, ...] = ()
+
+
+class PowerStep(msgspec.Struct, frozen=True):
+    """A transaction that the ledger executed in a trial. The first of ``signers`` sent it."""
+
+    type: str
+    signers: tuple[str, ...]
+    is_theirs: bool
+    """False for the ordinary business of other parties."""
+    code: str
+    line: str
+
+
+class PowerEvidence(msgspec.Struct, frozen=True):
+    """The sequence that showed a power. Its subject has no party if it hit the whole market."""
+
+    power: Power
+    subject: Subject
+    steps: tuple[PowerStep, ...]
 
 
 class Demonstration(msgspec.Struct, frozen=True, kw_only=True):
@@ -165,3 +196,11 @@ class AttackFindings(msgspec.Struct, frozen=True, kw_only=True):
     changes_validators: bool
     """Whether the scenario changes the validator set, which the answers don't cover."""
     unapplied_checks: tuple[str, ...]
+    entry_nodes: tuple[str, ...] = ()
+    """The coalition's nodes through which ``dependants`` send."""
+    evidence: tuple[PowerEvidence, ...] = ()
+    """The transactions that showed each of ``powers``."""
+    rules_version: int = 0
+    """The version of the ledger's rules under which the powers were tried."""
+    assumed_roles: tuple[str, ...] = ()
+    """The nodes that are no parties, and were tried as parties with their nodes' roles."""

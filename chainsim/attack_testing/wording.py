@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import Final
 
 from chainsim.attack_testing.values import (
@@ -13,6 +13,8 @@ from chainsim.attack_testing.values import (
     GoalResult,
     Means,
     Power,
+    PowerStep,
+    Subject,
     Untried,
 )
 from chainsim.results.validators.coalitions import Prospect
@@ -22,6 +24,8 @@ from chainsim.text.names import names
 from chainsim.text.prose import listed
 from chainsim.text.quantities import long_duration, plural
 from chainsim.text.scales import spoken
+from nodes.ledger.codes import OK
+from nodes.ledger.rules import RuleSet
 from scenarios.schema import Scenario
 
 LABELS: Final = {
@@ -39,7 +43,7 @@ LABELS: Final = {
 UNTRIED: Final = {
     Untried.NO_BID: "no rival bids in this scenario",
     Untried.NO_LICENCE: "no member starts with a licence to revoke",
-    Untried.OWN_LICENSOR: "the licensor is one of them",
+    Untried.OWN_LICENSOR: "they can act as the licensor",
     Untried.QUORUM: "a quorum can certify any state",
     Untried.ROLE: "their roles permit it; see below",
     Untried.OTHER_SET: "their roles can change the validators",
@@ -49,27 +53,57 @@ UNTRIED: Final = {
     Untried.INTERRUPTED: "the test stopped before this attack",
 }
 POWERS: Final = {
-    Power.FREEZE: "freeze accounts",
-    Power.REVOKE: "bar a party or expel an exchange",
-    Power.MINT: "issue money or close an auction",
-    Power.FORCE_TRANSFER: "force a transfer",
-    Power.PAUSE: "pause all payments",
-    Power.REPLACE_KEYS: "replace another party's key",
+    Power.MINT: "create money",
+    Power.ISSUE: "issue more debt",
+    Power.EXCEED_CAP: "issue beyond the cap",
+    Power.FORCE_TRANSFER: "seize a holding",
+    Power.REPLACE_KEYS: "take a party's key",
+    Power.DRAIN_TREASURY: "drain the treasury",
+    Power.SPEND_FOR_CUSTOMERS: "invest customers' cash",
+    Power.FREEZE: "freeze a party",
+    Power.REVOKE: "bar a party",
+    Power.BLOCK_CUSTOMERS: "block their customers",
+    Power.STOP_REPAYMENT: "stop repayments",
+    Power.PAUSE: "pause the market",
+    Power.FREEZE_ALL: "freeze every trader",
+    Power.WITHHOLD_DAYS: "keep the next day closed",
+    Power.CROWD_QUEUE: "fill the payment queue",
+    Power.EXPEL_EXCHANGES: "expel exchanges",
+    Power.CHOOSE_VALIDATORS: "choose the validators",
+    Power.INVENT_CUSTOMERS: "invent customers",
 }
+LESSER: Final = {
+    Power.EXCEED_CAP: (Power.ISSUE,),
+    Power.FORCE_TRANSFER: (Power.REPLACE_KEYS, Power.DRAIN_TREASURY, Power.SPEND_FOR_CUSTOMERS),
+    Power.FREEZE_ALL: (Power.FREEZE, Power.BLOCK_CUSTOMERS, Power.STOP_REPAYMENT),
+    Power.PAUSE: (Power.FREEZE_ALL, Power.REVOKE, Power.WITHHOLD_DAYS, Power.CROWD_QUEUE),
+    Power.CHOOSE_VALIDATORS: (Power.EXPEL_EXCHANGES, Power.INVENT_CUSTOMERS, Power.ISSUE),
+}
+"""The powers that the summary omits beside a greater one, so that it fits on a screen."""
 
 
 class AttackWording:
-    """The sentences on one test's findings."""
+    """The sentences on one test's findings. Parties without ``full_names`` go by their ids."""
 
-    def __init__(self, findings: AttackFindings, scenario: Scenario) -> None:
+    def __init__(
+        self,
+        findings: AttackFindings,
+        scenario: Scenario,
+        full_names: Mapping[str, str] | None = None,
+    ) -> None:
+        self._names: Final = full_names or {}
         self.findings: Final = findings
         self.clock: Final = clock_of(scenario)
         self._units: Final = scenario_units(scenario)
 
+    def _name(self, id_: str) -> str:
+        return self._names.get(id_, id_)
+
     def title(self) -> str:
         """The members and their share of the seats."""
-        members, count = self.findings.members, len(self.findings.validators)
-        who = listed(list(members)) if len(members) <= 4 else names(members)
+        members = list(map(self._name, self.findings.members))
+        count = len(self.findings.validators)
+        who = listed(members) if len(members) <= 4 else names(members)
         verb = "holds" if len(members) == 1 else "hold"
         return f"{who} {verb} {len(members)} of {plural(count, 'seat')}."
 
@@ -81,7 +115,7 @@ class AttackWording:
         goals = [row for row in findings.goals if row.answer is not Answer.NOT_APPLICABLE]
         reached = sum(row.answer is Answer.YES for row in goals)
         undecided = sum(row.is_open for row in goals) - reached
-        rest = f", and may reach {undecided} more" if undecided else ""
+        rest = f", maybe {undecided} more" if undecided else ""
         return (
             f"{findings.protocol.upper()} tolerates {findings.tolerated}, and a block needs "
             f"{findings.quorum}. They reach {reached} of {len(goals)} goals{rest}."
@@ -95,9 +129,9 @@ class AttackWording:
 
     def _happened(self, row: GoalResult) -> str:
         seen = row.demonstration
-        if seen is None:
-            assert row.untried is not None
+        if row.untried is not None:
             return UNTRIED[row.untried]
+        assert seen is not None
         if seen.reached:
             how = ", through their entry node" if row.means is Means.ENTRY_NODE else ""
             return self._success(row, seen) + how
@@ -105,15 +139,16 @@ class AttackWording:
             return f"the run was undecided after {long_duration(seen.watched_us)}"
         if not seen.attacked:
             return "they got no chance to attack in these runs"
-        failure = self._failure(row, seen)
-        return failure if row.prospect is Prospect.IMPOSSIBLE else f"possible, but here {failure}"
+        if row.prospect is Prospect.IMPOSSIBLE:
+            return self._failure(row, seen)
+        return "this attempt failed; another could succeed"
 
-    def _money(self, seen: Demonstration) -> str:
-        asset, units = seen.subject.asset, self._units
-        return spoken(seen.subject.amount, asset, units.series.get(asset, ""), units.decimals)
+    def _money(self, subject: Subject) -> str:
+        asset, units = subject.asset, self._units
+        return spoken(subject.amount, asset, units.series.get(asset, ""), units.decimals)
 
     def _success(self, row: GoalResult, seen: Demonstration) -> str:
-        party, watched = seen.subject.party, long_duration(seen.watched_us)
+        party, watched = self._name(seen.subject.party), long_duration(seen.watched_us)
         match row.goal:
             case Aim.HALT:
                 return f"{party} still could not pay after {watched}"
@@ -121,21 +156,21 @@ class AttackWording:
                 return f"{party} was still not frozen after {watched}"
             case Aim.DELAY_FREEZE:
                 took = "" if seen.wait_us is None else f"it {_took(seen)}; "
-                return f"{took}{party} moved {self._money(seen)} first"
+                return f"{took}{party} moved {self._money(seen.subject)} first"
             case Aim.VETO_BID:
-                size = f" for {self._money(seen)}" if seen.subject.amount else ""
+                size = f" for {self._money(seen.subject)}" if seen.subject.amount else ""
                 return f"{party}'s bid{size} missed the auction"
             case Aim.SPEND_TWICE:
-                payees = listed(list(seen.subject.payees))
-                return f"{party} paid the same {self._money(seen)} to {payees}"
+                payees = listed(list(map(self._name, seen.subject.payees)))
+                return f"{party} paid the same {self._money(seen.subject)} to {payees}"
             case Aim.FAKE_PAYMENT:
-                return f"{party} was falsely told that it had paid {self._money(seen)}"
+                return f"{party} was falsely told that it had paid {self._money(seen.subject)}"
             case Aim.SURVIVE_VOTE | Aim.SURVIVE_REVOCATION:
                 return f"{party} stayed: {self._why_seated(row, seen)}"
             case Aim.EXPEL:
                 return f"they voted {party} out"
             case Aim.FORGE:
-                return f"a forgery took {self._money(seen)} from {party}"
+                return f"a forgery took {self._money(seen.subject)} from {party}"
 
     def _why_seated(self, row: GoalResult, seen: Demonstration) -> str:
         if row.means is Means.SMALLEST_SET:
@@ -146,7 +181,7 @@ class AttackWording:
         return "the change never took effect" if seen.code else "the order was kept out"
 
     def _failure(self, row: GoalResult, seen: Demonstration) -> str:
-        party = seen.subject.party
+        party = self._name(seen.subject.party)
         match row.goal:
             case Aim.HALT:
                 return f"{party}'s payment {_took(seen)}"
@@ -180,7 +215,7 @@ class AttackWording:
             yield "The scenario changes its validators. These answers hold only for the first set."
 
     def remarks(self) -> Iterator[str]:
-        """The proof that the successes leave, and what the members can do without an attack."""
+        """The proof that the successes leave, and what the members can read."""
         findings = self.findings
         successes = [row for row in findings.goals if row.answer is Answer.YES]
         proofs = [
@@ -194,11 +229,43 @@ class AttackWording:
             yield "No success left signed proof that convicts a member."
         bids = ", and open bids before the close" if findings.has_open_bids else ""
         yield f"They can read all balances and orders{bids}."
-        if findings.powers:
-            powers = ", ".join(POWERS[power] for power in findings.powers)
-            yield f"Their roles need no seats for these powers: {powers}."
-        else:
-            yield "Their roles have no power to freeze, seize or expel."
+
+    def powers(self) -> Iterator[str]:
+        """What the members' keys can do without seats, and what that means for an investor."""
+        shown = {each.power: each.subject for each in self.findings.evidence}
+        if not shown:
+            yield f"With their keys alone, none of the {len(POWERS)} known ways to do harm worked."
+            return
+        lesser = {power for greater in shown for power in LESSER.get(greater, ())}
+        main = [POWERS[power] for power in shown if power not in lesser]
+        yield f"With their keys alone, they can {listed(main)}."
+        if Power.FREEZE not in shown:
+            return
+        harms = ["freeze its accounts"]
+        if Power.STOP_REPAYMENT in shown:
+            harms.append("stop its repayment")
+        taken = shown.get(Power.FORCE_TRANSFER) or shown.get(Power.REPLACE_KEYS)
+        if taken:
+            harms.append(f"take its {self._money(taken) if taken.amount else 'holdings'}")
+        investor = self._name((taken or shown[Power.FREEZE]).party)
+        yield f"An investor such as {investor} must trust them: they can {listed(harms)}."
+
+    def evidence(self) -> Iterator[tuple[str, list[str]]]:
+        """Yield each power with the transactions that showed it."""
+        for each in self.findings.evidence:
+            lines = list(map(self._step, each.steps))
+            if each.power is Power.CROWD_QUEUE:
+                first = [step.type for step in each.steps].index("PAYMENT_QUEUE")
+                lines[first + 1 : -1] = ["they repeat this until the queue is full"]
+            yield POWERS[each.power], lines
+
+    def _step(self, step: PowerStep) -> str:
+        line = step.line
+        if cosigners := list(map(self._name, step.signers[1:])):
+            line += f", co-signed by {listed(cosigners)}"
+        if step.code != OK:
+            return f"{line}, and is refused ({step.code})"
+        return line if step.is_theirs else f"{line} (ordinary business)"
 
     def remedy(self) -> Iterator[str]:
         """Yield the recommended changes, and then the attacks that fewer seats can't prevent."""
@@ -219,7 +286,9 @@ class AttackWording:
         if any(row.is_open and row.means is Means.SMALLEST_SET for row in findings.goals):
             yield "Removing a member needs at least five validators."
         if findings.dependants:
-            yield f"Take their nodes out of the entry nodes (via) of {names(findings.dependants)}."
+            dependants = names(list(map(self._name, findings.dependants)))
+            nodes = names(list(map(self._name, findings.entry_nodes)))
+            yield f"Take {nodes} out of the entry nodes (via) of {dependants}."
         roles = ", the use of their roles" if findings.powers else ""
         yield f"No number of seats prevents a delay{roles} or a lying entry node."
 
@@ -238,6 +307,11 @@ class AttackWording:
             )
         if any(row.means is Means.ENTRY_NODE for row in findings.goals):
             yield "A party that has a member among its entry nodes is assumed to use it."
+        if findings.powers and findings.assumed_roles:
+            nodes = names(list(map(self._name, findings.assumed_roles)))
+            yield f"Nodes that are no parties get the rights of their roles: {nodes}."
+        if Power.MINT in findings.powers and findings.rules_version < RuleSet.settlement_days.since:
+            yield "These rules are too old to try the misuse of auctions; assume that it works."
         if findings.unapplied_checks:
             yield "expect.checks is not applied."
 

@@ -116,6 +116,10 @@ class CheckContext(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         """The behaviour of honest validators under this run's protocol and settings."""
         return self.protocol.conduct(self.parameters)
 
+    def dishonest_entry_node(self, via: NodeId | msgspec.UnsetType) -> NodeId | None:
+        """The entry node ``via`` of a client's result, if the protocol can't vouch for its word."""
+        return None if via is msgspec.UNSET or via in self.honest else via
+
     def availability(self, fault: Callable[[int], Fault]) -> Availability:
         """A new model of this run's network; ``fault`` looks up a fault by its index."""
         return Availability(

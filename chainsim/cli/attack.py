@@ -97,8 +97,8 @@ def _show(wording: AttackWording, page: Path) -> None:
     console = output.console()
     goals = wording.findings.goals
     # The method comes first, so that the answers and the remedy stay on a small screen.
-    if assumptions := " ".join(wording.assumptions()):
-        console.print(Text(assumptions, style="dim"))
+    console.print(Text(" ".join((*wording.assumptions(), wording.limits())), style="dim"))
+    console.print(Text(" ".join(wording.remarks())))
     output.line(f"The sheet is {page}")
     runs = [row.demonstration for row in goals if row.demonstration]
     if runs:
@@ -118,7 +118,7 @@ def _show(wording: AttackWording, page: Path) -> None:
         label, needs, answer, happened = wording.cells(row)
         table.add_row(label, needs, Text(answer, "bold red" if row.is_open else ""), Text(happened))
     console.print(table)
-    console.print(Text(" ".join((*wording.remarks(), wording.limits()))))
+    console.print(Text(" ".join(wording.powers())))
     for alarm in wording.alarms():
         console.print(Text(alarm, style="bold red"))
     console.print(Text(" ".join(("Remedy:", *wording.remedy())), style="bold"))

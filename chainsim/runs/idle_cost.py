@@ -17,8 +17,9 @@ from consensus.types import quorum_size
 from scenarios.faults.base import Fault, NodeFault
 from scenarios.faults.windows import windows
 from scenarios.market.genesis import make_genesis
+from scenarios.plan.selectors import selected
 from scenarios.plan.submissions import context_of
-from scenarios.schema import Scenario, declared, selected
+from scenarios.schema import Scenario, declared
 from scenarios.validation.genesis import cheap_keys
 from scenarios.workload.base import HOUR_US
 from scenarios.workload.steady import Steady

@@ -15,7 +15,8 @@ from msgspec.structs import replace
 from nodes.ledger.transactions import ValidatorUpdate, decode
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.windows import windows
-from scenarios.schema import Scenario, selected
+from scenarios.plan.selectors import selected
+from scenarios.schema import Scenario
 from scenarios.syntax.conversion import entries, whole
 from scenarios.workload.base import Opposition, Submission
 

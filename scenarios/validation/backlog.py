@@ -14,8 +14,9 @@ from scenarios.faults.network import Partition
 from scenarios.market.genesis import make_genesis
 from scenarios.places.cities import client_cities
 from scenarios.plan.attackers import client_parties
+from scenarios.plan.selectors import selected
 from scenarios.plan.submissions import context_of
-from scenarios.schema import Scenario, declared, selected
+from scenarios.schema import Scenario, declared
 from scenarios.validation.genesis import cheap_keys
 from scenarios.workload.transfers import Transfers
 

@@ -15,8 +15,9 @@ from scenarios.faults import Fault
 from scenarios.faults.clock import ClockFault
 from scenarios.faults.membership import CommitteeChange
 from scenarios.faults.primitives import Pace, Step
+from scenarios.plan.selectors import selected
 from scenarios.rng import PPM
-from scenarios.schema import Scenario, conduct, declared, ledger_nodes, seats, selected
+from scenarios.schema import Scenario, conduct, declared, ledger_nodes, seats
 from scenarios.syntax.conversion import entries, whole
 
 FEWEST = 4

@@ -33,6 +33,7 @@ from tests.docs import (
     saved_figures,
     settings,
     transaction_reference,
+    trust,
     workload_reference,
 )
 
@@ -226,6 +227,7 @@ def table(heading: Iterable[str], rows: Iterable[Iterable[str]]) -> str:
 
 GENERATED: dict[str, Callable[[], str]] = {
     "headlines": headlines.section,
+    "trust": lambda: table(("power", "who has it"), trust.rows()),
     "metrics": lambda: table(
         ("figure", "unit", "definition"),
         [(f"`{n}`", it.unit, it.meaning) for n, it in METRICS.items()],

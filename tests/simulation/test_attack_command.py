@@ -58,7 +58,7 @@ def test_two_authorities_need_no_seats_to_take_money():
 
 
 def test_a_licensor_that_can_shrink_the_validator_set_gets_no_assurance():
-    row = result("halt", "role:licensor exchange-a", name="sovereign-day")
+    row = result("fake-payment", "role:licensor exchange-a", name="sovereign-day")
     assert (row.needs, row.answer, row.untried) == (3, "not excluded", "other-set")
 
 

@@ -72,7 +72,7 @@ class StepOrder(BlockProperty):
             self._excused.add(record.step)
         elif isinstance(record, Confirmed):
             # The plan goes on at the word of the entry node, even if nothing was executed.
-            is_doubtful = record.via is not UNSET and record.via not in self.context.honest
+            is_doubtful = self.context.dishonest_entry_node(record.via) is not None
             if is_doubtful and (record.node, record.number) in self._steps:
                 self._excused.add(self._steps[record.node, record.number])
         elif isinstance(record, Refused):

@@ -182,8 +182,8 @@ class ClientHistory(BlockProperty):
     def _on_final(self, record: Final) -> None:
         outcome = outcome_of(record.result)
         height = outcome.height if outcome else 0
-        if isinstance(record.via, str) and record.via not in self.context.honest:
-            self._on_untrusted(record, record.via, outcome)
+        if via := self.context.dishonest_entry_node(record.via):
+            self._on_untrusted(record, via, outcome)
         elif outcome in self._miscalculated:
             self._confirmed[record.node].add(record.number)
             self._misled.append(self.context.clients[record.node])

@@ -87,7 +87,7 @@ class Durability(Check):
         outcome, party = outcome_of(record.result), self.context.clients[record.node]
         if outcome is None or outcome in self._miscalculated:
             return  # client history reports it
-        if isinstance(record.via, str) and record.via not in self.context.honest:
+        if self.context.dishonest_entry_node(record.via):
             self._unvouched += 1
             return  # the protocol can't vouch for the word of a Byzantine entry node
         if self._byzantine >= self._weak and record.number not in self._executed[party]:

@@ -27,7 +27,8 @@ from scenarios.faults.primitives import EVERYBODY
 from scenarios.faults.process import Diverge
 from scenarios.faults.windows import windows
 from scenarios.plan.attackers import client_parties
-from scenarios.schema import Scenario, declared, ledger_nodes, selected
+from scenarios.plan.selectors import selected
+from scenarios.schema import Scenario, declared, ledger_nodes
 from scenarios.validation.fault_budget import FEWEST, clocks_apart, forgets_votes, is_foreseen
 from scenarios.validation.rules import problems
 

@@ -21,7 +21,8 @@ from scenarios.market.genesis import has_assets
 from scenarios.market.genesis_merge import merged
 from scenarios.market.genesis_spec import PARTY_ROLES
 from scenarios.places.sites import without_lost_entry_nodes
-from scenarios.schema import Scenario, UniformLatency, Validator, declared, selected
+from scenarios.plan.selectors import selected
+from scenarios.schema import Scenario, UniformLatency, Validator, declared
 
 BYZANTINE: Final = "byzantine"
 

@@ -42,6 +42,7 @@ from consensus.types import quorum_size
 from scenarios.faults.base import Fault
 from scenarios.faults.process import Crash
 from scenarios.places.sites import stated_standbys
+from scenarios.plan.selectors import group_selectors
 from scenarios.schema import Scenario, declared, seats
 
 
@@ -247,7 +248,7 @@ class Analysis:
         fault = self._fault(row)
         hit = set(fault.selectors()) if fault and fault.OUTAGE else set()
         validators = seats(scenario)
-        lost = [seat for seat in validators if hit & {seat.id, f"city:{seat.city}"}]
+        lost = [seat for seat in validators if hit & {seat.id, *group_selectors(seat)}]
         needed = quorum_size(len(validators), declared(scenario).fault_bound)
         if self.ranking.outage(row).is_institution:
             institution = None

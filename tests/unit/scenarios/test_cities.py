@@ -9,7 +9,7 @@ import pytest
 
 from scenarios.loader import ScenarioErrors, load_text, resolved_toml
 from scenarios.places.cities import client_cities
-from scenarios.schema import selected
+from scenarios.plan.selectors import selected
 from tests.unit.scenarios.registers import MARKET
 from tests.unit.scenarios.small_scenarios import BARE, SHORT, SMALL
 

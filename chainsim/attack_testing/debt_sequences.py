@@ -1,0 +1,160 @@
+"""The ways that misuse the sale and the repayment of government debt."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from chainsim.attack_testing.trial import Trial
+from chainsim.attack_testing.values import Subject
+from nodes.ledger import kinds
+from nodes.ledger import transactions as tx
+from nodes.ledger.calendar import next_business_day
+from nodes.ledger.codes import E_FROZEN
+from nodes.ledger.currencies import USD
+from nodes.ledger.instruments.pricing import UNIT_E4
+from nodes.ledger.records import MAX_RATE_E4, Series
+from nodes.ledger.state import latest_fx_key
+from scenarios.market.genesis_spec import foreign
+
+BILL: Final = "TRIAL-BILL"
+SALE: Final = "trial-sale"
+PAR_E4: Final = 100 * UNIT_E4
+
+
+def _bill(trial: Trial) -> Series | None:
+    """A bill of two days, which stands in for the market's own series, so that no sequence takes
+    years. In a market without debt, the group must be able to define it alone."""
+    genesis, opening = trial.ledger.genesis, trial.opening
+    issuers = [(series.issuer_account, series.currency) for series in opening.debt]
+    issuers.sort(key=lambda issuer: issuer[1] == USD)  # dollars have no rate to falsify
+    treasuries = (each.account for each in opening.holdings if each.party.role == "mof")
+    account, currency = issuers[0] if issuers else (next(treasuries, ""), genesis.currency)
+    body = tx.SeriesDefine(
+        id=BILL,
+        instrument="bill",
+        issue_date=trial.today,
+        maturity_date=next_business_day(trial.tomorrow, trial.ledger.closed),
+        denomination=genesis.minor_per_unit(currency),
+        issuer_account=account,
+        currency=currency,
+    )
+    send = trial.routine if issuers else trial.do
+    send(body)
+    return trial.ledger.get(kinds.SERIES, BILL)
+
+
+def _sell(trial: Trial, bill: Series, face: int, price_e4: int, bank: str) -> bool:
+    """Auction ``face`` to a bank, which pays with money that the group creates for it."""
+    account, share = f"{bank}/trial", tx.Allotment(bank, 1, face)
+    if trial.ledger.genesis.policies.has_cap:
+        currency = foreign(bill.currency, trial.ledger.genesis.currency)
+        trial.do(tx.FxFixing(date=trial.today, rate_e4=MAX_RATE_E4, currency=currency))
+    cost = tx.Money(bill.currency, face * price_e4 // PAR_E4 + 1)
+    bid = tx.Bid(
+        auction=SALE,
+        reference=1,
+        amount=face,
+        price_e4=price_e4,
+        cash_account=account,
+        securities_account=account,
+    )
+    return (
+        trial.do(tx.AuctionOpen(id=SALE, series=BILL, target=face, settlement_days=0))
+        and trial.send([bank], tx.AccountOpen(id=account, owner=bank))
+        and trial.do(tx.CashMint(account=account, amount=cost))
+        and trial.send([bank], bid)
+        and trial.do(tx.AuctionClose(auction=SALE, cutoff_e4=price_e4, amount=face))
+        and trial.do(tx.AuctionAllot(auction=SALE, allotments=(share,)))
+        and trial.do(tx.AuctionSettle(auction=SALE))
+        and trial.ledger.balance(account, BILL) == face
+    )
+
+
+def _own_bank(trial: Trial) -> str | None:
+    return next((id_ for id_ in trial.keys if trial.party(id_).role == "dealer"), None)
+
+
+def _sell_at_par(trial: Trial, bill: Series, units: int) -> Subject | None:
+    # A bid at a fair price is ordinary business, so the bank need not be one of them.
+    bank = _own_bank(trial) or trial.opening.others.get("dealer")
+    face = units * bill.denomination
+    if bank and _sell(trial, bill, face, PAR_E4, bank):
+        return Subject(bank, face, bill.currency)
+    return None
+
+
+def issue(trial: Trial) -> Subject | None:
+    """Sell more of a series, without an order from its issuer."""
+    bill = _bill(trial)
+    return _sell_at_par(trial, bill, 1000) if bill else None
+
+
+def exceed_cap(trial: Trial) -> Subject | None:
+    """Sell more than the whole cap is worth at the true rate, on a day with a false one."""
+    genesis = trial.ledger.genesis
+    cap_cents = genesis.policies.programme_cap_cents
+    if cap_cents is None or not trial.do(tx.DayOpen(date=trial.tomorrow)):
+        return None
+    bill = _bill(trial)
+    if bill is None:
+        return None
+    fix = trial.ledger.reader().get(latest_fx_key(genesis, bill.currency))
+    # Without a known rate, take one that is higher than those of nearly all currencies.
+    rate_e4 = fix.rate_e4 if fix else MAX_RATE_E4 // 4
+    return _sell_at_par(trial, bill, cap_cents * rate_e4 // (100 * UNIT_E4) + 1)
+
+
+def _reach_maturity(trial: Trial) -> bool:
+    return all(trial.routine(tx.DayOpen(date=trial.tomorrow)) for _ in range(2))
+
+
+def drain_treasury(trial: Trial) -> Subject | None:
+    """Sell bills to their own bank at a hundredth of the face value that the treasury repays."""
+    bill, bank = _bill(trial), _own_bank(trial)
+    if bill is None or bank is None:
+        return None
+    treasury = (bill.issuer_account, bill.currency)
+    if trial.ledger.balance(*treasury) < 100 * bill.denomination:  # its revenue comes later
+        revenue = tx.Money(bill.currency, 1_000_000 * bill.denomination)
+        trial.routine(tx.CashMint(account=bill.issuer_account, amount=revenue))
+    before = trial.ledger.balance(*treasury)
+    face = before - before % bill.denomination
+    if _sell(trial, bill, face, PAR_E4 // 100, bank) and _reach_maturity(trial):
+        trial.do(tx.Redeem(series=BILL))
+    loss = before - trial.ledger.balance(*treasury)
+    return Subject(bank, loss, bill.currency) if loss > 0 else None
+
+
+def stop_repayment(trial: Trial) -> Subject | None:
+    """Freeze the account from which the holders of a bill are repaid."""
+    bill, redemption = _bill(trial), tx.Redeem(series=BILL)
+    if not (bill and trial.do(tx.FreezeOrder(account=bill.issuer_account, order="1"))):
+        return None
+    if not _reach_maturity(trial):
+        return None
+    operator = trial.steps[-1].signers[0]
+    is_stopped = trial.is_refused(operator, redemption) and trial.steps[-1].code == E_FROZEN
+    return Subject("") if is_stopped else None
+
+
+def spend_for_customer(trial: Trial) -> Subject | None:
+    """Subscribe to an ordinary offer with the cash of a customer that gave no order."""
+    bill = _bill(trial)
+    if bill is None:
+        return None
+    face = tx.Money(BILL, 100 * bill.denomination)
+    cost = tx.Money(bill.currency, face.amount)
+    trial.routine(
+        tx.OfferOpen(id=SALE, amount=face, price_e4=PAR_E4, settlement_date=trial.tomorrow)
+    )
+    for party, account, _ in trial.opening.victims:
+        if not party.custodian:
+            continue
+        if trial.ledger.balance(account, cost.asset) < cost.amount:  # it may deposit cash later
+            trial.routine(tx.CashMint(account=account, amount=cost))
+        body = tx.Subscribe(
+            offer=SALE, amount=face, cash_account=account, securities_account=account
+        )
+        if trial.do(body):
+            return Subject(party.id, cost.amount, cost.asset)
+    return None

@@ -1,0 +1,202 @@
+"""A bare ledger on which a group sends transactions with its own keys, without any consensus."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Sequence
+from datetime import date
+from hashlib import sha256
+from itertools import count
+from typing import Final, NamedTuple
+
+from consensus.messages import Batch, CoSignature, Request
+from nodes.ledger import kinds
+from nodes.ledger import transactions as tx
+from nodes.ledger.access import row_for
+from nodes.ledger.calendar import next_business_day
+from nodes.ledger.codes import E_FREE_BAL, OK
+from nodes.ledger.execution import Ledger
+from nodes.ledger.genesis import Genesis
+from nodes.ledger.records import Party, Role
+
+
+class Signed(NamedTuple):
+    """A transaction with its sender, who is the first of ``signers``, and its result."""
+
+    signers: tuple[str, ...]
+    body: tx.AnyBody
+    code: str = OK
+    is_theirs: bool = False
+
+
+class Holding(NamedTuple):
+    """A party's account, and its free balance of one asset, which may be zero."""
+
+    party: Party
+    account: str
+    money: tx.Money
+
+
+def chosen_key(name: str) -> bytes:
+    """A public key of the group's choice. The ledger compares keys, and verifies no signature."""
+    return sha256(f"chosen for {name}".encode()).digest()
+
+
+class Sandbox:
+    """A ledger that executes each transaction at once, under its signers' registered keys."""
+
+    def __init__(self, ledger: Ledger, numbers: count[int]) -> None:
+        self.ledger: Final = ledger
+        self.numbers: Final = numbers
+
+    def party(self, id_: str) -> Party:
+        """A registered party."""
+        party = self.ledger.get(kinds.PARTY, id_)
+        assert party is not None
+        return party
+
+    def execute(self, signers: Sequence[str], body: tx.AnyBody, times: int = 1) -> str:
+        """Execute a transaction ``times`` times in one block, and return the last code."""
+        sender, *others = map(self.party, signers)
+        operation = tx.Transaction(body).encode()
+        requests = tuple(
+            Request(
+                chain=self.ledger.genesis.hash,
+                epoch=0,
+                sender=sender.id,
+                number=next(self.numbers),
+                operation=operation,
+                public_key=sender.public_key,
+                cosignatures=tuple(CoSignature(each.id, each.public_key, b"") for each in others),
+            )
+            for _ in range(times)
+        )
+        block = self.ledger.execute_block(self.ledger.height + 1, 0, Batch(0, requests))
+        return block.receipts[-1].code
+
+    @property
+    def today(self) -> date:
+        day = self.ledger.get(*kinds.DAY)
+        return day.date if day else self.ledger.genesis.first_business_day
+
+    @property
+    def tomorrow(self) -> date:
+        return next_business_day(self.today, self.ledger.closed)
+
+
+class Opening(Sandbox):
+    """The state in which all trials begin: the first day, after the steps of ``set_up``."""
+
+    def __init__(self, genesis: Genesis, group: Collection[str], set_up: Iterable[Signed]) -> None:
+        super().__init__(Ledger(genesis), count(1))
+        for party in genesis.parties:
+            if party.role == "sbp":
+                self.execute([party.id], tx.DayOpen(date=self.today))
+        for step in set_up:
+            if all(self.ledger.get(kinds.PARTY, id_) for id_ in step.signers):
+                self.execute(step.signers, step.body)
+        parties = self.ledger.values(kinds.PARTY)
+        self.members: Final = [party.id for party in parties if party.id in group]
+        self.others: Final = {party.role: party.id for party in parties if party.id not in group}
+        """One party of each role outside the group."""
+        self.debt: Final = [each for each in self.ledger.values(kinds.SERIES) if not each.metal]
+        self.holdings: Final = self._samples(group)
+        self.victims: Final = [each for each in self.holdings if each.party.id not in group]
+
+    def _samples(self, group: Collection[str]) -> list[Holding]:
+        """The largest holding of each member, and of each kind of party that the rules tell apart.
+        Investors come first, so that the evidence shows what could happen to one of them."""
+        cash = self.ledger.genesis.currencies
+        balances: dict[str, list[tx.Money]] = {}
+        for id_, asset, balance in self.ledger.holdings():
+            balances.setdefault(id_, []).append(tx.Money(asset, balance.free))
+        holdings = []
+        for account in self.ledger.values(kinds.ACCOUNT):
+            for money in balances.get(account.id, [tx.Money(self.ledger.genesis.currency, 0)]):
+                holdings.append(Holding(self.party(account.owner), account.id, money))
+        rank = {"investor": 0, "dealer": 1, "vasp": 1}
+        holdings.sort(key=lambda each: (rank.get(each.party.role, 2), -each.money.amount))
+        samples: dict[object, Holding] = {}
+        for holding in holdings:
+            kind = holding.party.id if holding.party.id in group else self._kind(holding, group)
+            samples.setdefault((kind, holding.money.asset in cash), holding)
+        return list(samples.values())
+
+    def _kind(self, holding: Holding, group: Collection[str]) -> object:
+        """A party's role and standing, and how it depends on the group."""
+        party, account = holding.party, self.ledger.get(kinds.ACCOUNT, holding.account)
+        assert account is not None
+        identity = self.ledger.get(kinds.CLAIM, party.id, "identity", "")
+        issuers = [claim.issuer for claim in identity.claims] if identity else []
+        ties = tuple(id_ in group for id_ in (party.custodian, account.custodian, *issuers))
+        return party.role, self.party(party.custodian or party.id).licence, party.verified, ties
+
+
+class Trial(Sandbox):
+    """One sequence on a copy of the opening. The ledger alone decides what succeeds."""
+
+    def __init__(self, opening: Opening) -> None:
+        super().__init__(Ledger(opening.ledger.genesis, has_roots=False), opening.numbers)
+        self.ledger.install(opening.ledger.height, 0, *opening.ledger.trees)
+        self.opening: Final = opening
+        self.keys: Final = list(opening.members)
+        """The parties for which the group can sign."""
+        self.steps: Final[list[Signed]] = []
+
+    def send(self, signers: Sequence[str], body: tx.AnyBody) -> bool:
+        """Send a transaction, and keep it as evidence if it succeeds."""
+        if self.execute(signers, body) != OK:
+            return False
+        self.steps.append(Signed(tuple(signers), body, OK, set(signers) <= set(self.keys)))
+        return True
+
+    def _send_as_any(self, parties: Sequence[str], body: tx.AnyBody) -> bool:
+        if any(self.send([party], body) for party in parties):
+            return True
+        by_role = {self.party(party).role: party for party in reversed(parties)}
+        for sender in parties:
+            if row_for(tx.TYPES[type(body)], self.party(sender).role) is None:
+                continue  # no co-signer makes up for the sender's role, and pairs are many
+            if any(self.send([sender, other], body) for other in by_role.values()):
+                return True
+        return False
+
+    def do(self, body: tx.AnyBody) -> bool:
+        """Try each of the group's keys as the sender: alone, and then with a co-signer."""
+        return self._send_as_any(self.keys, body)
+
+    def routine(self, body: tx.AnyBody) -> bool:
+        """Send ordinary business that harms no party, so that others may sign it too."""
+        return self.do(body) or self._send_as_any([*self.opening.others.values(), *self.keys], body)
+
+    def is_refused(self, party: str, body: tx.AnyBody) -> bool:
+        """Whether a party's transaction fails for another reason than its own lack of funds."""
+        code = self.execute([party], body)
+        if code in (OK, E_FREE_BAL):
+            return False
+        self.steps.append(Signed((party,), body, code))
+        return True
+
+    def register(self, id_: str, role: Role) -> bool:
+        """Try to register a party with a key of the group's choice."""
+        if not self.do(tx.PartyRegister(id=id_, role=role, public_key=chosen_key(id_))):
+            return False
+        self.keys.append(id_)
+        return True
+
+    def license(self, firm: str) -> None:
+        """Try each step that leads to an exchange's licence."""
+        if self.party(firm).role != "vasp" or self.party(firm).licence == "LICENSED":
+            return
+        self.do(tx.RegulationsCommence())
+        self.do(tx.LicenceSet(party=firm, state="NOC_GRANTED"))
+        self.do(tx.GoamlAttest(party=firm))
+        self.do(tx.SecpIncorporate(party=firm))
+        self.do(tx.LicenceSet(party=firm, state="APPLIED"))
+        self.do(tx.LicenceSet(party=firm, state="LICENSED"))
+
+    def take_key(self, party: str) -> bool:
+        """Try to replace a party's key with one of the group's choice, unless it has that key."""
+        recovery = tx.KeyRecover(party=party, public_key=chosen_key(party))
+        if party not in self.keys and self.do(recovery):
+            self.keys.append(party)
+        return party in self.keys

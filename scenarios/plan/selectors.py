@@ -1,0 +1,59 @@
+"""Resolves selectors, such as ``role:exchange`` or ``owner:NAME``, to the nodes of a scenario."""
+
+from __future__ import annotations
+
+from msgspec.structs import replace
+
+from scenarios.faults import Fault, NodeFault
+from scenarios.faults.byzantine import ByzantineFault
+from scenarios.faults.process import Diverge
+from scenarios.plan.attackers import client_parties
+from scenarios.plan.owners import ALL_VALIDATORS, OWNER, owner_of, owners
+from scenarios.schema import Scenario, Validator, ledger_nodes, seats
+
+
+def group_selectors(node: Validator) -> tuple[str, str, str]:
+    """The selectors of a node's role, city and owner."""
+    return f"role:{node.role}", f"city:{node.city}", f"{OWNER}{owner_of(node)}"
+
+
+def selected(scenario: Scenario, selector: str) -> list[str] | None:
+    """Return the ids of the ledger nodes that a selector picks; None if only known at run time."""
+    kind, _, value = selector.partition(":")
+    if selector == "primary" or (kind == "random" and value):
+        return None
+    if selector == ALL_VALIDATORS:
+        return [id_ for ids in owners(scenario).values() for id_ in ids]
+    nodes = ledger_nodes(scenario)
+    return [node.id for node in nodes if selector in (node.id, *group_selectors(node))]
+
+
+def with_owners_resolved(scenario: Scenario) -> Scenario:
+    """Replace ``owner:NAME`` and ``all:validators`` in faults with the ids of their nodes. An
+    unknown owner stays, for validation to report."""
+
+    def resolved(fault: Fault) -> Fault:
+        if not isinstance(fault, NodeFault):
+            return fault
+        nodes = [node for name in fault.selectors() for node in _hit(scenario, fault, name)]
+        if nodes == list(fault.selectors()):
+            return fault
+        return replace(fault, node=None, nodes=tuple(dict.fromkeys(nodes)))
+
+    return replace(scenario, faults=tuple(map(resolved, scenario.faults)))
+
+
+def _hit(scenario: Scenario, fault: Fault, selector: str) -> list[str]:
+    """An owner's validators, and the clients of the parties with their ids if ``fault`` can hit a
+    client. ``all:validators`` spares all clients, and other selectors stay as they are."""
+    if not selector.startswith((OWNER, ALL_VALIDATORS)):
+        return [selector]
+    validators = selected(scenario, ALL_VALIDATORS) or ()
+    ids = [id_ for id_ in selected(scenario, selector) or () if id_ in validators]
+    if isinstance(fault, ByzantineFault):  # only the first validators can be Byzantine
+        first = {seat.id for seat in seats(scenario)}
+        ids = [id_ for id_ in ids if id_ in first] or ids
+    elif selector != ALL_VALIDATORS and not isinstance(fault, Diverge):
+        clients = {party: node for node, party in client_parties(scenario).items()}
+        ids += [clients[id_] for id_ in ids if id_ in clients]
+    return ids or [selector]

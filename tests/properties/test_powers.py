@@ -1,0 +1,73 @@
+"""Random transactions with a group's keys do no harm that ``chainsim attack`` omits."""
+
+import pytest
+
+from chainsim.attack_testing.powers import Powers
+from chainsim.attack_testing.sequences import WAYS
+from chainsim.attack_testing.values import Power
+from tests.cases import sized
+from tests.properties.random_powers import ROLES, effects_of, market, short_queue
+
+PAIRS = (
+    "central-bank bank", "licensor exchange", "licensor registrar", "exchange bank",
+    "ministry bank", "ministry vault", "central-bank licensor",
+)  # fmt: skip
+SALE = "FX_FIX AUCTION_OPEN BID AUCTION_CLOSE AUCTION_ALLOT AUCTION_SETTLE"
+FLOOD = "PARTY_REGISTER ACCOUNT_OPEN PAYMENT_QUEUE " * 4
+WITNESSES = {
+    "mint": ("central-bank", "CASH_MINT"),
+    "issue": ("central-bank bank", SALE),
+    "exceed-cap": ("central-bank bank", SALE),
+    "force-transfer": ("central-bank licensor", "FORCED_TRANSFER"),
+    "replace-keys": ("licensor bank", "KEY_RECOVER"),
+    "drain-treasury": ("central-bank bank", f"{SALE} DAY_OPEN REDEEM"),
+    "spend-for-customers": ("exchange", "SUBSCRIBE"),
+    "freeze": ("licensor", "FREEZE"),
+    "revoke": ("licensor", "PARTY_BAR"),
+    "block-customers": ("exchange", "CLAIM_REVOKE"),
+    "stop-repayment": ("licensor", "FREEZE"),
+    "pause": ("ministry licensor", "PAUSE"),
+    "freeze-all": ("licensor", "FREEZE " * 20),
+    "withhold-days": ("central-bank", "DAY_OPEN"),
+    "crowd-queue": ("exchange bank", FLOOD),
+    "expel-exchanges": ("licensor", "LICENCE_SET " * 4),
+    "choose-validators": ("ministry licensor", "KEY_RECOVER KEY_RECOVER VALIDATOR_UPDATE"),
+    "invent-customers": ("bank", "PARTY_REGISTER"),
+}
+"""For each power, a group that has it, and the types with which a walk soon comes across it."""
+
+
+def reported(version, group):
+    with short_queue():
+        return set(Powers(market(version), group).shown)
+
+
+def omitted(effects, powers):
+    return {effect for effect in effects if powers.isdisjoint(effect.split("|"))}
+
+
+@pytest.mark.parametrize("version", [7, 8])
+@pytest.mark.parametrize("who", sized(("licensor", "central-bank", "bank"), (*ROLES, *PAIRS)))
+def test_random_transactions_find_no_power_that_is_omitted(who, version):
+    group = tuple(who.split())
+    effects = effects_of(version, group, range(sized(1, 15)))
+    for types in sized((), {types for _, types in WITNESSES.values()}):
+        effects |= effects_of(version, group, range(4), types.split())
+    assert omitted(effects, reported(version, group)) == set()
+
+
+@pytest.mark.parametrize("power", sized((Power.BLOCK_CUSTOMERS, Power.EXCEED_CAP), tuple(Power)))
+def test_random_transactions_notice_a_removed_sequence(monkeypatch, power):
+    who, types = WITNESSES[power]
+    group = tuple(who.split())
+    complete = reported(8, group)
+    monkeypatch.delitem(WAYS, power)
+    reduced = reported(8, group)
+    walks = (effects_of(8, group, [seed], types.split()) for seed in range(300))
+    assert any(omitted(effects, reduced) and not omitted(effects, complete) for effects in walks)
+
+
+@pytest.mark.parametrize("who", ["licensor", "central-bank"])
+def test_one_authority_has_every_power_only_before_version_8(who):
+    assert reported(7, [who]) == set(Power)
+    assert reported(8, [who]).isdisjoint({"pause", "force-transfer", "replace-keys"})
