@@ -71,11 +71,17 @@ class Outcomes:
 
     @cached_property
     def _deals(self) -> dict[tuple[str, str], list[ReceiptRow]]:
-        types = {*_ENDINGS, *_TRADE_STEPS, *_SALE_STEPS, "PAYMENT_QUEUE", "OFFER_SETTLE"}
+        types = {*_ENDINGS, *_TRADE_STEPS, *_SALE_STEPS, "OFFER_SETTLE"}
         deals = defaultdict(list)
         for receipt in lookup.accepted(self._source.database, types):
             deals[deal_of(receipt)].append(receipt)
         return deals
+
+    @cached_property
+    def _payments(self) -> dict[str, ReceiptRow]:
+        """The receipts that queued payments. They are many, and outcomes don't need them."""
+        receipts = lookup.accepted(self._source.database, ["PAYMENT_QUEUE"])
+        return {receipt.data["payment"]: receipt for receipt in receipts}
 
     @cached_property
     def _overruling(self) -> list[ReceiptRow]:
@@ -85,14 +91,16 @@ class Outcomes:
 
     def opener(self, receipt: ReceiptRow) -> ReceiptRow:
         """The first receipt of the queued payment or the trade of ``receipt``; else that itself."""
-        deal = deal_of(receipt)
-        if receipt.code == OK and deal[0] in ("payment", "dvp"):
-            return self._deals[deal][0]
-        return receipt
+        kind, id_ = deal_of(receipt)
+        if receipt.code != OK or kind not in ("payment", "dvp"):
+            return receipt
+        if kind == "dvp":
+            return self._deals[kind, id_][0]
+        return self.payment(id_) or receipt  # a predecessor of the chain may have queued it
 
     def payment(self, id_: str) -> ReceiptRow | None:
         """The first receipt of the queued payment with this id."""
-        return next(iter(self._deals["payment", id_]), None)
+        return self._payments.get(id_)
 
     def stages(self, receipt: ReceiptRow) -> list[Stage]:
         """The transaction's own stage, then one for each later receipt that concerns it."""

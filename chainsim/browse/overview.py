@@ -106,7 +106,7 @@ def _suggestions(value: Blocks, entries: Entries) -> Iterator[TableRow]:
     if slowest := entries.slowest():
         wait = seconds(total_wait_us(slowest[0]))
         yield entry_link(slowest[0]), f"the life of the slowest transaction, which took {wait}"
-        yield link("slowest", "list"), "all transactions, by their wait"
+        yield link("slowest", "list"), "the transactions that waited longest"
     else:
         yield entry_link(entries.all[-1]), "the last transaction"
     counts = Counter[str](entry.outcome for entry in entries.all)

@@ -152,7 +152,7 @@ def _transactions(value: values.Transactions, limit: int | None) -> Screen:
         waits = [seconds(us) if us else "-" for us in (entry.wait_us, entry.queued_us)]
         rows.append((entry_link(entry), *waits, entry.outcome, told(entry)))
     section = Section("", rows, ("id", ">waited", ">queued", "outcome", "what"), omitted)
-    return Screen(f"{title} with a known wait; open one to see why it waited", [section])
+    return Screen(f"{title} that waited longest; open one to see why", [section])
 
 
 def _account(value: values.Account, source: Source, limit: int | None) -> Screen:

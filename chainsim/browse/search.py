@@ -49,6 +49,8 @@ _TYPES: Final[dict[str, tuple[str, ...]]] = {
     "bids": ("BID", "BID_COMMIT"),
 }
 _LISTS: Final = ("transactions", "refused", "slowest", "accounts", "parties", "assets")
+MAX_SLOWEST: Final = 1_000
+"""The length of the list ``slowest``; the list ``transactions`` has the waits of all."""
 _NUMBER: Final = r"([0-9]{1,18})"
 """A number that fits SQLite's integers."""
 
@@ -71,6 +73,13 @@ class Search:
 
     def find(self, name: str, kind: str = "") -> Found:
         """Raises ``NotFound`` with the nearest names."""
+        found = self._resolved(name, kind)
+        if not isinstance(found, Transactions):
+            return found
+        entries = found.transactions[: MAX_SLOWEST if found.name == "slowest" else None]
+        return replace(found, transactions=tuple(map(self._entries.with_line, entries)))
+
+    def _resolved(self, name: str, kind: str) -> Found:
         name = valid_unicode(name).strip()
         word, _, rest = name.partition(" ")
         if word.lower() not in _KINDS:
@@ -214,8 +223,7 @@ class Search:
             selected = [entry for entry in entries.all if entry.code.lower() == word]
         else:
             return None
-        listed = tuple(map(entries.with_line, selected))
-        return Transactions(self._source.notes, name=word, transactions=listed)
+        return Transactions(self._source.notes, name=word, transactions=tuple(selected))
 
     def _some(self, name: str, entries: list[Entry]) -> Found | None:
         if len(entries) > 1:

@@ -115,7 +115,8 @@ def start_up(*arguments: str) -> Work:
 def browsing() -> Work:
     """Times the first screen of ``show`` on ``national-day``. The details compare each kind of
     screen with ``validate quick``; the targets are 400 %, and 800 % for a transaction's life."""
-    screens = {"first": "", "block": "last", "party": "bank-01", "asset": "PKR", "list": "slowest"}
+    screens = {"first": "", "block": "last", "party": "bank-01", "asset": "PKR"}
+    screens |= {"slowest": "slowest", "list": "transactions"}
     screens["life"] = "bank-01#2709"  # it waits through the outage near the end of the trace
     with tempfile.TemporaryDirectory(prefix="chainsim-") as out:
         _command(("run", "national-day", "--out", out), "runs", 1)
