@@ -9,7 +9,7 @@ from __future__ import annotations
 import os
 import sys
 from functools import cache
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from chainsim import wall_clock
 from chainsim.exit_codes import writing as writing  # noqa: PLC0414
@@ -22,6 +22,9 @@ if TYPE_CHECKING:
 
     from rich.console import Console, ConsoleOptions, RenderableType
     from rich.segment import Segment
+
+PROGRESS_NS: Final = 5_000_000_000
+"""Interval between the progress lines of a verification."""
 
 
 def tolerate_narrow_encodings() -> None:
@@ -145,6 +148,6 @@ def plain_lines(interval_ns: int) -> Callable[[int, str], None]:
 
 
 def verified_blocks() -> Callable[[int, int], None]:
-    """A progress callback for the verification of a chain, with a line every five seconds."""
-    show = plain_lines(5_000_000_000)
+    """A progress callback for the verification of a chain."""
+    show = plain_lines(PROGRESS_NS)
     return lambda height, last: show(height, f"verified {height:,} of {last:,} blocks")

@@ -97,8 +97,8 @@ def _folder(argument: str, *, wants_chain: bool) -> Path | None:
     except run_folder.RunNotFound:
         if is_scenario and not has_runs:
             raise Refused(
-                f"{argument} is a scenario, but WHAT, --json and --all need a run. Run it, and "
-                f"then use: {output.invocation()} show @last"
+                f"{argument} is a scenario, but WHAT, --json, --all and --proof need a run. "
+                f"Run it, and then use: {output.invocation()} show @last"
             ) from None
         if wants_chain or has_runs or argument == run_folder.LAST or is_folder:
             raise

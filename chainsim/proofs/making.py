@@ -158,8 +158,8 @@ def checkpoint_remedy(source: BlockSource, height: int) -> str:
         return f"Try again once the validators have signed the checkpoint of block {due:,}."
     if due <= source.height:
         return (
-            f"The run ended before a quorum had signed the checkpoint of block {due:,}. Run it "
-            "again with a longer duration, in which its faults end."
+            f"No quorum signed the checkpoint of block {due:,} before the run ended. Run it "
+            "again without the faults that last to its end, or with a longer duration."
         )
     return (
         f"The next checkpoint would be at block {due:,}. Run the scenario again with "

@@ -59,13 +59,18 @@ def skip_balances(round_: Round, _answer) -> str:
     return ""
 
 
+def withhold_from_a_party(block, subject: str, evidence_of=proof_server.evidence_of):
+    """Unlike an account, a party has no balance that would reveal its missing receipts."""
+    return () if subject == "dealer-a" else evidence_of(block, subject)
+
+
 BUGS = {
     "client-history: request .*given up": (ClientLog, "read", forget_open_requests),
     "client-history: .*a request sent before": (ClientLog, "read", forget_the_number),
     "client-history: refused a transaction": (Client, "_enqueue", refuse),
     "liveness: has not verified checkpoint": (Observer, "_poll", lambda _: None),
     "liveness: verified no balance": (Round, "add_balance", skip_balances),
-    "light-observers: missed the receipt": (proof_server, "evidence_of", lambda *_: ()),
+    "light-observers: missed the receipt": (proof_server, "evidence_of", withhold_from_a_party),
     "light-observers: blamed an honest": (observer_round, "balance_under", lambda *_: None),
     "light-observers: stopped without reason": (Observer, "_is_too_old", lambda _: True),
 }
@@ -79,7 +84,7 @@ def test_correct_clients_and_observers_pass(faults: str) -> None:
 @pytest.mark.parametrize("expected", BUGS)
 def test_a_bug_in_a_client_or_light_observer_is_reported(expected: str, monkeypatch) -> None:
     monkeypatch.setattr(*BUGS[expected])
-    watch_a_party = 'observers[0].watch=["dealer-a"]'  # no balance reveals its missing receipts
+    watch_a_party = 'observers[0].watch=["dealer-a"]'
     assert re.search(expected, findings(RESTART, watch_a_party))
 
 

@@ -15,7 +15,6 @@ from msgspec.structs import replace
 from chainsim import run
 from chainsim.api.chains import block_source, verify_folder
 from chainsim.chain.comparison import database_difference
-from chainsim.cli import verify
 from scenarios.keys import Keys
 from tests.cases import sized
 from tests.unit.chain.edits import (
@@ -265,7 +264,7 @@ def test_an_unreadable_chain_exits_with_2(copy_of, chainsim):
 
 def test_a_long_verification_shows_its_progress(copy_of, chainsim, monkeypatch):
     copy_of()
-    monkeypatch.setattr(verify, "PROGRESS_NS", 0)
+    monkeypatch.setattr("chainsim.cli.output.PROGRESS_NS", 0)
     assert "verified 2 of" in chainsim("verify", "@last", "--json").stderr
 
 

@@ -27,6 +27,7 @@ from chainsim.processes.deployed.submit import operation_of
 from chainsim.trace.recorder import Recorder
 from tests.cases import sized
 from tests.unit.chain.edits import overpaid
+from tests.unit.cli.printed import invoke
 from tests.unit.processes.network import SCENARIO, VALIDATORS, Network
 
 PAYMENTS = 14
@@ -109,6 +110,19 @@ def test_export_of_one_killed_validator_is_complete_without_keys_or_traces(root,
     assert export(path, capsys)[0] == export(path, capsys, "beancount")[0] == 0
     assert [int(row["height"]) for row in table(path, "blocks")] == EVERY_BLOCK
     assert paid(path) == PAYMENTS
+
+
+@pytest.mark.parametrize("has_gap", [False, True])
+def test_a_pruned_validator_without_traces_proves_an_early_payment(root, has_gap) -> None:
+    shutil.rmtree((path := root / "v1") / "trace")
+    if has_gap:
+        data = bytearray((path / ARCHIVE).read_bytes())
+        data[200] ^= 1
+        (path / ARCHIVE).write_bytes(data)
+    proof, genesis = str(root / "proof.json"), str(root / "genesis.json")
+    assert invoke("show", str(path), "3.0", "--proof", proof)[0] == 0
+    invoke("export", str(root / "v3"), "--format", "genesis", "-o", genesis)
+    assert "pays dealer-d 1.00 PKR" in invoke("verify", proof, "--json", "--genesis", genesis)[1]
 
 
 def test_export_names_a_gap_and_still_gives_the_right_balances(root, capsys) -> None:
