@@ -58,7 +58,8 @@ def _steps(summary: RunSummary, argument: str = "", limit: int = 0) -> list[tupl
     if not steps or summary.schedule:  # a protocol that ran alone has no chain
         return steps[-limit:]
     folder = shlex.quote(argument or summary.run_dir)
-    steps.insert(0, ("verify", f"{output.invocation()} verify {folder}"))
+    if summary.ok or not limit:  # a short summary needs its lines for any failure
+        steps.insert(0, ("verify", f"{output.invocation()} verify {folder}"))
     return [("browse", f"{output.invocation()} show {folder}"), *steps[-limit:]]
 
 
