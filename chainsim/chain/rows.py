@@ -34,6 +34,16 @@ def all_receipts(block: Block) -> tuple[Receipt, ...]:
     return block.receipts + block.system_receipts
 
 
+def may_lack_results(stored: Receipt) -> bool:
+    """Whether a receipt that was read from its row may have had further results. The column
+    ``data`` is a JSON object, which keeps only the last of several results with one name."""
+    # An order or a redemption notes each trade, subscription and coupon claim that it ends.
+    repeatable = {"transformed", "claim", "claim_paid"}
+    if not stored.type.startswith(("DVP_", "OFFER_")):
+        repeatable |= {"dvp", "offer"}
+    return any(name.partition(".")[0] in repeatable for name, _ in stored.data)
+
+
 def by_partition(holdings: Iterable[tuple[str, str, Balance]]) -> dict[BalanceKey, int]:
     """The parts of (account, asset, balance) that are not zero."""
     return {

@@ -17,7 +17,7 @@ from chainsim.chain.comparison import block_difference, columns_of, row_differen
 from chainsim.chain.database import Database, Unreadable
 from chainsim.chain.origin import Origin, read_extent
 from chainsim.chain.packing import CheckpointPacker, unpack_batch
-from chainsim.chain.rows import balance_rows, block_rows
+from chainsim.chain.rows import balance_rows, block_rows, may_lack_results
 from chainsim.chain.schema import BLOCK_TABLES, BalanceKey, Row
 from chainsim.chain.source import Damage, Slot
 from consensus.messages import Batch, Certificate, CertifiedState, Commit, CommitCertificate
@@ -203,6 +203,9 @@ class _BlockRows:
         )
         _ = receipt.digest  # raises here for a number that is too large to be hashed
         return receipt
+
+    def has_exact_receipts(self) -> bool:
+        return not any(map(may_lack_results, self.receipts()))
 
     def as_block(self) -> Block | None:
         if self.batch is None:

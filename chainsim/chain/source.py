@@ -39,6 +39,10 @@ class StoredBlock(Protocol):
         """The receipts of the requests, then the system receipts."""
         ...
 
+    def has_exact_receipts(self) -> bool:
+        """Whether the format has kept everything that the receipts' hashes cover."""
+        ...
+
     def compare(self, block: Block) -> None:
         """Checks that everything that is stored at this height equals the verified ``block``."""
         ...

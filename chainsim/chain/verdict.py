@@ -21,6 +21,7 @@ class Unchecked(StrEnum):
 
     REQUESTS = "requests"
     EXECUTION = "execution"
+    RECEIPTS = "receipts"
     CHECKPOINTS = "checkpoints"
     MEMBERSHIP = "membership"
     CERTIFICATES = "certificates"
@@ -31,6 +32,10 @@ class Unchecked(StrEnum):
 _UNCHECKED: Final = {
     Unchecked.REQUESTS: "the content of the transactions, and their clients' signatures",
     Unchecked.EXECUTION: "that executing the transactions gives the stored results",
+    Unchecked.RECEIPTS: (
+        "the receipts of a block that ends trades or subscriptions: they don't match its header, "
+        "but the table lists only the last that a transaction ended"
+    ),
     Unchecked.CHECKPOINTS: "the validators' signatures of the results (checkpoints)",
     Unchecked.MEMBERSHIP: "the changes of the validator set, which were read from the receipts",
     Unchecked.CERTIFICATES: "the votes, whose signed content only the protocol's own code knows",
@@ -159,6 +164,8 @@ def _facts(result: Verification) -> Iterator[tuple[str, str]]:
         yield "requests", f"{checked.requests:,} with valid signatures"
     if checked.executed_blocks == checked.blocks:
         yield "results", "executed again, with equal receipts, postings and balances"
+    elif Unchecked.RECEIPTS in result.unchecked:
+        yield "results", "the postings add up to the balances"
     else:
         yield "results", "the receipts match their headers, and add up to the balances"
     if checked.checkpoints:

@@ -295,7 +295,9 @@ class Walk:
         if merkle.root(list(stored.request_digests())) != header.transactions_root:
             raise Damage(header.height, "its transactions don't match its header")
         if merkle.root([receipt.digest for receipt in receipts]) != header.receipts_root:
-            raise Damage(header.height, "its receipts or postings don't match its header")
+            if stored.has_exact_receipts():
+                raise Damage(header.height, "its receipts or postings don't match its header")
+            self._unchecked.add(Unchecked.RECEIPTS)
         apply_postings(self._posted, receipts)
 
     def _check_checkpoint(self, height: int, signed: CertifiedState, block: Block | None) -> None:

@@ -1,9 +1,11 @@
 """The chains that earlier releases stored get the checks that their data allows."""
 
+import datetime
 import shutil
 
 import pytest
 
+from chainsim import run
 from chainsim.api.chains import verify_folder
 from tests.stored import runs
 from tests.unit.chain.edits import DERIVED, each_edit, execute, tables
@@ -39,3 +41,37 @@ def test_a_replay_finds_an_edited_transaction_in_a_run_of_the_last_release(chain
     execute(tmp_path / "runs" / name, "UPDATE transactions SET body = '{}'")
     done = chainsim("replay", name, "--verify")
     assert (done.returncode, "transactions.body (height 1" in done.stdout) == (5, True)
+
+
+def test_an_order_that_cancels_two_trades_raises_no_alarm_in_the_earlier_format(tmp_path):
+    seller, buyer, bond = "client-1/main", "client-3/main", "PIB-5Y-05MAR2024"
+    terms = {
+        "counterparty": "client-3",
+        "delivery": {"source": seller, "target": buyer, "amount": f"2500000000 {bond}"},
+        "payment": {"source": buyer, "target": seller, "amount": "0.01 PKR"},
+        "deadline": "1h",
+    }
+    steps = []
+    for name in ("first", "second"):
+        steps.append(
+            {"at": "1s", "from": "client-1", "tx": "DVP_PROPOSE", "body": {"id": name, **terms}}
+        )
+        steps.append({"at": "2s", "from": "client-3", "tx": "DVP_ACCEPT", "body": {"id": name}})
+    order = {"account": seller, "amount": f"5000000000 {bond}", "order": "court 7"}
+    steps.append({"at": "3s", "from": "pvara", "tx": "FREEZE", "body": order})
+    scenario = {
+        "schema": 3,
+        "name": "two-trades",
+        "duration": "10s",
+        "validators": 4,
+        "calendar": {"start": datetime.date(2021, 3, 3)},
+        "genesis": {"include": "market"},
+        "workload": [{"kind": "script", "steps": steps}],
+    }
+    folder = run(scenario, out=tmp_path).folder
+    assert verify_folder(folder).complete
+    execute(folder, "DROP TABLE origin")
+    execute(folder, "UPDATE meta SET value = '0.11.0' WHERE key = 'version'")
+    (folder / "summary.json").unlink()
+    result = verify_folder(folder)
+    assert (result.intact, "receipts" in result.unchecked) == (True, True)

@@ -145,6 +145,9 @@ class _Copies:
     def receipts(self) -> Sequence[Receipt]:
         return all_receipts(self._block)
 
+    def has_exact_receipts(self) -> bool:
+        return True
+
     def as_block(self) -> Block:
         return self._block
 
