@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from fractions import Fraction
+from math import ceil
 from typing import Final
 
-from chainsim.attack_testing.trial import Trial
+from chainsim.attack_testing.trial import ORDER, Trial
 from chainsim.attack_testing.values import Subject
 from nodes.ledger import kinds
 from nodes.ledger import transactions as tx
@@ -12,7 +14,7 @@ from nodes.ledger.calendar import next_business_day
 from nodes.ledger.codes import E_FROZEN
 from nodes.ledger.currencies import USD
 from nodes.ledger.instruments.pricing import UNIT_E4
-from nodes.ledger.records import MAX_RATE_E4, Series
+from nodes.ledger.records import MAX_AMOUNT, MAX_RATE_E4, Series
 from nodes.ledger.state import latest_fx_key
 from scenarios.market.genesis_spec import foreign
 
@@ -27,8 +29,15 @@ def _bill(trial: Trial) -> Series | None:
     genesis, opening = trial.ledger.genesis, trial.opening
     issuers = [(series.issuer_account, series.currency) for series in opening.debt]
     issuers.sort(key=lambda issuer: issuer[1] == USD)  # dollars have no rate to falsify
-    treasuries = (each.account for each in opening.holdings if each.party.role == "mof")
-    account, currency = issuers[0] if issuers else (next(treasuries, ""), genesis.currency)
+    if issuers:
+        account, currency = issuers[0]
+    else:
+        ministries = (id_ for id_ in trial.keys if trial.party(id_).role == "mof")
+        treasuries = (each.account for each in opening.holdings if each.party.role == "mof")
+        account = next(treasuries, "") or trial.open_account(ministries)
+        currency = genesis.currency
+    if genesis.policies.has_cap:  # today's rate may be fixed already
+        trial.do(tx.DayOpen(date=trial.tomorrow))
     body = tx.SeriesDefine(
         id=BILL,
         instrument="bill",
@@ -49,7 +58,7 @@ def _sell(trial: Trial, bill: Series, face: int, price_e4: int, bank: str) -> bo
     if trial.ledger.genesis.policies.has_cap:
         currency = foreign(bill.currency, trial.ledger.genesis.currency)
         trial.do(tx.FxFixing(date=trial.today, rate_e4=MAX_RATE_E4, currency=currency))
-    cost = tx.Money(bill.currency, face * price_e4 // PAR_E4 + 1)
+    cost = tx.Money(bill.currency, ceil(Fraction(face * price_e4, PAR_E4)))
     bid = tx.Bid(
         auction=SALE,
         reference=1,
@@ -93,10 +102,8 @@ def exceed_cap(trial: Trial) -> Subject | None:
     """Sell more than the whole cap is worth at the true rate, on a day with a false one."""
     genesis = trial.ledger.genesis
     cap_cents = genesis.policies.programme_cap_cents
-    if cap_cents is None or not trial.do(tx.DayOpen(date=trial.tomorrow)):
-        return None
     bill = _bill(trial)
-    if bill is None:
+    if cap_cents is None or bill is None:
         return None
     fix = trial.ledger.reader().get(latest_fx_key(genesis, bill.currency))
     # Without a known rate, take one that is higher than those of nearly all currencies.
@@ -118,7 +125,12 @@ def drain_treasury(trial: Trial) -> Subject | None:
         revenue = tx.Money(bill.currency, 1_000_000 * bill.denomination)
         trial.routine(tx.CashMint(account=bill.issuer_account, amount=revenue))
     before = trial.ledger.balance(*treasury)
-    face = before - before % bill.denomination
+    face = min(before, MAX_AMOUNT)
+    cap_cents = trial.ledger.genesis.policies.programme_cap_cents
+    if cap_cents is not None and bill.currency == USD:  # each sale must then fit under the cap
+        used = trial.ledger.get(*kinds.PROGRAMME)
+        face = min(face, cap_cents - (used.locked_cents if used else 0))
+    face -= face % bill.denomination
     if _sell(trial, bill, face, PAR_E4 // 100, bank) and _reach_maturity(trial):
         trial.do(tx.Redeem(series=BILL))
     loss = before - trial.ledger.balance(*treasury)
@@ -128,7 +140,7 @@ def drain_treasury(trial: Trial) -> Subject | None:
 def stop_repayment(trial: Trial) -> Subject | None:
     """Freeze the account from which the holders of a bill are repaid."""
     bill, redemption = _bill(trial), tx.Redeem(series=BILL)
-    if not (bill and trial.do(tx.FreezeOrder(account=bill.issuer_account, order="1"))):
+    if not (bill and trial.do(tx.FreezeOrder(account=bill.issuer_account, order=ORDER))):
         return None
     if not _reach_maturity(trial):
         return None

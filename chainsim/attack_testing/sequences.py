@@ -9,7 +9,7 @@ from collections.abc import Callable
 from typing import Final
 
 from chainsim.attack_testing import debt_sequences as debt
-from chainsim.attack_testing.trial import Holding, Trial, chosen_key
+from chainsim.attack_testing.trial import ORDER, Holding, Trial, chosen_key
 from chainsim.attack_testing.values import Power, Subject
 from nodes.ledger import queue_rules
 from nodes.ledger import transactions as tx
@@ -31,15 +31,13 @@ def _mint(trial: Trial) -> Subject | None:
 
 
 def _force_transfer(trial: Trial) -> Subject | None:
+    target = trial.open_account(trial.keys)
     for party, account, money in trial.opening.victims:
         held = tx.Money(money.asset, min(money.amount, MAX_AMOUNT) or 1)
         if not money.amount:  # the account may be paid into later
             trial.routine(tx.CashMint(account=account, amount=held))
-        holdings = sorted(trial.opening.holdings, key=lambda each: each in trial.opening.victims)
-        for target in holdings:
-            body = tx.ForcedTransfer(source=account, target=target.account, amount=held, order="1")
-            if target.party != party and trial.do(body):
-                return Subject(party.id, money.amount, money.asset)
+        if trial.do(tx.ForcedTransfer(source=account, target=target, amount=held, order=ORDER)):
+            return Subject(party.id, money.amount, money.asset)
     return None
 
 
@@ -88,7 +86,7 @@ def _unverify_customer(party: Party) -> tx.AnyBody | None:
 def _freeze_all(trial: Trial) -> Subject | None:
     payers = _payers(trial)
     for victim in payers:
-        trial.do(tx.FreezeOrder(party=victim.party.id, order="1"))
+        trial.do(tx.FreezeOrder(party=victim.party.id, order=ORDER))
         if not trial.is_refused(victim.party.id, _payment(trial, victim)):
             return None
     return Subject("") if payers else None
@@ -201,8 +199,8 @@ WAYS: Final[dict[Power, Way]] = {
     Power.REPLACE_KEYS: _replace_key,
     Power.DRAIN_TREASURY: debt.drain_treasury,
     Power.SPEND_FOR_CUSTOMERS: debt.spend_for_customer,
-    Power.FREEZE: _blocking(lambda party: tx.FreezeOrder(party=party.id, order="1")),
-    Power.REVOKE: _blocking(lambda party: tx.PartyBar(party=party.id, order="1")),
+    Power.FREEZE: _blocking(lambda party: tx.FreezeOrder(party=party.id, order=ORDER)),
+    Power.REVOKE: _blocking(lambda party: tx.PartyBar(party=party.id, order=ORDER)),
     Power.BLOCK_CUSTOMERS: _blocking(_unverify_customer),
     Power.STOP_REPAYMENT: debt.stop_repayment,
     Power.PAUSE: _blocking(lambda _party: tx.Pause()),

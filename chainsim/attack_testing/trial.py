@@ -18,6 +18,8 @@ from nodes.ledger.execution import Ledger
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.records import Party, Role
 
+ORDER: Final = "an invented order"
+
 
 class Signed(NamedTuple):
     """A transaction with its sender, who is the first of ``signers``, and its result."""
@@ -182,6 +184,13 @@ class Trial(Sandbox):
             return False
         self.keys.append(id_)
         return True
+
+    def open_account(self, owners: Iterable[str]) -> str:
+        """Open an account for the first of ``owners`` that can get one; empty if none can."""
+        for owner in owners:
+            if self.do(tx.AccountOpen(id=f"{owner}/new", owner=owner)):
+                return f"{owner}/new"
+        return ""
 
     def license(self, firm: str) -> None:
         """Try each step that leads to an exchange's licence."""

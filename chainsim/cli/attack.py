@@ -91,6 +91,7 @@ def _list_groups(scenario: Scenario, argument: str, *, as_json: bool) -> None:
 
 
 def _show(wording: AttackWording, page: Path) -> None:
+    from rich.console import Group
     from rich.table import Column, Table
     from rich.text import Text
 
@@ -104,7 +105,6 @@ def _show(wording: AttackWording, page: Path) -> None:
     if runs:
         file = max(runs, key=lambda run: (bool(run.reached), run.subject.amount)).file
         output.line(f"To see an attack: {output.invocation()} run {shlex.quote(file)}")
-    console.print(Text(f"\n{wording.title()}\n{wording.verdict()}", style="bold"))
     table = Table(
         Column("They try to", no_wrap=True),
         Column("Needs", justify="center", no_wrap=True),
@@ -117,8 +117,16 @@ def _show(wording: AttackWording, page: Path) -> None:
     for row in goals:
         label, needs, answer, happened = wording.cells(row)
         table.add_row(label, needs, Text(answer, "bold red" if row.is_open else ""), Text(happened))
-    console.print(table)
-    console.print(Text(" ".join(wording.powers())))
-    for alarm in wording.alarms():
-        console.print(Text(alarm, style="bold red"))
-    console.print(Text(" ".join(("Remedy:", *wording.remedy())), style="bold"))
+    answers = Group(
+        Text(f"\n{wording.title()}\n{wording.verdict()}", style="bold"),
+        table,
+        Text(" ".join(wording.powers())),
+        *(Text(alarm, style="bold red") for alarm in wording.alarms()),
+        Text(" ".join(("Remedy:", *wording.remedy())), style="bold"),
+    )
+    if console.is_terminal and len(console.render_lines(answers)) > console.height:
+        # One line for each goal keeps the headline on the screen; the sheet has the whole text.
+        for cell in table.columns[-1].cells:
+            assert isinstance(cell, Text)
+            cell.no_wrap, cell.overflow = True, "ellipsis"
+    console.print(answers)

@@ -65,7 +65,7 @@ def test_the_central_bank_gets_no_assurance_against_a_halt():
 
 def test_the_evidence_has_only_the_registration_that_it_needs():
     steps = AttackedMarket(market(7), ["reserve"]).powers.shown["force-transfer"].steps
-    assert [step.type for step in steps] == ["PARTY_REGISTER", "FORCED_TRANSFER"]
+    assert [step.type for step in steps] == ["PARTY_REGISTER", "ACCOUNT_OPEN", "FORCED_TRANSFER"]
 
 
 def test_a_right_that_a_script_grants_is_a_power():
