@@ -139,13 +139,14 @@ def _crowd_queue(trial: Trial) -> Subject | None:
 
     if not victims:
         return None
-    for firm in list(trial.keys):
+    signers = list(trial.keys)
+    for firm in signers:
         while customer := _new_customer(trial, firm):
             if not fill(customer, customer):
                 break
-    for party, account, _ in trial.opening.holdings:
-        if party.id in members:
-            fill(party.id, account)
+    accounts = {each.party.id: each.account for each in trial.opening.holdings}
+    for signer in signers:
+        fill(signer, accounts.get(signer) or trial.open_account([signer]))
     if not sources:
         return None
     for party, account, _ in victims:

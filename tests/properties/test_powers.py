@@ -13,7 +13,7 @@ PAIRS = (
     "ministry bank", "ministry vault", "central-bank licensor",
 )  # fmt: skip
 SALE = "FX_FIX AUCTION_OPEN BID AUCTION_CLOSE AUCTION_ALLOT AUCTION_SETTLE"
-FLOOD = "PARTY_REGISTER ACCOUNT_OPEN PAYMENT_QUEUE " * 4
+FLOOD = "PARTY_REGISTER " * 8 + "ACCOUNT_OPEN " * 8 + "PAYMENT_QUEUE " * 40
 WITNESSES = {
     "mint": ("central-bank", "CASH_MINT"),
     "issue": ("central-bank bank", SALE),
