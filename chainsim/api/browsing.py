@@ -50,7 +50,12 @@ def chain_of_validator(path: Path) -> Iterator[Chain]:
         stored = validator_chain(path)
         folder, database = stored.folder, Path(scratch, run_folder.CHAIN)
         write_database(stored, database)
-        yield Chain(Source(database, folder.id, lambda: folder.spec.genesis, None, folder.began_us))
+        damage = [problem.message for problem in stored.damaged_files()]
+        if damage:
+            damage.append("the balances may be out of date, because later blocks may be lost")
+        yield Chain(
+            Source(database, folder.id, lambda: folder.spec.genesis, None, folder.began_us, damage)
+        )
 
 
 @without_users_code()

@@ -178,9 +178,9 @@ def _notes(result: Verification, summary: RunSummary | None) -> Iterator[str]:
     elif Unchecked.EXECUTION in result.unchecked:
         yield f"Release {summary.version} did not store the data for these checks."
     elif summary.world == "simulated":
-        yield "The tables of timings and settlements are checked by replay --verify."
+        yield "Timings, settlements and a log's references are checked only by replay --verify."
     else:
-        yield "The tables of timings and settlements are not part of the chain, and not checked."
+        yield "Timings, settlements and a log's references are not checked."
 
 
 @without_users_code()

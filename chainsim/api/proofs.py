@@ -11,6 +11,7 @@ from chainsim.exit_codes import Refused
 from chainsim.proofs import wording
 from chainsim.proofs.making import MadeProof, Subject, checkpoint_remedy, make_proof
 from chainsim.text.prose import first_few
+from nodes.ledger.genesis import Genesis
 
 
 def prove(
@@ -18,7 +19,7 @@ def prove(
 ) -> tuple[MadeProof, list[str]]:
     """A proof, and what its maker should know about it. Raises ``Refused`` and ``Damage``."""
     with block_source(folder) as source:
-        subject = _subject(found, source.origin.genesis.currency)
+        subject = _subject(found, source.origin.genesis)
         further = {}
         if is_validator(folder):
             from chainsim.processes.deployed.stored_chain import StoredChain, journal_checkpoints
@@ -40,7 +41,7 @@ def prove(
     return made, [*notes, wording.DISCLOSURE]
 
 
-def _subject(found: values.Shown, currency: str) -> Subject:
+def _subject(found: values.Shown, genesis: Genesis) -> Subject:
     match found:
         case values.Transaction(height=int(height), position=int(position)):
             return Subject(height, position)
@@ -48,7 +49,9 @@ def _subject(found: values.Shown, currency: str) -> Subject:
             raise Refused(f"{found.id} is in no block of this chain, so nothing proves it")
         case values.Account(statements=held) | values.Asset(holders=held) if not held:
             if isinstance(found, values.Account) and found.owner not in (None, found.id):
-                return Subject(holdings=((found.id, currency),))  # an account that was never used
+                # The account was never used, so it is unknown which asset the user has in mind.
+                assets = (*genesis.currencies, *(series.id for series in genesis.series))
+                return Subject(holdings=tuple((found.id, asset) for asset in assets))
             raise Refused(f"{found.id} has no holdings to prove; name an account")
         case values.Account():
             return Subject(holdings=tuple((each.account, each.asset) for each in found.statements))

@@ -74,6 +74,8 @@ class Entries:
         queued_us = None
         if receipt.type in ("PAYMENT_QUEUE", "DVP_MATCH") and "queued_us" in end.receipt.data:
             queued_us = int(end.receipt.data["queued_us"])
+        elif receipt.type in ("PAYMENT_QUEUE", "DVP_MATCH") and end.outcome == "waiting":
+            queued_us = max(0, self.source.end_us - receipt.time_us)
         return Entry(
             id=id_of(receipt),
             sender=receipt.sender,
@@ -106,6 +108,10 @@ class Entries:
         if end.outcome == "cancelled":
             is_offer = end.receipt.type == "OFFER_SETTLE"
             return "the offer was cancelled" if is_offer else self.line(end.receipt)
+        if end.outcome == "settled" and end.receipt.type == "AUCTION_SETTLE":
+            # A bid may be filled in part, and its line states the whole.
+            allotment = self.outcomes.stages(receipt)[-2].amount
+            return f"it was allotted {subjects.units.text(*allotment)}" if allotment else ""
         return _REASONS.get(end.outcome, "")
 
     @cached_property

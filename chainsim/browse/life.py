@@ -113,7 +113,11 @@ class Lives:
                 Posting(row.account, row.partition, source.amount(row.delta, row.asset))
                 for row in rows
             )
-            fields["references"] = references_of(receipt)
+            # The ledger knows a log's row by another id if its reference is no valid one.
+            steps = (stage.receipt for stage in self._entries.outcomes.stages(receipt))
+            logged = [self._source.log_references.get((it.height, it.position)) for it in steps]
+            references = filter(None, (*logged, *references_of(receipt)))
+            fields["references"] = tuple(dict.fromkeys(references))
             fields["cosigners"] = tuple(receipt.cosigners.split(",")) if receipt.cosigners else ()
             fields["body"] = msgspec.to_builtins(receipt.body)
         events.sort(key=lambda event: (event.at_us is None, event.at_us))

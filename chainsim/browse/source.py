@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from datetime import datetime
 from decimal import Decimal
@@ -54,9 +54,12 @@ class Source:
         old_genesis: Callable[[], Genesis],
         summary: RunSummary | None = None,
         began_us: int | None = None,
+        damage: Sequence[str] = (),
     ) -> None:
         """``path`` is the database, and ``old_genesis`` is called if that has no genesis. For a
-        deployment, ``began_us`` is the block time 0 in microseconds since 1970."""
+        deployment, ``began_us`` is the block time 0 in microseconds since 1970, and ``damage``
+        describes the damaged files of its validator."""
+        self._damage: Final = damage
         self.name: Final = name
         self.summary: Final = summary
         self.clock: Final = summary.clock if summary else Clock()
@@ -103,6 +106,21 @@ class Source:
         return max(self.headers, default=0)
 
     @property
+    def end_us(self) -> int:
+        """The latest block time up to which the chain is known."""
+        if self.summary and not self.is_collected:
+            return self.summary.virtual_time_us
+        return self.headers[self.height].time_us
+
+    @cached_property
+    def log_references(self) -> dict[tuple[int, int], str]:
+        """The references in a replayed log, by the height and position of their transactions."""
+        if not self.database.columns("log"):
+            return {}
+        rows = self.database.rows("log", ("height", "position", "reference"))
+        return {(height, position): reference for height, position, reference in rows}
+
+    @property
     def missing_blocks(self) -> int:
         return self.height - len(self.headers)
 
@@ -124,6 +142,7 @@ class Source:
                 f"this copy lacks {self.missing_blocks:,} of {self.height:,} blocks. Their "
                 "transactions are not shown, and opening balances include their effects"
             )
+        notes += (f"warning: {damage}" for damage in self._damage)
         return tuple(sentences([note]) for note in notes)
 
     @cached_property

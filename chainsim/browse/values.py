@@ -87,7 +87,7 @@ class Entry(msgspec.Struct, frozen=True, kw_only=True):
     wait_us: int | None = None
     """The time from when it was due until its client had a result, or until the run's end."""
     queued_us: int | None = None
-    """The time that it then spent in the ledger's queue, if it has left that."""
+    """The time that it then spent in the ledger's queue, at most until the end of the run."""
 
 
 class Posting(msgspec.Struct, frozen=True):

@@ -62,7 +62,7 @@ def verify_proof(path: Path, genesis: Path | None, *, as_json: bool) -> int:
             _paragraph(f"✗ {path} proves nothing: {error}.")
         return ExitCode.EXPECTATION
     # A genesis doesn't say where its keys come from, and a proof's word on that can't be trusted.
-    _show(path, signed, [wording.ASSUMPTION, wording.DEMONSTRATION], as_json=as_json)
+    _show(path, signed, [wording.ASSUMPTION, wording.ORIGIN_UNKNOWN], as_json=as_json)
     return ExitCode.OK
 
 

@@ -134,8 +134,9 @@ def make_proof(
     needed = max(subject.height, 1)
     if collector.height < needed and not walk.gaps:
         signed = f"the last is at block {collector.height:,}" if collector.height else "none exists"
+        what = "the holding" if subject.holdings else f"block {needed:,}"
         raise Refused(
-            f"block {needed:,} has no proof: only checkpoints sign results, and {signed}. "
+            f"{what} has no proof: only checkpoints sign results, and {signed}. "
             f"{checkpoint_remedy(source, needed)}"
         )
     try:

@@ -17,6 +17,10 @@ from nodes.ledger.market_records import BidEntry, Instruction, Lot
 DEMONSTRATION: Final = (
     "A proof from a simulated or --real run is only a demonstration: its keys derive from the seed."
 )
+ORIGIN_UNKNOWN: Final = (
+    "A genesis doesn't show where its keys come from. Those of chainsim deploy are secret. If it "
+    "comes from chainsim run, they derive from the seed, and the proof is only a demonstration."
+)
 DISCLOSURE: Final = "The genesis reveals all opening balances."
 ASSUMPTION: Final = (
     "A proof says nothing of later blocks. It holds unless a third or more of a validator set, "

@@ -169,3 +169,20 @@ def test_any_text_fits_the_width_and_stays_text(width):
     assert "".join(lines).isprintable()
     assert "".join(lines).count("銀") == 5 * 30
     assert notebook_html(screen, "").count("&lt;b&gt;") == 5
+
+
+def test_a_logged_payment_that_stays_queued_is_the_slowest_and_keeps_its_reference(tmp_path):
+    (log := tmp_path / "log.csv").write_text(
+        "Ref,Timestamp,Sender,Receiver,Amount,Currency\n"
+        "FT/21 003,2021-03-01 09:00:00,dealer-a,dealer-b,900000000,PKR\n"
+        "P-2,2021-03-01 10:00:00,dealer-c,dealer-d,1,PKR\n"
+    )
+    (file := tmp_path / "log.toml").write_text(
+        'schema = 4\nname = "log"\nduration = "12h"\nvalidators = 4\ngenesis.include = "cash"\n'
+        'calendar = { start = 2021-03-01, day = "24h" }\n'
+        f'workload = [{{ kind = "log", rows = "{log.name}", queue = true }}]\n'
+    )
+    chain = chainsim.run(file).chain
+    slowest = chain.find("slowest").transactions[0]
+    assert (slowest.outcome, round(slowest.queued_us / 60e6)) == ("waiting", 60)
+    assert chain.transaction(slowest.id).references[0] == "FT/21 003"

@@ -12,6 +12,7 @@ import pytest
 import trio
 import trio.testing
 
+from chainsim.api.browsing import chain_of_validator
 from chainsim.api.chains import verify_folder
 from chainsim.chain.walk import Walk
 from chainsim.cli import main
@@ -135,6 +136,8 @@ def test_export_names_a_gap_and_still_gives_the_right_balances(root, capsys) -> 
     assert [int(row["height"]) for row in table(path, "blocks")] == EVERY_BLOCK[1:]
     assert export(path, capsys, "beancount")[0] == 2
     assert verify_folder(path).problem.height == 1
+    with chain_of_validator(path) as chain:
+        assert f"lacks 1 of {PAYMENTS} blocks" in repr(chain.account("dealer-d"))
 
 
 @pytest.mark.parametrize("height", [1, PAYMENTS - 4])
@@ -170,6 +173,8 @@ def test_verify_reports_a_damaged_file_even_if_another_has_its_blocks(
     data[offset] ^= 1
     path.write_bytes(data)
     assert name in verify_folder(root / "v1").problem.message
+    with chain_of_validator(root / "v1") as chain:
+        assert name in " ".join(chain.account("dealer-d").notes)
     assert export(root / "v1", capsys)[0] == ((name, offset) == ("data/v1/blocks", 200))
 
 
