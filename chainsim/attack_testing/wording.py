@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Final
 
+from chainsim.attack_testing.powers import SAME_EFFECT
 from chainsim.attack_testing.values import (
     Aim,
     Answer,
@@ -129,6 +130,10 @@ class AttackWording:
 
     def _happened(self, row: GoalResult) -> str:
         seen = row.demonstration
+        if row.untried is Untried.ROLE:
+            for power in SAME_EFFECT[row.goal]:
+                if power in self.findings.powers:
+                    return f"they can {POWERS[power]}"
         if row.untried is not None:
             return UNTRIED[row.untried]
         assert seen is not None
@@ -279,8 +284,10 @@ class AttackWording:
             yield f"Reassign all but {remedy.max_seats} of their seats, or add {added}."
         else:
             yield f"Keep them at no more than {share}."
+        if self._uses_own_party and findings.rules_version < RuleSet.joint_admission.since:
+            yield "Ask again with genesis.rules_version = 8, which limits whom they can register."
         if remedy.is_reversible:
-            yield "That may not last, because their roles can remove other validators."
+            yield "That may not last, because their roles can shrink a set of over four validators."
         if remedy.quorum_replies:
             yield 'clients.replies = "quorum" stops the faked payment.'
         if any(row.is_open and row.means is Means.SMALLEST_SET for row in findings.goals):
@@ -291,6 +298,15 @@ class AttackWording:
             yield f"Take {nodes} out of the entry nodes (via) of {dependants}."
         roles = ", the use of their roles" if findings.powers else ""
         yield f"No number of seats prevents a delay{roles} or a lying entry node."
+
+    @property
+    def _uses_own_party(self) -> bool:
+        """Whether a power rests on an institution that the members registered themselves."""
+        return any(
+            each.steps[0].type == "PARTY_REGISTER"
+            for each in self.findings.evidence
+            if each.power in (Power.MINT, Power.FORCE_TRANSFER, Power.PAUSE)
+        )
 
     def assumptions(self) -> Iterator[str]:
         """Yield sentences on the differences between the attacks' runs and the user's scenario."""

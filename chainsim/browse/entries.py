@@ -136,7 +136,8 @@ class Entries:
         request, subjects = self.unordered[name], self.source.subjects
         # Only blocks store bodies, but the table of requests has the facts of a payment.
         line = f"{request.party} requests {request.type or 'a transaction'}"
-        if request.payee and request.asset and request.payment_minor:
+        is_own_payment = request.type in ("TRANSFER", "PAYMENT_QUEUE")
+        if is_own_payment and request.payee and request.asset and request.payment_minor:
             money = tx.Money(request.asset, int(request.payment_minor))
             body = tx.Transfer(source="", target=request.payee, amount=money)
             line = transaction_line(request.party, body, subjects, is_accepted=False)

@@ -26,6 +26,7 @@ from chainsim.browse.values import (
 from chainsim.chain import lookup
 from chainsim.chain.lookup import ReceiptRow
 from chainsim.text.prose import first_few
+from nodes.ledger import transactions as tx
 from nodes.ledger.instruments.presets import conventions
 from nodes.ledger.receipts import NETTING
 from nodes.ledger.records import Series
@@ -72,13 +73,37 @@ class Holdings:
             if end != statement.closing:
                 notes = (*source.notes, _MISMATCH)
         return Account(
-            notes,
+            (*notes, *self._restrictions(accounts, owner)),
             id=name,
             owner=owner,
             name=source.parties.get(owner or "", ""),
             statements=tuple(statements),
             transactions=tuple(sent),
         )
+
+    @cached_property
+    def _standing_orders(self) -> list[ReceiptRow]:
+        """The bars, and the freezes of whole accounts and parties, that were never lifted."""
+        types = ("FREEZE", "UNFREEZE", "PARTY_BAR", "PARTY_READMIT")
+        standing: dict[tuple[str, ...], ReceiptRow] = {}
+        for receipt in lookup.accepted(self._source.database, types):
+            match body := receipt.body:
+                case tx.FreezeOrder(amount=None):
+                    standing[body.party, body.account, receipt.sender, body.order] = receipt
+                case tx.UnfreezeOrder(amount=None):
+                    standing.pop((body.party, body.account, receipt.sender, body.order), None)
+                case tx.PartyBar():
+                    standing[(body.party,)] = receipt
+                case tx.PartyReadmit():
+                    standing.pop((body.party,), None)
+        return list(standing.values())
+
+    def _restrictions(self, accounts: set[str], owner: str | None) -> Iterator[str]:
+        """Yields the orders that bind these accounts without showing in their balances."""
+        for order in self._standing_orders:
+            party, account = getattr(order.body, "party", ""), getattr(order.body, "account", "")
+            if party == owner or account in accounts:
+                yield f"In force since block {order.height:,}: {self._entries.line(order)}."
 
     def _statements(self, account: str) -> Iterator[Statement]:
         database, amount = self._source.database, self._source.amount

@@ -9,7 +9,6 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterable
 from difflib import get_close_matches
-from itertools import starmap
 from typing import Final, get_args
 
 from msgspec.structs import replace
@@ -212,7 +211,7 @@ class Search:
         if word == "assets":
             return self._assets(word, self._source.assets)
         if word == "parties":
-            return self._matches(word, starmap(Match, sorted(self._source.parties.items())))
+            return self._matches(word, map(self._party, sorted(self._source.parties)))
         if word in ("slowest", "slow"):
             word, selected = "slowest", entries.slowest()
         elif word in _OUTCOMES:
@@ -224,6 +223,10 @@ class Search:
         else:
             return None
         return Transactions(self._source.notes, name=word, transactions=tuple(selected))
+
+    def _party(self, id_: str) -> Match:
+        facts = self._source.roles.get(id_), self._source.parties[id_]
+        return Match(id_, ": ".join(filter(None, facts)))
 
     def _some(self, name: str, entries: list[Entry]) -> Found | None:
         if len(entries) > 1:

@@ -35,6 +35,7 @@ from nodes.ledger.currencies import places_of
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.issuance.series import from_body
 from nodes.ledger.records import Series
+from scenarios.market.genesis_spec import plain_role
 
 _DAMAGE: Final = (msgspec.MsgspecError, LookupError, TypeError, ValueError, OverflowError)
 """The errors that values of the wrong type or form in a database lead to."""
@@ -168,6 +169,15 @@ class Source:
             names |= {node.id: node.name for node in self.summary.nodes if node.name}
             names |= self.summary.party_names
         return names
+
+    @cached_property
+    def roles(self) -> dict[str, str]:
+        """The role of every party, as a scenario names it."""
+        roles = dict(self.genesis.roles)
+        for receipt in self._definitions:
+            if isinstance(receipt.body, tx.PartyRegister):
+                roles[receipt.body.id] = receipt.body.role
+        return {party: plain_role(role) for party, role in roles.items()}
 
     @cached_property
     def assets(self) -> dict[str, Series | None]:

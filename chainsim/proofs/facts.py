@@ -51,6 +51,9 @@ class Amount(msgspec.Struct, frozen=True):
     minor: int
     owner: str | None = None
     partitions: dict[str, int] = {}
+    is_frozen: bool = False
+    """Whether an order freezes the whole account or its owner, which no partition shows."""
+    is_barred: bool = False
 
 
 class ProvenTransaction(msgspec.Struct, frozen=True, kw_only=True):
@@ -151,7 +154,11 @@ def read_fact(claim: Claim, receipts: Sequence[Executed], genesis: Genesis, look
         subjects.add_asset(asset)
         balance = lookup((kinds.BALANCE, account, asset)) or NO_BALANCE
         parts = dict(zip(PARTITIONS, balance.parts, strict=True))
-        holdings.append(Amount(account, asset, balance.total, subjects.owners.get(account), parts))
+        owner = subjects.owners.get(account)
+        scopes = ("account", account), ("party", owner or "")
+        is_frozen = any(lookup((kinds.FROZEN, *scope)) is not None for scope in scopes)
+        is_barred = lookup((kinds.BARRED, owner or "")) is not None
+        holdings.append(Amount(account, asset, balance.total, owner, parts, is_frozen, is_barred))
     transaction = _transaction(receipts, subjects, lookup) if receipts else None
     day = lookup(kinds.DAY)
     return Fact(transaction, tuple(holdings), day.date if day else None, subjects.units)

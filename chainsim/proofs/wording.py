@@ -87,7 +87,12 @@ def _holding(holding: Amount, units: Units) -> str:
         for partition, minor in holding.partitions.items()
         if minor and partition != "free"
     ]
-    return f"{text} (including {listed(bound)})" if bound else text
+    remarks = [f"including {listed(bound)}"] if bound else []
+    if holding.is_frozen:
+        remarks.append("the whole account was frozen")
+    if holding.is_barred:
+        remarks.append("its owner was barred")
+    return f"{text} ({'; '.join(remarks)})" if remarks else text
 
 
 def _transaction(transaction: ProvenTransaction, units: Units) -> str:

@@ -40,7 +40,7 @@ REFUSALS: Final = {
     codes.E_NOT_INCORPORATED: "the firm had not incorporated its subsidiary",
     codes.E_NOT_MATURE: "the security had not matured",
     codes.E_NO_NOC: "the firm lacked a no-objection certificate",
-    codes.E_NO_ORDER: "no legal order was cited",
+    codes.E_NO_ORDER: "no valid legal order was cited",
     codes.E_NO_REGULATION: "the regulations were not in force yet",
     codes.E_PAUSED: "the ledger was paused",
     codes.E_PRICE: "the price or rate was not acceptable",
@@ -54,7 +54,7 @@ REFUSALS: Final = {
     codes.E_TERMS: "the terms were invalid",
     codes.E_TOPIC: "a required credential or approval was missing",
     codes.E_TRAVEL: "the travel-rule data was missing",
-    codes.E_UNVERIFIED: "a holder's identity was not verified",
+    codes.E_UNVERIFIED: "a holder was unverified or barred",
     codes.E_WINDOW: "the holder's limit on transfers in a period was exceeded",
     REPEAT: "the same transaction had been submitted before",
 }

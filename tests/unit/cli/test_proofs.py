@@ -66,6 +66,16 @@ at = "13s"
 from = "bank-a"
 tx = "TRANSFER"
 body = { source = "bank-a/bonds", target = "later", amount = "5.00 PKR NEW" }
+[[workload.steps]]
+at = "14s"
+from = "pvara"
+tx = "FREEZE"
+body = { party = "client-1", order = "court 7" }
+[[workload.steps]]
+at = "14s"
+from = "pvara"
+tx = "PARTY_BAR"
+body = { party = "client-2", order = "decision 9" }
 """
 
 
@@ -103,6 +113,19 @@ def test_a_queued_payment_reads_as_paid_only_once_it_has_settled(chainsim, runs)
     notes = words(chainsim("show", str(folder), "bank-b#2", "--proof", "proof.json"))
     for note in ("out of date", "only a demonstration", "reveals all opening balances"):
         assert note in notes
+
+
+@pytest.mark.parametrize(
+    ("party", "is_frozen", "is_barred"),
+    [("client-1", True, False), ("client-2", False, True), ("client-3", False, False)],
+)
+def test_a_holding_is_shown_and_proven_with_the_orders_on_its_owner(
+    chainsim, runs, party, is_frozen, is_barred
+):
+    text = proven(chainsim, runs["changing"].folder, f"{party}/main")
+    assert ("was frozen" in text, "was barred" in text) == (is_frozen, is_barred)
+    notes = " ".join(runs["changing"].chain.account(f"{party}/main").notes)
+    assert ("court 7" in notes, "decision 9" in notes) == (is_frozen, is_barred)
 
 
 def test_a_proof_follows_two_changes_of_membership_and_later_definitions(chainsim, runs):
