@@ -174,12 +174,12 @@ def _share(*states: State) -> Formula:
 
 def _time_down(service: Service) -> Value:
     down_us = service.time_us(*OUTAGE_STATES)
-    if service.periods[-1].state not in OUTAGE_STATES:
-        return down_us
-    last = service.outages()[-1]
-    if not last.is_over:
-        return AtLeast(down_us)
-    rest_us = service.counted_us(service.length_us, last.until_us)
+    rest_us = service.presumed_us or 0
+    if service.periods[-1].state in OUTAGE_STATES:
+        last = service.outages()[-1]
+        if not last.is_over:
+            return AtLeast(down_us)
+        rest_us += service.counted_us(service.length_us, last.until_us)
     return AtLeast(down_us, down_us + rest_us) if rest_us else down_us
 
 

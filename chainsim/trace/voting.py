@@ -197,7 +197,7 @@ class Voting:
                 self._members_changed()
             case Hindered():
                 before, self.links = self.links, record
-                if (before.cut, before.flapping) != (record.cut, record.flapping):
+                if (before.dead(), before.flapping) != (record.dead(), record.flapping):
                     self._members_changed()
             case FaultChanged():
                 self.hit[record.index] = record.nodes
@@ -294,7 +294,7 @@ class Voting:
         return True
 
     def _members_changed(self) -> None:
-        committee, cut = self.committee, frozenset(self.links.cut)
+        committee, cut = self.committee, self.links.dead()
         out = {}
         for node in committee.ids:
             why = self.inability(node)

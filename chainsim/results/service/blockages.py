@@ -126,7 +126,7 @@ class Blockages:
     def _reason(self, down: tuple[bool, ...]) -> tuple[State, Reason] | None:
         if down not in self._reasons:
             flapped = (it.links for it, off in zip(self._links.flapping, down, strict=False) if off)
-            self._reasons[down] = self._explain(frozenset(self._links.cut).union(*flapped))
+            self._reasons[down] = self._explain(self._links.dead().union(*flapped))
         return self._reasons[down]
 
     def _cut_off(self, cut: frozenset[Link]) -> dict[NodeId, Inability]:

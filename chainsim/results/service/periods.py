@@ -223,6 +223,9 @@ class Service(msgspec.Struct, frozen=True):
     """By client, the intervals in which it was down, and could not have got a result anyway."""
     voters: Voters | msgspec.UnsetType = msgspec.UNSET
     """Who could vote, and when; unset up to release 0.10.0."""
+    presumed_us: int | msgspec.UnsetType = msgspec.UNSET
+    """The time that counts as serving under a user's attack. Such an attack shows as an outage only
+    while requests wait, so the downtime may be longer by this much."""
 
     @property
     def length_us(self) -> int:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from typing import Final
 
 import msgspec
 from msgspec.structs import replace
@@ -14,6 +15,7 @@ from chainsim.results.money.summary.obligations import BREACHES
 from chainsim.results.money.summary.setbacks import plain_cause
 from chainsim.results.money.summary.values import Settlements, Usage
 from chainsim.results.outcome import Outcome, outcome_of
+from chainsim.results.service.periods import Outage
 from chainsim.results.spans import NEVER_US
 from chainsim.results.story.alarms import alarms, caveats, holdings
 from chainsim.results.story.attacks import delay, missing_attacks
@@ -39,6 +41,8 @@ from chainsim.results.verdict import coming_stop
 from chainsim.text.moments import Clock
 from chainsim.text.prose import first_few
 from scenarios.schema import Scenario
+
+_MINUTE_US: Final = 60_000_000
 
 
 class Story(msgspec.Struct, frozen=True, kw_only=True):
@@ -92,7 +96,7 @@ class Story(msgspec.Struct, frozen=True, kw_only=True):
     cut_off_by: str = ""
     """The cause of the longest outage, if no party could reach the ledger in it."""
     stopped_at: str = ""
-    """The start of the longest outage, if ``faults`` goes on to times after its end."""
+    """The start of the longest outage, unless it is that of the last of ``faults``."""
     hint: str = ""
     """Advice on a setting whose default may flatter the result."""
     coming_stop: str = ""
@@ -128,7 +132,8 @@ def story_of(
     events.sort(key=lambda event: event[0])
     # Without its time, an outage seems to follow from the fault that is told just before it.
     stopped_at = ""
-    if longest and any(longest.until_us < at_us < NEVER_US for at_us, _ in events):
+    last_us = max((at_us for at_us, _ in events if at_us < NEVER_US), default=None)
+    if longest and last_us is not None and not _follows(longest, last_us):
         stopped_at = moment(summary, longest.from_us)
     escapes = (replace(each, order=names.in_order(each.order)) for each in money.escapes or ())
     return Story(
@@ -185,6 +190,11 @@ def story_of(
         hint=spared_standbys(summary, scenario),
         coming_stop=next((phrase.long for phrase in coming_stop(summary)), ""),
     )
+
+
+def _follows(outage: Outage, event_us: int) -> bool:
+    """Whether an outage began at about the time of an event, and had not ended before it."""
+    return event_us <= outage.until_us and abs(outage.from_us - event_us) < _MINUTE_US
 
 
 def _fork(summary: RunSummary, names: Names) -> ForkAccount | None:

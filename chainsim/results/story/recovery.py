@@ -68,6 +68,8 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
     """Whether all outages began and ended while the market was closed."""
     is_observed: bool = True
     """False if the state of the service is unknown for a part of the run."""
+    is_presumed: bool = False
+    """Whether a user's attack may have stopped the service while no request waited."""
     has_real_days: bool = False
     resumed_in_time: bool | None = None
     """Whether every outage ended within two hours, to the nearest minute; None if unknown."""
@@ -95,9 +97,8 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
         """The two objectives; none unless service stopped in a run with real days."""
         if not (self.outages and self.has_real_days):
             return ()
-        stop = (
-            f"the stop lasted {'' if self.is_over else 'at least '}{long_duration(self.longest_us)}"
-        )
+        bound = "" if self.is_over and not self.is_presumed else "at least "
+        stop = f"the stop lasted {bound}{long_duration(self.longest_us)}"
         margin = "; ".join(filter(None, (stop, self.after_fault)))
         scope = ""
         if self.completed and self.has_other_breaches:
@@ -135,6 +136,7 @@ def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
     is_sound = summary.ended in ("settled", "duration") and "safety" not in outcome.violated
     completion = summary.highlights.completion if summary.highlights else _recorded(summary)
     is_counted = bool(money.totals) and money.source == "plan"
+    may_be_too_long = service.presumed_us and longest_us + service.presumed_us > RESUMPTION_US
 
     def judged(*, is_missed: bool, is_known: bool) -> bool | None:
         is_decided = summary.clock.is_real and outages and (is_missed or (is_known and is_sound))
@@ -158,10 +160,11 @@ def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
         unopened_days=unopened_days,
         is_out_of_hours=all(while_closed(service, outage) for outage in outages),
         is_observed=is_observed,
+        is_presumed=bool(service.presumed_us),
         has_real_days=summary.clock.is_real,
         resumed_in_time=judged(
             is_missed=longest_us >= RESUMPTION_US + _HALF_MINUTE_US,
-            is_known=is_observed and is_over,
+            is_known=is_observed and is_over and not may_be_too_long,
         ),
         completed=judged(
             is_missed=completion == "missed" and not summary.is_cut_short,

@@ -71,13 +71,14 @@ def unserved(summary: RunSummary, names: Names) -> Iterator[str]:
     for line in summary.unserved:
         alike.setdefault(long_duration(line.absent_us), []).append(line)
     groups = list(alike.items())
-    further = "a further " if groups and interruptions(summary) else ""
     for length, lines in groups[:MAX_NAMED]:
         who, wait = names.of(line.party for line in lines), business_wait(lines)
         if _failed_by_entry(summary):  # entry_failures gives the times
             yield f"as {who} had no service, {wait}"
+        elif interruptions(summary):  # this time may lie before the stop, or after it
+            yield f"while the network was serving, {who} had no service for {length}, and {wait}"
         else:
-            yield f"for {further}{length}, {who} had no service, and {wait}"
+            yield f"for {length}, {who} had no service, and {wait}"
     if rest := [line for _, lines in groups[MAX_NAMED:] for line in lines]:
         who = names.of(line.party for line in rest)
         yield f"likewise, {who} had no service, and {business_wait(rest)}"

@@ -100,8 +100,12 @@ def _service(story: Story) -> Iterator[str]:
         yield from _stops(story)
     elif not recovery.is_observed:
         yield "availability is unknown"
+    elif recovery.is_presumed and not story.outcome.violated:
+        yield "no outage was seen"
     elif not story.outcome.violated:
         yield "the network kept serving" + (" until the run ended" if story.coming_stop else "")
+    if recovery.is_presumed:
+        yield "downtime is a lower bound, because a user's attack shows only while requests wait"
     if story.coming_stop:
         yield f"without a repair, {story.coming_stop}"
     is_told = recovery.is_only_failover and recovery.outages == recovery.leader_changes
@@ -123,7 +127,7 @@ def _stops(story: Story) -> Iterator[str]:
     recovery, cut_off_by = story.recovery, story.cut_off_by
     when = f"at {story.stopped_at}, " if story.stopped_at else ""
     length = long_duration(recovery.longest_us)
-    if not recovery.is_longest_over:
+    if not recovery.is_longest_over or (recovery.is_presumed and recovery.outages == 1):
         length = f"at least {length}"
     why = f", because {cut_off_by}" if cut_off_by else _STOPS.get(recovery.state, "")
     if why and recovery.doubled:
