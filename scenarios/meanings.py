@@ -45,3 +45,4 @@ class Meanings:
     ordered_transfers = Rule(4)  # In real days, cash transfers keep their planned order.
 
     rules_v8 = Rule(5)  # A chain starts with rules version 8: no authority creates its co-signer.
+    unannounced_orders = Rule(5)  # Business does not wait for a freeze or a similar order.

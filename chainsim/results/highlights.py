@@ -62,7 +62,7 @@ def highlights_of(result: RunResult) -> Highlights:
     moves = (
         Move(it.at_us, it.node, it.city, it.node not in result.end.nodes) for it in history.moves
     )
-    held = held_back(result.scenario, requests) if result.scenario else None
+    held = held_back(result.scenario, requests, table) if result.scenario else None
     return Highlights(
         receipts=tuple(Tally(*key, count) for key, count in results.items()),
         licences=_licences(steps),

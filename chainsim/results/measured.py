@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 
 from chainsim.text.quantities import per_second, ppm_percent, seconds
 from nodes.ledger.currencies import Units
-from scenarios.metrics import METRICS, Metric, Unit
+from scenarios.metrics import ESCAPED, METRICS, Metric, Unit
 
 OPERATORS: Final[dict[str, Callable[[int, int], bool]]] = {
     "==": operator.eq,
@@ -60,7 +60,8 @@ class Measured(NamedTuple):
     def meets(self, sign: str, bound: int) -> bool:
         """Whether the figure certainly meets a bound, however long open requests still wait."""
         compare = OPERATORS[sign]
-        if not self.at_least:
+        # No open request could raise the escaped value: only another plan, which is not judged.
+        if not self.at_least or self.name == ESCAPED:
             return compare(self.value, bound)
         # An open wait is longer than it has been so far; a count or share may stay as it is.
         lowest = self.value + (self.metric.unit == "duration")

@@ -25,6 +25,7 @@ from chainsim.runs.failover import yearly_downtime
 from chainsim.runs.hostility import hostile_validators
 from chainsim.runs.legacy import CURRENT, Legacy
 from chainsim.runs.setup import MakeWorld, Setup
+from chainsim.simulation.dispatch.censored import Censored
 from chainsim.simulation.dispatch.dispatcher import Dispatcher
 from chainsim.simulation.dispatch.steps import Step
 from chainsim.simulation.scheduler import gc_disabled
@@ -165,6 +166,7 @@ class Simulation(Setup):
             world.dispatch.keep_order(
                 self.new_dispatcher(),
                 availability,
+                Censored(availability.voting, world.faults.fault, self.plan, context.clients),
                 self.recorder,
                 context.block_limit,
                 world.faults.interpreter.count_withheld,

@@ -120,7 +120,9 @@ class Setup:
     @cached_property
     def places(self) -> tuple[Place | None, ...]:
         """Each planned transaction's ``Place`` in the dependency order; None if it never waits."""
-        return tuple(places(self.plan, self.world.settings.answer_us))
+        unannounced = self.scenario.meanings.unannounced_orders
+        overlap_us = self.world.settings.answer_us
+        return tuple(places(self.plan, overlap_us, unannounced_orders=unannounced))
 
     def release_child(self) -> None:
         """Frees the process of an external protocol; the run can't continue afterwards."""

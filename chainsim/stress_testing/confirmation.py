@@ -21,7 +21,7 @@ from chainsim.stress_testing.outages.variants import Variants
 from chainsim.stress_testing.ranking import Ranking
 from chainsim.stress_testing.runs import Market, Runs
 from chainsim.stress_testing.screening.refusals import (
-    NewValidators,
+    NeedsFullRuns,
     NotScreenable,
     require_screenable,
 )
@@ -61,7 +61,7 @@ class ScreenedRuns(Runs):
             require_screenable(variants.figure, variants.scenarios.values())
         super().__init__(variants, seeds, say, grid=grid)
         self._selections: Final = (*confirms, longest_halts)
-        self._tolerated: Final = NotScreenable if falls_back else NewValidators
+        self._tolerated: Final = NotScreenable if falls_back else NeedsFullRuns
         self._preview: Final = preview
         self._shared: Final[dict[Market, SharedRun]] = {}
         """The shared runs in memory."""

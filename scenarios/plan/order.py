@@ -6,6 +6,9 @@ earlier rounds. Within its round, it waits for the earlier steps on its deal or 
 Steps of one instant race, except that a deal is opened first. The steps of intraday credit have
 rounds of their own, at the start and the end of their instant (``PHASES``).
 
+From schema 5, a restrictive order comes unannounced. It waits for earlier rounds, but only these
+wait for it: its signers, later orders, steps that may undo it, and steps with ``wait = true``.
+
 ``chainsim.simulation.dispatch`` follows this order, and the check ``step-order`` verifies it.
 """
 
@@ -16,6 +19,7 @@ from itertools import groupby
 from typing import Final, NamedTuple
 
 import msgspec
+from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.codes import E_SCHEMA
@@ -41,6 +45,19 @@ OPERATOR_TYPES: Final = frozenset({
 """The types of operators' steps, for which all later steps wait. Every other type is business, and
 has a case in ``subjects_of``. A repayment is here because it frees securities in accounts that it
 doesn't name."""
+
+_UNDOES: Final = {
+    "CLAIM_ADD": "CLAIM_REVOKE",
+    "LICENCE_SET": "LICENCE_SET",
+    "MINTER_AUTHORISE": "MINTER_REVOKE",
+    "PARTY_READMIT": "PARTY_BAR",
+    "UNFREEZE": "FREEZE",
+    "UNPAUSE": "PAUSE",
+}
+"""The type of restrictive order that each of these types may undo."""
+_RESTRICTIONS: Final = frozenset({*_UNDOES.values(), "FORCED_TRANSFER"})
+ALL_ORDERS: Final = "all orders"
+"""The group to which every unannounced order belongs."""
 
 PHASES: Final[dict[Ordering, int]] = {"day-terms": -2, "day-start": -1, "day-end": 1}
 """The orderings whose steps come before (negative) or after the other steps of their instant."""
@@ -73,6 +90,18 @@ class Place(msgspec.Struct, frozen=True, gc=False):
     needs_funds: bool = False
     """Whether the ledger refuses the step unless its debits are funded, instead of queueing it.
     Such a step overlaps others only if the balances on the ledger cover it."""
+    order_groups: tuple[str, ...] = ()
+    """The groups of an unannounced order, which holds up no round; empty for any other step."""
+    awaited_groups: tuple[str, ...] = ()
+    """The step waits for the unannounced orders of earlier rounds that are in these groups."""
+
+
+def restricts(step: Submission) -> bool:
+    """Whether a step is a restrictive order that ``wait = true`` doesn't announce."""
+    if step.type not in _RESTRICTIONS or step.ordering == "round":
+        return False
+    body = body_of(step)
+    return not isinstance(body, tx.LicenceSet) or body.state in ("SUSPENDED", "REVOKED", "LAPSED")
 
 
 def subjects_of(party: str, body: tx.Body | None) -> Subjects | None:
@@ -129,15 +158,45 @@ def body_of(step: Submission) -> tx.Body | None:
     return transaction.body if transaction else None
 
 
-def places(plan: Iterable[Submission], overlap_us: int) -> Iterator[Place | None]:
+def places(
+    plan: Iterable[Submission], overlap_us: int, *, unannounced_orders: bool = False
+) -> Iterator[Place | None]:
     """Yield each planned transaction's ``Place``, or None for one that waits for no other.
 
     ``overlap_us`` is the time in which a healthy network gives a result. Steps that may overlap
     don't wait for such recent ones on their accounts, so that the order limits no load.
     """
     placer = _Placer(overlap_us)
+    groups: set[str] = set()
     for _, instant in groupby(plan, lambda step: (step.at_us, PHASES.get(step.ordering))):
-        yield from placer.instant(list(instant))
+        steps = list(instant)
+        for step, place in zip(steps, placer.instant(steps), strict=True):
+            yield _among_orders(step, place, groups) if place and unannounced_orders else place
+
+
+def _among_orders(step: Submission, place: Place, groups: set[str]) -> Place:
+    """Relate a step to the unannounced orders so far, whose ``groups`` an order adds to."""
+    signers = [f"orders of {party}" for party in (step.party, *step.cosigners)]
+    if restricts(step):
+        own = (ALL_ORDERS, _target_group(step.type, step), *signers)
+        groups.update(own)
+        return replace(place, order_groups=own, awaited_groups=(ALL_ORDERS,))
+    if step.ordering == "round":
+        known = [ALL_ORDERS]
+    elif opens_day(step):  # or else all of the day's business would wait for the order
+        known = []
+    elif step.type in _UNDOES:
+        known = [*signers, _target_group(_UNDOES[step.type], step)]
+    else:
+        known = signers
+    awaited = tuple(group for group in known if group in groups)
+    return replace(place, awaited_groups=awaited) if awaited else place
+
+
+def _target_group(type_: str, step: Submission) -> str:
+    """The group of the orders of one type against the party that ``step`` names, if any."""
+    body = body_of(step)
+    return f"{type_} against {getattr(body, 'party', '') or getattr(body, 'subject', '')}"
 
 
 class _Placer:

@@ -96,6 +96,7 @@ RACES = {
     "seizure": ("FORCED_TRANSFER", [SEIZE, PAY]),
     "bar": ("PARTY_BAR", [order("PARTY_BAR", 'party="birch", order="o1"'), PAY]),
     "licence": ("LICENCE_SET", [order("LICENCE_SET", 'party="cedar", state="SUSPENDED"'), PAY]),
+    "claim": ("CLAIM_REVOKE", [order("CLAIM_REVOKE", 'subject="birch", topic="identity"'), PAY]),
     "pause": ("PAUSE", [order("PAUSE", "", COSIGNED), PAY]),
     "stolen key": ("KEY_RECOVER", [RECOVER, PAY]),
 }
@@ -171,21 +172,34 @@ def test_a_seizure_is_not_blamed_for_a_payment_that_was_never_covered(market):
     assert verdict(summary).startswith("101.00 USD failed to settle")
 
 
-@pytest.mark.parametrize("fault", [censor("FREEZE"), VETO])
-def test_a_step_that_waits_for_a_censored_one_is_told_with_a_remedy_that_works(market, fault):
-    path = market(FREEZE, PAY.replace(RACING, ""))
-    told = story(api.run(path, [fault]).summary)
+OUTAGE = 'faults=[{kind="crash", nodes=["v0", "v1"], at="4s", for="9s"}]'
+
+
+@pytest.mark.parametrize("fault", [censor("FREEZE"), OUTAGE])
+def test_a_wait_for_the_blocking_order_is_told_and_keeps_the_exit_code(market, fault):
+    bound = 'expect.metric=[{name="value_escaped", op="==", value="0.00 USD"}]'
+    summary = api.run(market(FREEZE, PAY.replace(RACING, "")), [fault, bound]).summary
+    told = story(summary)
+    assert "transfer of birch was made to wait for the freeze that court ordered" in told
+    assert "set schema = 5, or wait = false on both steps." in told
+    assert summary.money.impacts[0].is_lower_bound("value_escaped")
+    assert summary.exit_code == 0
+
+
+def test_a_fault_that_delays_no_order_leaves_the_figure_exact(market):
+    path = market(FREEZE, PAY.replace(RACING, "").replace("6s", "5010ms"))
+    summary = api.run(path, [OUTAGE.replace("4s", "20s")]).summary
+    assert not summary.highlights.held_back
+    assert not summary.money.impacts[0].is_lower_bound("value_escaped")
+
+
+def test_a_step_that_waits_for_a_censored_one_is_told_with_a_remedy_that_works(market):
+    path = market(FREEZE.replace("birch", "alder"), PAY.replace(RACING, ""))
+    told = story(api.run(path, [censor("FREEZE")]).summary)
     assert "assumes that birch cooperates: its transfer was held back" in told
     assert "set wait = false in workload[0].steps[0]." in told
-    summary = api.run(path, [fault, "workload[0].steps[0].wait=false"]).summary
-    assert summary.figures["value_escaped"] == 40_00
+    summary = api.run(path, [censor("FREEZE"), "workload[0].steps[0].wait=false"]).summary
     assert "cooperates" not in story(summary)
-
-
-def test_a_wait_in_an_outage_is_not_put_down_to_censorship(market):
-    crash = 'faults=[{kind="crash", node="v0", at="4s"}]'
-    summary = api.run(market(FREEZE, PAY.replace(RACING, "")), [crash]).summary
-    assert not summary.highlights.held_back
 
 
 @pytest.mark.parametrize("figure", ["value_failed_or_late", "finality_max", "value_escaped"])

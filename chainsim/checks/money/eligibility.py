@@ -41,7 +41,8 @@ class Eligibility(MoneyProperty):
         return f"{self.books.counts['moved']:,} movements met the conditions on holders"
 
 
-def _valid_claims(books: Books, subject: str, topic: str, scope: str = "") -> list[Claim]:
+def valid_claims(books: Books, subject: str, topic: str, scope: str = "") -> list[Claim]:
+    """A party's claims on a topic that have not expired."""
     claims, today = books.claims.get((subject, topic, scope), ()), books.today
     return [it for it in claims if today is None or it.expires is None or today <= it.expires]
 
@@ -50,7 +51,7 @@ def is_verified(books: Books, party: Party) -> bool:
     """Whether a party's identity is verified today, and the party isn't barred."""
     if party.id in books.barred:
         return False
-    return party.verified or bool(_valid_claims(books, party.id, "identity"))
+    return party.verified or bool(valid_claims(books, party.id, "identity"))
 
 
 def verified(books: Books, *accounts: Account) -> Objections:
@@ -102,7 +103,7 @@ def may_hold(step: Step, series: Series, owner: str, amount: int) -> Objections:
         what = "{} is not for holders from the country of {}"
         yield Objection(ELIGIBILITY, what, series.id, owner)
     for topic in rules.topics:
-        if not _valid_claims(books, owner, topic):
+        if not valid_claims(books, owner, topic):
             yield Objection(ELIGIBILITY, "{} has no valid claim of the topic {}", owner, topic)
     if rules.max_balance:
         total = amount + sum(step.held(id_, series.id) for id_ in books.accounts_of[owner])
@@ -131,7 +132,7 @@ def may_transfer(
         if final and step.succeeded:
             books.windows[seller, asset] = (start, sent + amount)
     if series.rules.approval:
-        approvals = _valid_claims(books, seller, "approval", asset)
+        approvals = valid_claims(books, seller, "approval", asset)
         fitting = [it for it in approvals if it.amount >= amount and (it.buyer or buyer) == buyer]
         if not fitting:
             what = "{} has no approval to send {} to {}"
@@ -165,7 +166,7 @@ def _add_claim(step: Step, body: ClaimAdd) -> Objections:
         yield Objection(ELIGIBILITY, "the claim has expired already")
     if step.succeeded:
         key = (body.subject, body.topic, body.scope)
-        stays = set(_valid_claims(books, *key) if body.topic == "approval" else ())
+        stays = set(valid_claims(books, *key) if body.topic == "approval" else ())
         kept = [it for it in books.claims.get(key, ()) if it.issuer != step.sender or it in stays]
         amount = body.amount or 0
         new = Claim(issuer=step.sender, expires=body.expires, amount=amount, buyer=body.buyer)

@@ -2,8 +2,9 @@
 
 For example, a step waits for its day's opening, and for earlier steps on its trade or accounts. It
 need not wait for an earlier step whose party is absent or whose client lost it. An earlier step
-also counts as done if a Byzantine entry node has confirmed it, or if another branch of a fork has
+also counts as done if Byzantine nodes have confirmed it, or if another branch of a fork has
 executed it. Unordered cash transfers, and the steps of a script with `wait = false`, are exempt.
+From schema 5, business need not wait for another party's restrictive order.
 """
 
 from __future__ import annotations
@@ -71,15 +72,22 @@ class StepOrder(BlockProperty):
         elif isinstance(record, Deferred):
             self._excused.add(record.step)
         elif isinstance(record, Confirmed):
-            # The plan goes on at the word of the entry node, even if nothing was executed.
-            is_doubtful = self.context.dishonest_entry_node(record.via) is not None
-            if is_doubtful and (record.node, record.number) in self._steps:
-                self._excused.add(self._steps[record.node, record.number])
+            # The plan goes on at a receipt, even a false one, which is for other checks to report.
+            confirmed = self._steps.get((record.node, record.number))
+            if confirmed is not None and self._may_be_false(record, confirmed):
+                self._excused.add(confirmed)
         elif isinstance(record, Refused):
             if (lost := self._steps.get((record.node, record.number))) is not None:
                 self._excused.add(lost)
             elif not record.number and unsigned:  # its queue was full
                 unsigned.pop()
+
+    def _may_be_false(self, receipt: Confirmed, step: int) -> bool:
+        context = self.context
+        if context.dishonest_entry_node(receipt.via) is not None:
+            return True
+        is_unfounded = step not in self._executions
+        return is_unfounded and any(node not in context.honest for node in context.committee.ids)
 
     def on_block(self, record: Executed, block: Block) -> None:
         for request in block.batch.requests if self._steps else ():
@@ -112,12 +120,18 @@ class StepOrder(BlockProperty):
                 continue
             own = self._executions.get(step) or Execution(NEVER, step)
             overtaken = None
-            for subject, rank, limit in _subjects(place, item.at_us):
+            shared = list(_subjects(place, item.at_us))
+            awaited = [(group, place.round, place.round) for group in place.awaited_groups]
+            for subject, _, limit in shared + awaited:
                 before = latest[subject]
                 count = bisect_left(ranks[subject], limit)
                 if count and before[count - 1].height >= own.height:
                     overtaken = before[count - 1]
-                if step not in self._excused:
+            if place.order_groups:  # only the steps that know of an order must follow it
+                shared = [(group, place.round, place.round) for group in place.order_groups]
+            if step not in self._excused:
+                for subject, rank, _ in shared:
+                    before = latest[subject]
                     ranks[subject].append(max(rank, ranks[subject][-1]) if before else rank)
                     before.append(max(own, before[-1]) if before else own)
             if overtaken is not None and own.record is not None:

@@ -11,7 +11,7 @@ from chainsim.results.money.summary.obligations import FAILURES
 from chainsim.results.money.summary.values import COLUMN_OF, Sum
 from chainsim.results.money.valuation import Valuation
 from chainsim.results.transactions.request_log import RequestRow
-from chainsim.results.transactions.unserved import ROUTINE
+from scenarios.plan.censoring import ROUTINE
 
 COLLECTIVE: Final = ("allotment", "buy-back", "refund", "coupon", "redemption")
 """The kinds whose rows form one item if they have the same subject and ending."""

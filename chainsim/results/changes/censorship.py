@@ -9,7 +9,6 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from chainsim.results.service.censors import opposes, picks_own_victim
 from chainsim.results.service.periods import spans_of
 from chainsim.results.spans import NEVER_US, Spans
 from chainsim.results.transactions.request_log import RequestRow
@@ -17,6 +16,7 @@ from chainsim.results.transactions.requests import Requests
 from consensus.types import NodeId
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ByzantineFault
+from scenarios.plan.censoring import opposes, picks_own_victim
 from scenarios.workload import Submission
 
 

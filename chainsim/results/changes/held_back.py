@@ -1,23 +1,91 @@
-"""Finds the steps that the plan held back for another party's censored step.
+"""Finds the steps that the plan held back for another party's delayed order or censored step.
 
-The plan's order makes even the target of a freeze wait for that freeze. A real party need not, so
-a run with such a wait may understate what the censorship achieves.
+Up to schema 4, the plan makes even the target of a freeze wait for that freeze. A real party need
+not, so a run with such a wait may understate what the faults let escape.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 from msgspec.structs import replace
 
 from chainsim.results.changes.censorship import Censorship
+from chainsim.results.money.movement import Movement
+from chainsim.results.money.summary.orders import ORDER_NOUNS
+from chainsim.results.money.table import SettlementTable
+from chainsim.results.spans import NEVER_US
 from chainsim.results.summary_parts.highlight_values import HeldBack
 from chainsim.results.transactions.request_log import RequestRow
 from chainsim.results.transactions.requests import Requests
+from scenarios.plan.order import restricts
 from scenarios.schema import Scenario
 from scenarios.workload.script import Script
 
 
-def held_back(scenario: Scenario, requests: Requests) -> HeldBack | None:
-    """The first such step that ``wait = false`` in a script would release; None without any."""
+def held_back(scenario: Scenario, requests: Requests, table: SettlementTable) -> HeldBack | None:
+    """The first step that waited for the order which blocked it, or else for a censored step."""
+    waits = list(waits_for_orders(requests, table)) if scenario.faults else []
+    if not waits:
+        return _behind_censored(scenario, requests)
+    step, order, _ = min(waits, key=lambda wait: wait[0].due_us)
+    assert step.plan is not None
+    assert order.plan is not None
+    is_by_schema = not scenario.meanings.unannounced_orders and step.plan.ordering != "round"
+    return HeldBack(
+        party=step.plan.party,
+        type=step.plan.type,
+        censored_party=order.plan.party,
+        censored_type=order.plan.type,
+        wait_us=(step.offered_us or requests.end_us) - step.due_us,
+        still_waits=step.offered_us is None,
+        source=order.plan.path.rstrip("."),
+        count=len({held.step for held, _, _ in waits}),
+        blocked="by-schema" if is_by_schema and restricts(order.plan) else "by-plan",
+    )
+
+
+def waits_for_orders(
+    requests: Requests, table: SettlementTable
+) -> Iterator[tuple[RequestRow, RequestRow, Movement]]:
+    """Yield each step that was held for another party's delayed order, and was then blocked by it,
+    together with that order and the blocked row. Such a step had no chance to escape."""
+    steps = requests.planned
+    orders = [it for it in steps if it.type in ORDER_NOUNS and _was_delayed(it, requests, table)]
+    if not orders:
+        return
+    # A step names only the last one that it waited for, which may just share an order's round.
+    instants_us = {order.due_us for order in orders}
+    behind: set[int | None] = set()
+    for step in steps:
+        last = step.waited_for
+        if last is not None and (last in behind or steps[last].due_us in instants_us):
+            behind.add(step.step)
+    for row in table.rows:
+        held = row.plan.origin if row.plan.step is None else steps[row.plan.step]
+        if not (row.blocked_by and held and held.plan and held.step in behind):
+            continue
+        blockers = {(order.type, order.authority) for order in row.blocked_by.values()}
+        for order in orders:
+            assert order.plan is not None
+            was_pending = order.due_us < held.due_us < (order.executed_us or 0)
+            is_foreign = held.plan.party not in (order.plan.party, *order.plan.cosigners)
+            if was_pending and is_foreign and (order.type, order.plan.party) in blockers:
+                yield held, order, row
+
+
+def _was_delayed(order: RequestRow, requests: Requests, table: SettlementTable) -> bool:
+    """Whether an order was executed late, or was under way during a fault."""
+    if (executed_us := order.executed_us) is None:
+        return False
+    return executed_us - order.due_us > table.tolerance_us or any(
+        fault.from_us < executed_us and order.due_us < (fault.until_us or NEVER_US)
+        for fault in requests.history.faults
+    )
+
+
+def _behind_censored(scenario: Scenario, requests: Requests) -> HeldBack | None:
+    """The first held step that ``wait = false`` in a script would release; None without any."""
     scripts = {n for n, workload in enumerate(scenario.workload) if isinstance(workload, Script)}
     if not scripts:
         return None
@@ -32,6 +100,8 @@ def held_back(scenario: Scenario, requests: Requests) -> HeldBack | None:
         root = roots.get(row.waited_for) or requests.planned[row.waited_for]
         if not censorship.of(root, root.due_us, released_us):
             continue
+        if row.succeeded and (row.executed_us or 0) < (root.executed_us or NEVER_US):
+            continue  # The plan went on without the censored step, so the wait changed nothing.
         roots[row.step] = root
         if not row.plan or not root.plan or row.plan.party == root.plan.party:
             continue

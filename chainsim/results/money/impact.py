@@ -12,6 +12,9 @@ from datetime import date
 from fractions import Fraction
 from typing import Final
 
+from msgspec import UNSET
+
+from chainsim.results.changes.held_back import waits_for_orders
 from chainsim.results.money.movement import Movement
 from chainsim.results.money.summary.totals import escaped_rows, usage
 from chainsim.results.money.summary.values import Impact
@@ -33,6 +36,7 @@ class _Tally:
         self.count = 0
         self.has_unknown = False
         self.is_unsettled = False
+        self.escaped_at_least = False
         self.value = Fraction()
         self.late = Fraction()
         self.on_others = Fraction()
@@ -72,6 +76,7 @@ class _Tally:
             value_failed=round(self.value) - round(self.late),
             value_late=round(self.late),
             value_escaped=round(self.escaped),
+            escaped_at_least=self.escaped_at_least or UNSET,
         )
 
 
@@ -102,6 +107,11 @@ def impacts(
             tally = tallies[valuation.unit_of(asset)]
             tally.assets.add(asset)
             tally.escaped += valuation.worth(minor or 0, asset)
+
+    for _, _, row in waits_for_orders(requests, table):
+        for account in row.blocked_by:
+            for asset, _ in valuation.amounts(row, account, row.value(account)):
+                tallies[valuation.unit_of(asset)].escaped_at_least = True
 
     # Liquidity is summed by day, because the same cash can serve again on the next one.
     for need in usage(table):

@@ -13,6 +13,7 @@ from chainsim.results.changes.values import Cause, joint
 from chainsim.results.changes.wording import brief_cause
 from chainsim.results.money.summary import wording
 from chainsim.results.money.summary.obligations import Kind, business_minutes
+from chainsim.results.money.summary.orders import ORDER_NOUNS
 from chainsim.results.money.summary.row_wording import FULL_DAY_US, LIMITS, hours
 from chainsim.results.money.summary.setback_values import Ground, Origin, Parties, Setback
 from chainsim.results.money.summary.subjects import in_turns
@@ -121,6 +122,17 @@ def added_by_faults(story: Story) -> Iterator[str]:
 def _held_back(story: Story) -> Iterator[str]:
     """State the cooperation on which the result rests, and how to run without it."""
     if not (step := story.held_back):
+        return
+    if step.blocked:
+        yield (
+            f"the {noun_of([step.type])} of {step.party} was made to wait for the "
+            f"{ORDER_NOUNS[step.censored_type]} that {step.censored_party} ordered, so this run "
+            "can't show whether it would have escaped"
+        )
+        if step.count > 1:
+            yield f"{plural(step.count - 1, 'more blocked step')} waited for an order too"
+        schema = "schema = 5, or " if step.blocked == "by-schema" else ""
+        yield f"to let them race, set {schema}wait = false on both steps"
         return
     length = "until the end" if step.still_waits else f"for {long_duration(step.wait_us)}"
     yield (

@@ -122,7 +122,7 @@ class Unserved(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class HeldBack(msgspec.Struct, frozen=True, kw_only=True):
-    """The first of ``count`` steps that the plan held back for another party's censored step."""
+    """The first of ``count`` steps that the plan held back for another party's delayed step."""
 
     party: str
     type: str
@@ -133,6 +133,9 @@ class HeldBack(msgspec.Struct, frozen=True, kw_only=True):
     source: str
     """The script's step on which ``wait = false`` ends the wait."""
     count: int = 1
+    blocked: Literal["by-schema", "by-plan"] | msgspec.UnsetType = msgspec.UNSET
+    """Set if the awaited step is an order, censored or not, that then blocked this one. It says
+    whether a schema before 5 imposed the wait."""
 
 
 class Highlights(msgspec.Struct, frozen=True, kw_only=True):
@@ -163,7 +166,7 @@ class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     attack_waits: AttackWaits | msgspec.UnsetType = msgspec.UNSET
     """Unset if no request waited while a Byzantine validator acted, and up to release 0.9.0."""
     held_back: HeldBack | msgspec.UnsetType = msgspec.UNSET
-    """Unset if no step waited for a censored one, and up to release 0.10.0."""
+    """Unset if no step waited for an order or a censored step, and up to release 0.10.0."""
     divergences: tuple[Divergence, ...] | msgspec.UnsetType = msgspec.UNSET
     """Unset if no validator diverged."""
     unserved: tuple[Unserved, ...] | msgspec.UnsetType = msgspec.UNSET

@@ -9,10 +9,9 @@ from chainsim.results.service.periods import OUTAGE_STATES, spans_of
 from chainsim.results.summary_parts.highlight_values import Unserved
 from chainsim.results.transactions.request_log import RequestRow
 from chainsim.results.transactions.requests import Requests
+from scenarios.plan.censoring import ROUTINE
 
 LONG_WAIT_US: Final = 60_000_000
-ROUTINE: Final = ("DAY_OPEN", "FX_FIX", "NOOP")
-"""The transactions that keep the ledger going, and are no party's business."""
 
 
 def unserved_parties(requests: Requests) -> tuple[Unserved, ...]:

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from chainsim.simulation.dispatch.arrears import Arrears
-from chainsim.simulation.dispatch.auctions import Auctions
+from chainsim.simulation.dispatch.auctions import BIDS, Auctions
 from chainsim.simulation.dispatch.funds import Funds
 from chainsim.simulation.dispatch.interface import (
     Alarm,
@@ -53,6 +53,8 @@ class Attempts:
         """The requests that ``senders`` have signed, and that no block contains yet."""
         self.unfunded: Final[set[Step]] = set()
         """The held steps that were refused for lack of funds, and don't have them yet."""
+        self.doubts_receipts = False
+        """If so, a bid counts only once a block shows it."""
 
     def begin(self, now_us: int, step: Step) -> None:
         """Mark a step as sent, with the operation that fits the ledger now."""
@@ -128,7 +130,8 @@ class Attempts:
         if answered.state != "sent":  # the ledger showed its result before its client got it
             return
         answered.code, plan = code, answered.plan
-        if code == OK and self._auctions:  # of real processes, a client may report first
+        is_believed = code == OK and not (self.doubts_receipts and plan.type in BIDS)
+        if is_believed and self._auctions:  # of real processes, a client may report first
             self._auctions.books.enter(plan.party, plan.type, answered.operation)
         if code == OK or not self._keep_refused(now_us, answered):
             self._finish(now_us, answered)

@@ -13,7 +13,7 @@ from nodes.ledger.codes import OK
 from nodes.ledger.genesis import Genesis
 from scenarios.workload.auction_book import Book, Books, Decision, is_same
 
-_BIDS: Final = ("BID", "BID_COMMIT", "BID_REVEAL")
+BIDS: Final = ("BID", "BID_COMMIT", "BID_REVEAL")
 _DECISIONS: Final = ("AUCTION_CLOSE", "AUCTION_ALLOT")
 
 
@@ -27,7 +27,7 @@ class Auctions:
         """By auction: the bids and closes that are due, unless they expect a refusal."""
 
     def on_due(self, step: Step) -> None:
-        if step.plan.type in _BIDS or step.plan.type == "AUCTION_CLOSE":
+        if step.plan.type in BIDS or step.plan.type == "AUCTION_CLOSE":
             body = step.intended_body()
             if isinstance(body, tx.Bid | tx.BidCommit | tx.BidReveal | tx.AuctionClose):
                 self._steps[body.auction].append((step, body))
@@ -52,7 +52,8 @@ class Auctions:
                 planned.close = body
             elif isinstance(body, tx.Bid | tx.BidCommit | tx.BidReveal):
                 name, wait_us = (step.plan.party, body.reference), step.ended_us - step.plan.at_us
-                if step.state != "done" or wait_us > self._answer_us:
+                is_swallowed = bool(step.code) and not step.executed_us
+                if step.state != "done" or is_swallowed or wait_us > self._answer_us:
                     delayed.add(name)
                 if name in delayed and name not in book.bids and not isinstance(body, tx.BidCommit):
                     planned.bids[name] = body

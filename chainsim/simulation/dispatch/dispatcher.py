@@ -37,7 +37,7 @@ from chainsim.trace.records import Awaited, Held, Offered, Submitted
 from consensus.types import NodeId
 from nodes.ledger.codes import OK
 from nodes.ledger.genesis import Genesis
-from scenarios.plan.order import Holding
+from scenarios.plan.order import Holding, opens_day
 
 
 class Dispatcher:
@@ -115,6 +115,7 @@ class Dispatcher:
                 self._attempts.on_netted(now_us, event)
         elif isinstance(event, Conditions):
             self._waiting.is_disturbed |= bool(now_us and (event.offline or event.impaired))
+            self._attempts.doubts_receipts = event.doubts_receipts
             for client in self._patience.on_conditions(event):
                 self._on_return(now_us, client)
         else:
@@ -172,6 +173,8 @@ class Dispatcher:
                 self._day_end.unordered[step] = None
             self._send(now_us, step)
             return
+        if step.place.order_groups and step.plan.type == "FORCED_TRANSFER":
+            self._waiting.is_disturbed = True  # A step that needs the seized money may overtake it.
         self._queues.enter(step)
         self._funds.on_due(step)
         self._senders[step.client].steps[step] = None
@@ -200,6 +203,10 @@ class Dispatcher:
         """Return a held step if it may be sent now, or the probe that must precede it. A step that
         must wait is queued behind whatever blocks it."""
         absent = step.client if sender.is_absent else self._newcomers.awaited.get(step, "")
+        if absent in self._patience.censored and opens_day(step.plan):
+            absent = (
+                ""  # The market can't go on without this step, and the censors may let it pass.
+            )
         earlier = step.wait_in_deal()
         self._waiting.defer(now_us, step, (earlier and earlier.absent) or absent)
         if earlier or absent:

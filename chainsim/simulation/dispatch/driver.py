@@ -5,10 +5,14 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final, Protocol
 
+from msgspec.structs import replace
+
 from chainsim.simulation.cluster import Cluster
+from chainsim.simulation.dispatch.censored import Censored
 from chainsim.simulation.dispatch.dispatcher import Dispatcher
 from chainsim.simulation.dispatch.interface import (
     Alarm,
+    Answer,
     Appended,
     Conditions,
     Due,
@@ -20,7 +24,7 @@ from chainsim.simulation.dispatch.interface import (
 from chainsim.simulation.dispatch.steps import Step
 from chainsim.trace.availability import Availability
 from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import Executed, Record
+from chainsim.trace.records import Executed, Offered, Record
 from consensus.messages import Batch
 from consensus.types import NodeId
 
@@ -64,6 +68,7 @@ class DispatchDriver:
         self._world: Final = world
         self._dispatcher = Dispatcher(world.settings)
         self._availability: Availability | None = None
+        self._censored: Censored | None = None
         self._block_limit: Callable[[Batch], str] = lambda _batch: ""
         self._on_withheld: Callable[[int, NodeId], None] = lambda _now_us, _client: None
         self._planned = self._height = 0
@@ -77,6 +82,7 @@ class DispatchDriver:
         self,
         dispatcher: Dispatcher,
         availability: Availability,
+        censored: Censored,
         recorder: Recorder,
         block_limit: Callable[[Batch], str],
         on_withheld: Callable[[int, NodeId], None],
@@ -86,6 +92,7 @@ class DispatchDriver:
         full block has reached, and ``on_withheld`` learns when an offline client holds a step."""
         self._block_limit, self._on_withheld = block_limit, on_withheld
         self._dispatcher, self._availability = dispatcher, availability
+        self._censored = censored
         availability.subscribe(recorder, self._on_record)
 
     def add(self, step: Step) -> None:
@@ -95,8 +102,11 @@ class DispatchDriver:
 
     def handle(self, event: Event, event_id: int = 0) -> None:
         """Pass an event to the dispatcher, and carry out the effects."""
-        if not self._world.closed:
-            drive(self._dispatcher, self, event, event_id)
+        if self._world.closed:
+            return
+        drive(self._dispatcher, self, event, event_id)
+        if self._censored and isinstance(event, Answer) and self._censored.on_answer(event):
+            self._report_conditions(event.at_us)
 
     def submit(self, order: Submit, now_us: int, event_id: int) -> None:
         host = self._world.network.hosts[order.client]
@@ -109,6 +119,8 @@ class DispatchDriver:
         self._on_withheld(now_us, client)
 
     def note(self, record: Note) -> None:
+        if self._censored and isinstance(record, Offered):
+            self._censored.on_offered(record)
         self._world.recorder.note(record)
 
     def on_executed(self, record: Executed) -> None:
@@ -131,7 +143,20 @@ class DispatchDriver:
     def _on_record(self, record: Record) -> None:
         availability = self._availability
         assert availability is not None
+        assert self._censored is not None
         if availability.follow(record):
-            self.handle(conditions_of(record.at_us, availability))
+            self._censored.on_conditions()
+            self._report_conditions(record.at_us)
         if isinstance(record, Executed):
             self.on_executed(record)
+
+    def _report_conditions(self, at_us: int) -> None:
+        assert self._availability is not None
+        assert self._censored is not None
+        conditions = conditions_of(at_us, self._availability)
+        if self._censored.has_seen_attack:
+            conditions = replace(conditions, censored=self._censored.clients, doubts_receipts=True)
+        if conditions.censored and self._availability.voting.working:
+            # A censored request keeps the validators changing leaders, which is no outage.
+            conditions = replace(conditions, can_serve=not self._availability.blocks_all)
+        self.handle(conditions)

@@ -36,6 +36,10 @@ class Conditions(msgspec.Struct, frozen=True):
     """The clients that may wait for a reason of their own."""
     offline: frozenset[NodeId] = frozenset()
     """The clients that can get no request to a quorum; all of them if there is none."""
+    censored: frozenset[NodeId] = frozenset()
+    """The clients that wait only for requests which more than f validators keep out."""
+    doubts_receipts: bool = False
+    """Whether a node has been Byzantine, so that a client's result may be false."""
 
 
 class Appended(msgspec.Struct, frozen=True):

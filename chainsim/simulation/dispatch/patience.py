@@ -14,8 +14,8 @@ from consensus.types import NodeId
 class Patience:
     """Declares a client absent after it has waited too long, counting only time with service.
 
-    The network serves while a quorum works and only impaired clients wait, and between results that
-    follow each other in the usual time. So no outage makes a client absent, whatever its cause.
+    The network serves while a quorum works and only impaired or censored clients wait, and between
+    results that follow each other in the usual time. So no outage makes a client absent.
     A client *comes back* when it is no longer offline, or when its own impairment ends.
     """
 
@@ -46,6 +46,11 @@ class Patience:
     def impaired(self) -> frozenset[NodeId]:
         """The clients that may wait for a reason of their own."""
         return self._conditions.impaired
+
+    @property
+    def censored(self) -> frozenset[NodeId]:
+        """The clients all of whose open requests are kept out."""
+        return self._conditions.censored
 
     @property
     def offline(self) -> frozenset[NodeId]:
@@ -91,7 +96,8 @@ class Patience:
     def _update(self, at_us: int, *, has_result: bool) -> None:
         """Update the total service time; ``has_result`` says that a request was just answered."""
         at_us = max(at_us, self._since_us)  # real processes report out of order
-        is_ready = self._conditions.can_serve and self._open.keys() <= self._conditions.impaired
+        excused = self.impaired | self.censored if self.censored else self.impaired
+        is_ready = self._conditions.can_serve and self._open.keys() <= excused
         if has_result or is_ready != self.is_running:
             if self.is_running or (has_result and at_us - self._since_us <= self._answer_us):
                 self._served_us += at_us - self._since_us

@@ -12,7 +12,7 @@ from chainsim.trace import records
 from consensus.types import NodeId
 from nodes.ledger.codes import OK
 from nodes.ledger.transactions import Body
-from scenarios.plan.order import Debit, Place, body_of
+from scenarios.plan.order import ALL_ORDERS, Debit, Place, body_of
 from scenarios.plan.probe import PROBE
 from scenarios.workload.base import Submission
 
@@ -28,6 +28,7 @@ class Step:
         "ended_us",
         "executed_us",
         "index",
+        "joined",
         "last_absent",
         "operation",
         "place",
@@ -56,7 +57,9 @@ class Step:
         self.deal: tuple[Queue, int] | None = None
         """The queue of the step's trade, payment or bid, and the step's rank there."""
         self.queues: tuple[tuple[Queue, int, int], ...] = ()
-        """The step's round and account queues, each as (queue, own rank, rank to wait below)."""
+        """The queues in which the step waits, each as (queue, own rank, rank to wait below)."""
+        self.joined: tuple[tuple[Queue, int, int], ...] = ()
+        """Likewise, the queues in which others wait for it."""
         self.waits_in: Queue | None = None
         self.sent_us = self.executed_us = self.ended_us = 0
         """When the step was last handed to its client, executed, and done; 0 if it wasn't."""
@@ -96,14 +99,14 @@ class Step:
 
     def step_aside(self) -> list[Step]:
         """Note that this step is now deferred; return the steps that may stop waiting."""
-        for queue, rank, _ in self.queues:
+        for queue, rank, _ in self.joined:
             queue.defer(self, rank)
         return self.leave_queues()
 
     def leave_queues(self) -> list[Step]:
         """Return the steps that may stop waiting, now that this step is done or deferred."""
         found = self.deal[0].released() if self.deal else []
-        for queue, _, _ in self.queues:
+        for queue, _, _ in self.joined:
             if queue.waiting:
                 found += queue.released()
         for step in found:
@@ -113,7 +116,7 @@ class Step:
 
     def rejoin_queues(self) -> list[Step]:
         """Make later steps wait for this step again; return the deferred steps of its trade."""
-        for queue, rank, _ in self.queues:
+        for queue, rank, _ in self.joined:
             queue.join(self, rank)
         if self.deal is None:
             return []
@@ -194,16 +197,19 @@ class Queue:
 
 
 class Queues:
-    """All queues of planned steps: one for the rounds, and one for each account and deal."""
+    """The queue of the rounds, and one for each account, deal and group of unannounced orders."""
 
     def __init__(self) -> None:
         self._rounds: Final = Queue()
+        self._orders: Final[dict[str, Queue]] = defaultdict(Queue)
         self._accounts: Final[dict[str, Queue]] = defaultdict(Queue)
         self._deals: Final[dict[str, Queue]] = defaultdict(lambda: Queue(is_deal=True))
 
     def first(self) -> Step | None:
         """The earliest step of the plan that is due, and neither done nor deferred."""
-        return self._rounds.first()
+        step = self._rounds.first()
+        order = self._orders[ALL_ORDERS].first() if self._orders else None
+        return order if order and (step is None or order.index < step.index) else step
 
     def enter(self, step: Step) -> None:
         """Add a step that has become due to the queues of its round, accounts and deal."""
@@ -216,9 +222,16 @@ class Queues:
             if subjects.deal:
                 step.deal = self._deals[subjects.deal], subjects.rank_in_deal(at_us)
                 step.deal[0].join(step, step.deal[1])
-        step.queues = tuple(queues)
-        for queue, rank, _ in queues:
+        step.queues = step.joined = tuple(queues)
+        if place.awaited_groups:
+            step.queues += self._of_orders(place.awaited_groups, place.round)
+        if place.order_groups:
+            step.joined = self._of_orders(place.order_groups, place.round)
+        for queue, rank, _ in step.joined:
             queue.join(step, rank)
+
+    def _of_orders(self, groups: tuple[str, ...], rank: int) -> tuple[tuple[Queue, int, int], ...]:
+        return tuple((self._orders[group], rank, rank) for group in groups)
 
 
 class Sender:

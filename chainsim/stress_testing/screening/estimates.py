@@ -8,6 +8,7 @@ Only the rows that end in between are compared; all others are those of the undi
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from functools import cached_property
 from typing import Final, Literal, NamedTuple, get_args
 
 from msgspec import UNSET
@@ -28,6 +29,7 @@ from chainsim.results.money.total_harm import total_harm
 from chainsim.results.money.turns import Turns
 from chainsim.results.money.valuation import Valuation
 from chainsim.results.spans import NEVER_US, Spans
+from chainsim.results.transactions.requests import Requests
 from chainsim.runs.build import Simulation
 from chainsim.stopping import checkpoint
 from chainsim.stress_testing.screening.market import Market
@@ -103,6 +105,18 @@ class Undisturbed:
         self._queued: Final = queued(self.table, self._valuation)
         self._days: Final = DayValues(self.table, self._valuation)
 
+    @cached_property
+    def has_race(self) -> bool:
+        """Whether an order blocks a step that may not wait for it. After an outage, the clients'
+        retries and the leader's pool decide which comes first, and the market has neither."""
+        places = self._setup.places
+        blocked = [row for row in self.table.rows if row.blocked_by]
+        types = {order.type for row in blocked for order in row.blocked_by.values()}
+        for step, place in zip(self._setup.plan, places, strict=True):
+            if step.type in types and (place is None or place.order_groups):
+                return True
+        return any(row.plan.step is not None and not places[row.plan.step] for row in blocked)
+
     def _on_receipt(self, record: Executed, receipt: Receipt, _request: Request | None) -> None:
         if receipt.postings and receipt.type != NETTING:
             self.other_receipts.append((record.at_us, receipt))
@@ -110,11 +124,11 @@ class Undisturbed:
     def estimate(self, market: Market, schedule: Schedule) -> Money:
         """The cost of ``schedule`` to a market that has run without faults until its start."""
         window = self.run_outage(market, schedule)
-        _, own = market.tables(window.may_change)
+        requests, own = market.tables(window.may_change)
         twins = list(filter(window.may_change, self.table.rows))
         unchanged = (row for row in self.unchanged if not window.may_change(row))
         table = self.joined(own, twins, unchanged, window)
-        return self.money(table, schedule.away, market.turns(), Punctual())
+        return self.money(table, schedule.away, market.turns(), Punctual(), requests)
 
     def run_outage(self, market: Market, schedule: Schedule) -> Window:
         """Let a market follow ``schedule`` until it has recovered, or else to its end."""
@@ -140,11 +154,17 @@ class Undisturbed:
         )
 
     def money(
-        self, table: SettlementTable, away: Mapping[NodeId, Spans], turns: Turns, punctual: Punctual
+        self,
+        table: SettlementTable,
+        away: Mapping[NodeId, Spans],
+        turns: Turns,
+        punctual: Punctual,
+        requests: Requests | None = None,
     ) -> Money:
-        """The figures of a joined table, and of the ``punctual`` payments that it lacks."""
+        """The figures of a joined table, and of the ``punctual`` payments that it lacks.
+        A plan without orders of authorities doesn't need the outage's own ``requests``."""
         scenario = self._setup.scenario
-        requests = replace(self.requests, away=away)  # only their plan is read
+        requests = replace(requests or self.requests, away=away)
         whole = replace(table, rows=[*table.rows, *punctual.equivalent_rows()])
         totals = condense(table, with_parties=False)
         lines = punctual.added_to(totals.totals)

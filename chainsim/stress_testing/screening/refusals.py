@@ -38,8 +38,8 @@ class NotScreenable(Refused):
         )
 
 
-class NewValidators(NotScreenable):
-    """The ledger changes its validators. Even with ``--screen``, such rows run in full."""
+class NeedsFullRuns(NotScreenable):
+    """Only running the market shows the obstacle. Even with ``--screen``, such rows run in full."""
 
 
 def require_screenable(figure: str | None, scenarios: Iterable[Scenario]) -> None:

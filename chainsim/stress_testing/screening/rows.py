@@ -23,7 +23,7 @@ from chainsim.stress_testing.screening.market import Market
 from chainsim.stress_testing.screening.plain_plan import plain_payments
 from chainsim.stress_testing.screening.probe import Probe
 from chainsim.stress_testing.screening.refusals import (
-    NewValidators,
+    NeedsFullRuns,
     NotScreenable,
     light_pace,
     obstacle_in,
@@ -74,7 +74,11 @@ class Screening:
     def obstacle(self) -> NotScreenable | None:
         """The reason why this market's rows can't be screened, if there is one."""
         if self._refusal is None and self.baseline.changes_validators:
-            return NewValidators("the ledger changes its validators during the run")
+            return NeedsFullRuns("the ledger changes its validators during the run")
+        if self._refusal is None and self.baseline.has_race:
+            return NeedsFullRuns(
+                "screening can't judge the race between an authority's order and what it blocks"
+            )
         return self._refusal
 
     @cached_property

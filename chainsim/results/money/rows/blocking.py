@@ -14,6 +14,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.checks.money.books import Books
+from chainsim.checks.money.eligibility import valid_claims
 from chainsim.checks.results import body_in
 from chainsim.results.money.movement import Leg, Movement
 from chainsim.results.money.rows.deals import leg_of
@@ -23,6 +24,7 @@ from consensus.messages import Request
 from consensus.types import Digest
 from nodes.ledger import codes
 from nodes.ledger import transactions as tx
+from nodes.ledger.compliance.claims import APPROVAL, IDENTITY
 from nodes.ledger.receipts import Receipt
 
 _REFUSALS: Final = {
@@ -30,6 +32,7 @@ _REFUSALS: Final = {
     "FORCED_TRANSFER": (codes.E_FUNDS, codes.E_FREE_BAL),
     "PARTY_BAR": (codes.E_UNVERIFIED,),
     "LICENCE_SET": (codes.E_LICENCE,),
+    "CLAIM_REVOKE": (codes.E_UNVERIFIED, codes.E_TOPIC),
     "PAUSE": (codes.E_PAUSED,),
 }
 """The codes with which each type of order makes the ledger refuse a movement."""
@@ -48,6 +51,8 @@ class Blocking:
         """The order behind the refusal of a request, or of a step of the trade with this id."""
         self._lockouts: Final[dict[str, AuthorityOrder]] = {}
         """The parties of genesis whose original key, which their client has, is replaced."""
+        self._revoked: Final[dict[tuple[str, str, str], AuthorityOrder]] = {}
+        """The latest revocation by (subject, topic, scope), unless the claim was made again."""
         self._matches: Final = set[Digest]()
         """The requests that put a trade into the queue."""
 
@@ -60,6 +65,8 @@ class Blocking:
         if receipt.code == codes.OK:
             if receipt.type in ORDER_NOUNS:
                 self._note_order(receipt, body_in(request))
+            elif receipt.type == "CLAIM_ADD" and isinstance(claim := body_in(request), tx.ClaimAdd):
+                self._revoked.pop((claim.subject, claim.topic, claim.scope), None)
             elif receipt.type == "DVP_MATCH":
                 self._matches.add(request.digest)
         elif self._has_orders:
@@ -71,6 +78,8 @@ class Blocking:
         if isinstance(body, tx.ForcedTransfer):
             target = body.source
             self._seized[target, body.amount.asset] += body.amount.amount
+        elif isinstance(body, tx.ClaimRevoke):
+            self._revoked[body.subject, body.topic, body.scope] = order
         elif isinstance(body, tx.KeyRecover):
             self._lockouts.pop(target, None)
             parties = self._books.genesis.parties
@@ -87,11 +96,20 @@ class Blocking:
                 key = trade.id
                 legs = [leg_of(trade.payment), leg_of(trade.delivery)]
         elif isinstance(body, tx.Bid | tx.BidReveal | tx.Subscribe):
-            legs = [Leg(body.cash_account, body.securities_account, "", 0)]
+            legs = [Leg(body.cash_account, body.securities_account, self._series_of(body), 0)]
         elif row := row_of(self._books, body, 0):
             legs = [leg for account in row.amounts for leg in row.legs(account)]
         if order := self._order_against(legs, receipt.code):
             self._refused[key] = order
+
+    def _series_of(self, bid: tx.Bid | tx.BidReveal | tx.Subscribe) -> str:
+        books = self._books
+        sale = (
+            books.offers.get(bid.offer)
+            if isinstance(bid, tx.Subscribe)
+            else books.auctions.get(bid.auction)
+        )
+        return sale.security.terms.id if sale else ""
 
     def on_ledger(self, row: Movement) -> Movement:
         """Mark an obligation that ends now, or that still waits."""
@@ -127,7 +145,7 @@ class Blocking:
     def _order_against(self, legs: Iterable[Leg], code: str) -> AuthorityOrder | None:
         """The first order that forbids one of the legs now, and explains any refusal ``code``."""
         for leg in legs:
-            for order in (*self._on_funds(leg), *self._on_parties(leg)):
+            for order in (*self._on_funds(leg), *self._on_parties(leg), *self._on_claims(leg)):
                 if order and (not code or code in _REFUSALS[order.type]):
                     return order
         return None
@@ -160,3 +178,19 @@ class Blocking:
                 yield self._latest.get(("LICENCE_SET", firm.id))
         if books.paused_since_us is not None:
             yield self._latest.get(("PAUSE", ""))
+
+    def _on_claims(self, leg: Leg) -> Iterator[AuthorityOrder]:
+        """The revocations of claims that a leg needs, and that no other issuer has made."""
+        books = self._books
+        source, target = books.accounts.get(leg.source), books.accounts.get(leg.target)
+        owners = (account.owner for account in (source, target) if account)
+        needed = [(owner, IDENTITY, "") for owner in owners if not books.party(owner).verified]
+        if security := books.securities.get(leg.asset):
+            rules = security.terms.rules
+            if target:
+                needed += [(target.owner, topic, "") for topic in rules.topics]
+            if source and rules.approval and leg.amount:  # a bid needs none
+                needed.append((source.owner, APPROVAL, leg.asset))
+        for claim in needed:
+            if claim in self._revoked and not valid_claims(books, *claim):
+                yield self._revoked[claim]

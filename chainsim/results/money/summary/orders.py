@@ -13,6 +13,7 @@ ORDER_NOUNS: Final = {
     "FORCED_TRANSFER": "seizure",
     "PARTY_BAR": "market ban",
     "LICENCE_SET": "licence decision",
+    "CLAIM_REVOKE": "claim revocation",
     "KEY_RECOVER": "key replacement",
     "PAUSE": "pause",
 }

@@ -129,6 +129,8 @@ class Impact(msgspec.Struct, frozen=True, kw_only=True):
     """The two parts of ``value_failed_or_late``; release 0.6.0 did not record them."""
     value_escaped: int | msgspec.UnsetType = msgspec.UNSET
     """The settled value that an order stops without the faults; unset up to release 0.10.0."""
+    escaped_at_least: bool | msgspec.UnsetType = msgspec.UNSET
+    """Set if the plan made a step wait for the delayed order that then blocked it."""
 
     def figure(self, name: str) -> int:
         """The amount in the field with this name."""
@@ -136,8 +138,8 @@ class Impact(msgspec.Struct, frozen=True, kw_only=True):
 
     def is_lower_bound(self, name: str) -> bool:
         """Whether the amount with this name may be higher than its value."""
-        if name == "value_escaped":  # it counts only what has settled
-            return False
+        if name == "value_escaped":  # it counts only what has settled, so open rows don't matter
+            return bool(self.escaped_at_least)
         return self.is_unsettled if name == "extra_liquidity" else self.at_least
 
 

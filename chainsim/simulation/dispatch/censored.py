@@ -1,0 +1,115 @@
+"""Finds the clients that wait only because more than f validators keep their requests out.
+
+In a quiet market, no other result shows that the network serves, so such a wait would pass for an
+outage, and hold up all later steps. Fewer censors only cost a change of leader.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict, deque
+from collections.abc import Callable, Mapping, Sequence
+from typing import Final
+
+from msgspec import UNSET
+
+from chainsim.simulation.dispatch.interface import Answer
+from chainsim.trace.records import Offered, Submitted
+from chainsim.trace.voting import Voting
+from consensus.types import NodeId
+from scenarios.faults import Fault
+from scenarios.faults.byzantine import ByzantineFault
+from scenarios.plan.censoring import opposes, picks_own_victim, stops_all
+from scenarios.plan.order import opens_day
+from scenarios.workload.base import Submission
+
+
+class Censored:
+    """Matches the open requests with the Byzantine faults that are active."""
+
+    def __init__(
+        self,
+        voting: Voting,
+        fault: Callable[[int], Fault],
+        plan: Sequence[Submission],
+        parties: Mapping[NodeId, str],
+    ) -> None:
+        self._voting: Final = voting
+        self._fault: Final = fault
+        self._plan: Final = plan
+        self._parties: Final = parties
+        self._unsigned: Final[dict[NodeId, deque[Submission]]] = defaultdict(deque)
+        self._open: Final[dict[NodeId, dict[int, Submission]]] = defaultdict(dict)
+        self._censors: dict[int, ByzantineFault] = {}
+        self._is_selective: Final[dict[int, bool]] = {}
+        """For each Byzantine fault so far, whether it keeps some business out, but not all."""
+        self._victims: Final[dict[int, str]] = {}
+        """The party that each fault without a filter has picked."""
+        self._holds_up: Final[dict[NodeId, bool]] = {}
+        """For each censored client, whether its absence would let other steps go on."""
+
+    @property
+    def clients(self) -> frozenset[NodeId]:
+        """The censored clients; empty while no absence of theirs would help the others."""
+        return frozenset(self._holds_up if any(self._holds_up.values()) else ())
+
+    @property
+    def has_seen_attack(self) -> bool:
+        return bool(self._is_selective)
+
+    def on_conditions(self) -> None:
+        self._censors.clear()
+        for index in self._voting.hit:
+            if not isinstance(fault := self._fault(index), ByzantineFault):
+                continue
+            if index not in self._is_selective:
+                # A coalition that forks holds a payment only until it has split a block.
+                censors = fault.traits.CENSORS and not fault.traits.CONFLICTS
+                parties = self._parties.values()
+                self._is_selective[index] = censors and not stops_all(fault, self._plan, parties)
+            if self._is_selective[index]:
+                self._censors[index] = fault
+        for client in list(self._open if self._censors else self._holds_up):
+            self._review(client)
+
+    def on_offered(self, record: Offered) -> None:
+        if record.step is UNSET:  # a probe, or another request outside the plan
+            party = self._parties.get(record.node, "")
+            step = Submission(record.at_us, party, "NOOP", b"", ordering="none")
+        else:
+            step = self._plan[record.step]
+        self._unsigned[record.node].append(step)
+
+    def on_answer(self, answer: Answer) -> bool:
+        """Follow a client's open requests; return whether ``clients`` may have changed."""
+        client = answer.node
+        unsigned = self._unsigned[client]
+        if isinstance(answer, Submitted) and unsigned:
+            step = self._open[client][answer.number] = unsigned.popleft()
+            for index, fault in self._censors.items():
+                if picks_own_victim(fault):
+                    self._victims.setdefault(index, step.party)
+        elif not answer.number and unsigned:  # its queue was full
+            unsigned.pop()
+        else:
+            self._open[client].pop(answer.number, None)
+        return bool(self._censors) and self._review(client)
+
+    def _review(self, client: NodeId) -> bool:
+        before = self._holds_up.pop(client, None)
+        steps = self._open[client].values()
+        if steps and all(map(self._is_kept_out, steps)):
+            self._holds_up[client] = any(
+                it.ordering != "none" and not opens_day(it) for it in steps
+            )
+        return before != self._holds_up.get(client)
+
+    def _is_kept_out(self, step: Submission) -> bool:
+        voting = self._voting
+        censors: set[NodeId] = set()
+        for index, fault in self._censors.items():
+            if picks_own_victim(fault) and self._victims.get(index) != step.party:
+                continue
+            members = voting.hit.get(index, ())
+            if opposes(fault, members, step, voting.committee.quorum):
+                censors.update(node for node in members if not voting.failure(node))
+        return len(censors) > voting.committee.f

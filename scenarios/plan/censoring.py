@@ -1,0 +1,40 @@
+"""Tells which steps of the plan a censoring fault aims at."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable
+from typing import Final
+
+from consensus.types import NodeId
+from nodes.byzantine.coalition import removed_by
+from scenarios.faults.byzantine import ByzantineFault
+from scenarios.workload.base import Submission
+
+ROUTINE: Final = ("DAY_OPEN", "FX_FIX", "NOOP")
+"""The transactions that keep the ledger going, and are no party's business."""
+
+
+def opposes(
+    fault: ByzantineFault, members: Collection[NodeId], step: Submission, quorum: int
+) -> bool:
+    """Whether the ``members`` of a censoring fault aim at a step, or defend themselves from it."""
+    if fault.selects(step.party, step.type):
+        return True
+    may_succeed = 1 + len(step.cosigners) >= quorum
+    return fault.traits.DEFENDS_MEMBERS and may_succeed and removed_by(step.operation) in members
+
+
+def picks_own_victim(fault: ByzantineFault) -> bool:
+    """Whether a censoring fault aims at the first party that sends a request."""
+    return not (fault.clients or fault.transactions or fault.traits.TAKES_LEAD)
+
+
+def stops_all(fault: ByzantineFault, plan: Iterable[Submission], parties: Iterable[str]) -> bool:
+    """Whether a fault halts the ledger for its users, as opposed to troubling one of them."""
+    if picks_own_victim(fault) or fault.traits.CONFLICTS:
+        return False
+    business = {(it.party, it.type) for it in plan if it.type not in ROUTINE}
+    if len({party for party, _ in business}) < 2:
+        # With a single user, the ledger serves if any client could get a NOOP through.
+        business.update((party, "NOOP") for party in parties)
+    return all(fault.selects(party, type_) for party, type_ in business)

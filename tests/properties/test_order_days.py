@@ -1,0 +1,14 @@
+"""What generated days say about escapes and outages agrees with their chains and traces."""
+
+from tests.cases import sized
+from tests.properties.order_days import examine
+
+SEEDS = sized(range(5), range(70_000, 70_200))
+"""The relations were developed on seeds below 1,000."""
+
+
+def test_escaped_value_and_outages_agree_with_the_chains_of_generated_days():
+    days = {seed: examine(seed) for seed in SEEDS}
+    assert {seed: day.broken for seed, day in days.items() if day.broken} == {}
+    assert {day.escaped > 0 for day in days.values()} == {False, True}
+    assert any(day.outages for day in days.values())
