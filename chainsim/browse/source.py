@@ -72,12 +72,21 @@ class Source:
         self._old_genesis: Final = old_genesis
         self._began_us: Final = began_us
         self._lock: Final = RLock()
+        self._is_open = False
 
     @contextmanager
     def reading(self) -> Iterator[None]:
-        """Keeps ``database`` open. Raises ``Unreadable``."""
-        with self._lock, opened(self._path, *_DAMAGE, check=None) as self.database:
-            yield
+        """Keeps ``database`` open; inner blocks share the connection. Raises ``Unreadable``."""
+        with self._lock:
+            if self._is_open:
+                yield
+                return
+            with opened(self._path, *_DAMAGE, check=None) as self.database:
+                self._is_open = True
+                try:
+                    yield
+                finally:
+                    self._is_open = False
 
     @cached_property
     def origin(self) -> Origin | None:

@@ -11,7 +11,6 @@ import sys
 from functools import cache
 from typing import TYPE_CHECKING, Final
 
-from chainsim import wall_clock
 from chainsim.exit_codes import writing as writing  # noqa: PLC0414
 from chainsim.output_files import valid_unicode
 from chainsim.text.foreign import harmless
@@ -136,6 +135,9 @@ def invocation() -> str:
 
 def plain_lines(interval_ns: int) -> Callable[[int, str], None]:
     """A progress callback that prints at most one line per interval, and none in the first."""
+    # This module must load even if a user's file hides one of chainsim's packages.
+    from chainsim import wall_clock
+
     due_ns = wall_clock.now_ns() + interval_ns
 
     def show(_done: int, text: str) -> None:

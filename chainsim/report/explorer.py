@@ -165,7 +165,9 @@ def explorer_of(folder: Path, summary: RunSummary, scenario: Scenario) -> Explor
             return decode_json(stored.read_bytes(), Genesis)
         return make_genesis(scenario, Keys(scenario.seed, "fast"))
 
-    return Explorer(Source(folder / run_folder.CHAIN, summary.scenario, earlier_genesis, summary))
+    source = Source(folder / run_folder.CHAIN, summary.scenario, earlier_genesis, summary)
+    with source.reading():  # otherwise each of the many screens would open the database again
+        return Explorer(source)
 
 
 def links(screen: Screen) -> Iterator[Link]:

@@ -57,13 +57,16 @@ def test_a_shared_baseline_gives_the_same_result_until_more_than_the_faults_chan
     assert baselines == [1, 1, 2]
 
 
-def test_report_verification_and_costs_run_no_baseline(baselines, chainsim, tmp_path):
+def test_report_and_costs_run_no_baseline_but_the_comparison_of_tables_does(
+    baselines, chainsim, tmp_path
+):
     file, out = tmp_path / "compared.toml", tmp_path / "runs"
     file.write_text(TEXT)
     assert chainsim("run", str(file), "--out", str(out)).returncode == 0
     baselines.clear()  # that of the run itself, unless a fork has simulated it
     [folder] = out.glob("compared-*")
-    assert chainsim("replay", str(folder), "--verify").returncode == 0
     assert chainsim("report", str(folder), "-o", str(tmp_path / "r.html")).returncode == 0
     assert chainsim("costs", str(file)).returncode == 0
     assert baselines == []
+    assert chainsim("replay", str(folder), "--verify").returncode == 0
+    assert len(baselines) == 1

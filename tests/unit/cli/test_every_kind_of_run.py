@@ -33,6 +33,7 @@ LINES = {
     "filter": "replay RUN --timeline --index 1 --until 1s",
     "all": "replay RUN --all",
     "browse": "show RUN",
+    "chain": "verify RUN",
     "html": "report RUN",
     "perfetto": "report RUN --format perfetto EXEC",
     "charts": "report RUN --format svg",
@@ -117,6 +118,7 @@ timeline    0      0      0      0      real    0      0      0      0      0
 filter      0      0      0      0      real    0      0      error  0      0
 all         0      0      0      0      real    0      0      error  0      0
 browse      0      0      0      0      0       0      0      0      0      0
+chain       0      0      0      0      0       alone  alone  alone  alone  alone
 html        0      0      0      0      0       0      0      0      0      0
 perfetto    0      0      0      0      0       0      0      0      0      0
 charts      0      0      0      0      0       0      0      0      0      0
@@ -157,6 +159,7 @@ stress()    days   assets days   days   days    days   days   days   days   asse
 
 REASONS: dict[str, tuple[int, str, Callable[[api.Run], bool]]] = {
     "real": (2, "the run used real processes", lambda run: run.summary.world == "processes"),
+    "alone": (2, "the protocol ran alone", lambda run: bool(run.summary.schedule)),
     "folders": (2, "not a complete simulated run", lambda run: run.summary.world == "processes"),
     "cut": (2, "can't be repeated exactly", lambda run: run.summary.is_cut_short),
     "passes": (2, "it violates nothing", lambda run: run.summary.first_violation is None),
