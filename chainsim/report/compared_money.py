@@ -6,16 +6,19 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 import msgspec
+from msgspec import UNSET
+from msgspec.structs import replace
 
 from chainsim.report.compared_halts import Halt, changed_halts
 from chainsim.results.money import remedy
 from chainsim.results.money.remedy import Harm, Judgement
 from chainsim.results.money.summary import credit_wording, wording
-from chainsim.results.money.summary.values import Column, TotalHarm
+from chainsim.results.money.summary.values import Column, Settlements, TotalHarm
 from chainsim.results.outcome import outcome_of
 from chainsim.results.story.recovery import interruptions
 from chainsim.results.summary import RunSummary
 from chainsim.text.prose import listed, sentences
+from nodes.ledger.codes import E_FROZEN
 from scenarios.metrics import ESCAPED
 
 HARMS: Final[tuple[Column, ...]] = ("failed", "late", "open")
@@ -34,6 +37,9 @@ def effect_of(before: RunSummary, after: RunSummary) -> Effect:
     """Judges a run that repeats another with other settings."""
     harm = (_total_harm(before), _total_harm(after))
     runs = before, after
+    if all(harm):
+        old, new = like_harms([before.money, after.money])
+        harm = old or harm[0], new or harm[1]
     may_hide_escape = any(run.faults and ESCAPED not in run.figures for run in runs)
     if may_hide_escape and any(run.money.escapes for run in runs):
         # The same value may have escaped in the run that was not compared with its baseline.
@@ -47,6 +53,17 @@ def effect_of(before: RunSummary, after: RunSummary) -> Effect:
         without_faults=(_without_faults(before), _without_faults(after)),
         halts=halts,
     )
+
+
+def like_harms(runs: Sequence[Settlements]) -> list[Harm]:
+    """The runs' total harm by one rule. Releases up to 0.11.0 recorded none without the blocked
+    rows, so the same freeze would look like a gain in a later run."""
+    for money in runs:
+        # Before 0.11.0, only the code of a refusal shows an order.
+        has_orders = any(each.order or each.code == E_FROZEN for each in money.setbacks or ())
+        if has_orders and not any(harm.unblocked for harm in money.total_harm):
+            return [[replace(harm, unblocked=UNSET) for harm in run.total_harm] for run in runs]
+    return [money.total_harm for money in runs]
 
 
 def _is_sound(run: RunSummary) -> bool:
@@ -107,6 +124,10 @@ def money_result(
         clauses.append(f"nothing failed or was late in {'any' if names[2:] else 'either'} run")
     elif all(own == breaches[0] for own in breaches) and len(set(map(_harm, summaries))) == 1:
         clauses.append(f"in {'all' if names[2:] else 'both'} runs, {_harm(summaries[0])}")
+    elif clauses:
+        for name, run in zip(names, summaries, strict=True):
+            if blocked := wording.blocked(run.money):
+                clauses.append(f"in {name}, {blocked}")
     if clauses:
         return sentences(clauses)
     return " ".join(f"{name}: {_harm(run)}." for name, run in zip(names, summaries, strict=True))
@@ -118,7 +139,8 @@ def _breaches(run: RunSummary) -> dict[str, object]:
 
 
 def _harm(run: RunSummary) -> str:
-    phrases = (phrase(run.money) for phrase in (wording.failed, wording.late, wording.still_open))
+    parts = wording.failed, wording.late, wording.still_open, wording.blocked
+    phrases = (phrase(run.money) for phrase in parts)
     harm = "; ".join(filter(None, phrases)) or "nothing failed or was late"
     return "; ".join(
         filter(None, (wording.escaped(run.money), harm, credit_wording.overnight(run.money)))

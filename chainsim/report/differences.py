@@ -18,13 +18,14 @@ from typing import Any, Final
 import msgspec
 
 from chainsim.report import compared_amounts
-from chainsim.report.compared_money import Effect, has_like_money
+from chainsim.report.compared_money import Effect, has_like_money, like_harms
 from chainsim.report.compared_settings import ABSENT, aligned
 from chainsim.report.comparison_words import change_between, in_words
 from chainsim.report.observed import read_summary
 from chainsim.results import run_folder
 from chainsim.results.fork.wording import side
 from chainsim.results.measured import FORMATS
+from chainsim.results.money import remedy
 from chainsim.results.money.summary import credit_wording, wording
 from chainsim.results.money.summary.values import Line, TotalHarm
 from chainsim.results.story.settings import Settings
@@ -191,10 +192,11 @@ def _money(summaries: Sequence[RunSummary]) -> Iterator[Row]:
                 f"{wording.value(it, part, asset)} ({part.count:,})" if part else "0"
                 for it, part in zip(found, parts, strict=True)
             )
-            yield Row(MONEY, f"{asset} {heading}", texts)
+            is_blocked = column == "failed" and any(money.blocked for money in found)
+            yield Row(MONEY, f"{asset} {'failed or blocked' if is_blocked else heading}", texts)
     # A figure that an earlier release didn't record is no difference between the runs.
     if all(money.total_harm for money in found):
-        delays = [_delays(money.total_harm) for money in found]
+        delays = [_delays(remedy.unblocked(harm)) for harm in like_harms(found)]
         yield from _rows(MONEY, delays, [])
     urgent = tuple(", ".join(wording.urgent(money)) for money in found)
     if any(urgent):

@@ -80,6 +80,7 @@ def highlights_of(result: RunResult) -> Highlights:
         moves=tuple(moves) or UNSET,
         divergences=tuple(_divergences(history, requests)) or UNSET,
         attack_waits=_attack_waits(result) or UNSET,
+        oldest_open=result.oldest_open or UNSET,
         unserved=result.unserved or UNSET,
         membership_votes=tuple(contested_votes(result)) or UNSET,
     )
@@ -225,6 +226,8 @@ def _decided_us(row: Movement) -> int:
 
 def _judged(part: Portion, table: SettlementTable, stopped: Spans) -> Completion:
     """The verdict on the day's settlement that follows from a failed or late row."""
+    if part.account in part.row.blocked_by and part.origin != "faults":
+        return "complete"  # an authority meant it not to settle
     if part.origin != "unknown":
         return "apart" if part.origin == "anyway" else "missed"
     ground, code = ground_of(part.row, table)

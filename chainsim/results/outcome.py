@@ -46,14 +46,16 @@ def outcome_of(run: RunResult | RunSummary) -> Outcome:
     money = run.money.details
     # Even a healthy network carries some transfers past the end of a compressed day.
     timed = money if run.clock.is_real or run.service.hours else run.obligations
+    is_waiting = bool(run.value_date.waiting and money.count("open"))
     found = {
         "diverged": bool(run.divergences or (run.fork and run.fork.inquiry == "diverged")),
-        "unpaid": money.count("unpaid") > 0,
-        "failed": money.count("failed", "unsold") > 0,
+        "escaped": bool(run.money.escapes),
+        "unpaid": run.money.has_failures("unpaid"),
+        "failed": run.money.has_failures("failed", "unsold"),
         "late": timed.count("late") > 0,
         "overnight": any(credit.overnight for credit in run.money.credit or ()),
         "changed": run.changes is not None and run.changes.balance_count > 0,
-        "open": run.ended != "interrupted" and bool(run.value_date.waiting and money.count("open")),
+        "open": run.ended != "interrupted" and is_waiting and not run.money.waits_only_for_orders,
         "missed-bids": run.money.missed_bids > 0,
         "extended": bool(run.money.extension and run.money.extension.used_us),
         "outage": is_long,

@@ -69,8 +69,20 @@ def verdict(summary: RunSummary) -> str:
 
 
 def result_line(summary: RunSummary) -> str:
-    """The closing line below a run's story: the result, the counts of checks, and any proof."""
-    return "; ".join((f"{_result(summary)}: {_counts(summary)}", *proof(summary)))
+    """The closing line below a run's story: the result, the counts of checks, any request that was
+    kept out, and any proof."""
+    result = f"{_result(summary)}: {_counts(summary)}"
+    return "; ".join((result, *_kept_out(summary), *proof(summary)))
+
+
+def _kept_out(summary: RunSummary) -> Iterator[str]:
+    """Name the requests that attackers kept waiting. No check need fail for them, so a closing
+    line without this phrase would read as if all had been served."""
+    oldest = summary.highlights and summary.highlights.oldest_open
+    if "censored" in outcome_of(summary).concerns:
+        yield _censorship(summary.faults).long
+    elif oldest and oldest.wait_us >= LONG_OUTAGE_US:
+        yield f"{oldest.type} of {oldest.party} still waited after {long_duration(oldest.wait_us)}"
 
 
 def proof(run: RunResult | RunSummary) -> Iterator[str]:
@@ -91,6 +103,8 @@ def headline(summary: RunSummary) -> tuple[str, ...]:
     money."""
     result = _result(summary)
     proven = tuple(proof(summary))
+    # Room is reserved for this phrase until its turn comes, or else it follows the result.
+    reserved = [] if summary.fork else list(_kept_out(summary))
     room = (MAX_LINES - 1) * LINE_WIDTH + LINE_WIDTH // 2 - len("; ".join((result, *proven)))
     room = max(room, LINE_WIDTH // 2)
     before, after = list[str](), list[str]()
@@ -101,12 +115,15 @@ def headline(summary: RunSummary) -> tuple[str, ...]:
         }.get(ExitCode(summary.exit_code))
         leads = leads and not summary.fork
         long = phrase.long if before or after else shorten(phrase.long, room, placeholder=" ...")
+        if phrase.long in reserved:
+            (before if leads else after).append(reserved.pop())
+            continue
         for words in (long, phrase.short):
             line = ([*before, words], after) if leads else (before, [*after, words])
-            if _fits((*line[0], result, *line[1], *proven)):
+            if _fits((*line[0], result, *line[1], *reserved, *proven)):
                 before, after = line
                 break
-    after += proven
+    after += (*reserved, *proven)
     with_counts = (*before, f"{result}: {_counts(summary)}", *after)
     return with_counts if _fits(with_counts) else (*before, result, *after)
 
@@ -136,6 +153,7 @@ def _with_notes(summary: RunSummary) -> tuple[list[str], list[str]]:
     """The phrases of the closing line, and the notes that it has no room for."""
     found = (
         *(phrase.long for phrase in _omitted(summary)),
+        _on_branch(summary, wording.blocked(summary.money)),
         _on_branch(summary, wording.late(summary.money)),
         _on_branch(summary, still_due(summary.obligations)),
         _on_branch(summary, wording.delayed(summary.money)),
@@ -282,6 +300,7 @@ def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:
 def _censorship(faults: Sequence[FaultLine]) -> Phrase:
     """Say whose requests were kept out. Faults may share a request, so the phrase counts none."""
     entries = [entry for fault in faults for entry in gravely_censored(fault)]
+    entries.sort(key=lambda entry: -(entry.longest_us or 0))  # only the first few are named
     faked = [entry for entry in entries if entry.faked]
     types = listed(first_few(dict.fromkeys(entry.type for entry in faked or entries)))
     parties = listed(first_few(dict.fromkeys(entry.party for entry in faked or entries)))

@@ -114,7 +114,7 @@ def test_a_vetoed_freeze_is_blamed_on_censorship():
     assert summary.throughput_remark == "100 % final on the day"
 
 
-def test_an_enforced_freeze_is_amber_for_what_it_blocked():
+def test_an_enforced_freeze_is_no_concern():
     summary, story = attack("veto", 2, FREEZE, pay("b", minute=2))
-    assert "failed" in summary.outcome.concerns
-    assert "amber for settlements that an order blocked" in story
+    assert "failed" not in summary.outcome.concerns
+    assert "50.00 PKR was blocked" in story

@@ -196,6 +196,8 @@ def _hold_up(
         day_value=days.at(peak_us, unit),
         carried_over=_value(carried, valuation) or UNSET,
     )
+    if any(wait.asset != unit for wait in at_peak):
+        hold_up = replace(hold_up, converted_from=dict(_amounts(at_peak)))
     # The waits at the peak are not enough to decide this: a smaller amount may wait for hours.
     if all(wait.length_us < rule.brief_us for wait in waits):
         return replace(hold_up, is_brief=True)
@@ -204,7 +206,10 @@ def _hold_up(
     longer = [wait for wait in ended if wait.length_us >= long_us]
     if settled and longer:
         longest_us = max(wait.length_us for wait in longer)
-        return replace(hold_up, longer=LongerWaits(_value(longer, valuation), longest_us))
+        is_converted = any(wait.asset != unit for wait in longer) or UNSET
+        return replace(
+            hold_up, longer=LongerWaits(_value(longer, valuation), longest_us, is_converted)
+        )
     return hold_up
 
 
@@ -231,7 +236,11 @@ def _mean_wait_us(waits: Sequence[Wait], valuation: Valuation) -> int:
 
 
 def _value(waits: Iterable[Wait], valuation: Valuation) -> int:
+    return round(valuation.total(_amounts(waits)))
+
+
+def _amounts(waits: Iterable[Wait]) -> Counter[str]:
     amounts = Counter[str]()
     for wait in waits:
         amounts[wait.asset] += wait.minor
-    return round(valuation.total(amounts))
+    return amounts

@@ -4,7 +4,8 @@ A change helps if the unsettled value, the late value, the mean delay or the ove
 and none of them rises. Differences of up to 1 % don't count, nor does a second of delay. Figures
 and assets are never weighed against each other: if some fall and others rise, that is a trade-off.
 The same figures count again for the urgent payments alone, whose harm the totals could hide.
-Value that escapes an order of an authority counts as a further figure.
+Value that escapes an order of an authority counts as a further figure. Value that an order rightly
+blocks is neither harm nor delay.
 """
 
 from __future__ import annotations
@@ -98,8 +99,10 @@ def _mean_harm(harms: Sequence[TotalHarm]) -> TotalHarm:
     asset = harms[0].asset
     delays_us = [harm.mean_delay_us for harm in harms if harm.mean_delay_us is not None]
     urgent = [harm.urgent or TotalHarm(asset=asset) for harm in harms]
+    has_orders = any(harm.unblocked for harm in harms)
     return TotalHarm(
         asset=asset,
+        unblocked=_mean_harm(unblocked(harms)) if has_orders else msgspec.UNSET,
         value_due=_mean([harm.value_due for harm in harms]),
         value_unsettled=_mean([harm.value_unsettled for harm in harms]),
         value_settled_late=_mean([harm.value_settled_late for harm in harms]),
@@ -112,6 +115,11 @@ def _mean_harm(harms: Sequence[TotalHarm]) -> TotalHarm:
         delay_at_least=any(harm.delay_at_least for harm in harms),
         urgent=_mean_harm(urgent) if any(harm.urgent for harm in harms) else msgspec.UNSET,
     )
+
+
+def unblocked(harm: Harm) -> Harm:
+    """The harm without the rows that orders of authorities were meant to stop."""
+    return [part.unblocked or part for part in harm]
 
 
 def has_credit(harm: Harm) -> bool:
@@ -136,6 +144,7 @@ def judge(before: Harm, after: Harm) -> Judgement:
     scenarios that end at the same time: what never settles counts as delayed until that end."""
     if not (before and after):
         return Judgement(verdict="unknown")
+    before, after = unblocked(before), unblocked(after)
     assets = _assets([before, after])
     improved: list[Shift] = []
     worsened: list[Shift] = []
@@ -332,7 +341,7 @@ def losses(harm: Harm, show: ShowAmount, show_delay: Callable[[int], str] = _del
     """One setting's losses: ``5.00 EUR unsettled and a mean delay of at least 2 h``. It is empty
     if nothing is unsettled, late or owed overnight, and the mean delay is at most a second."""
     words = []
-    for part in harm:
+    for part in unblocked(harm):
         for value, state in (
             (part.value_unsettled, "unsettled"),
             (part.value_settled_late, "late"),

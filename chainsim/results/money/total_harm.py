@@ -13,6 +13,7 @@ from datetime import date
 from typing import Final
 
 from msgspec import UNSET
+from msgspec.structs import replace
 
 from chainsim.results.money.harm import SALES
 from chainsim.results.money.movement import Movement
@@ -78,6 +79,30 @@ class _Tally:
 
 def total_harm(table: SettlementTable, valuation: Valuation) -> tuple[TotalHarm, ...]:
     """The total harm in the home currency, and in each other asset that has no rate to it."""
+    harms = _harms(table, valuation, heeds_orders=False)
+    if not any(harm.value_escaped for harm in harms) and not any(
+        row.blocked_by for row in table.rows
+    ):
+        return harms
+    # The mean delay is known even if orders leave no row to wait.
+    no_delay_us = 0 if table.clock.timed else None
+    return tuple(
+        replace(harm, unblocked=replace(rest, mean_delay_us=rest.mean_delay_us or no_delay_us))
+        for harm, rest in zip(harms, _harms(table, valuation, heeds_orders=True), strict=True)
+    )
+
+
+def _is_forbidden(row: Movement, account: str) -> bool:
+    """Whether an order was meant to stop a row. One that settles without the faults was not."""
+    twin = row.comparisons.get(account)
+    if account in row.blocked_by:
+        return twin is None or twin.effect != "lost"
+    return bool(twin and twin.escaped)
+
+
+def _harms(
+    table: SettlementTable, valuation: Valuation, *, heeds_orders: bool
+) -> tuple[TotalHarm, ...]:
     tallies = defaultdict[str, _Tally](_Tally, {valuation.home: _Tally()})
     for day in table.credit:
         tally = tallies[valuation.unit_of(day.currency)]
@@ -94,14 +119,20 @@ def total_harm(table: SettlementTable, valuation: Valuation) -> tuple[TotalHarm,
         # Only a plan can show that an open row was not to settle yet, and a deployment has none.
         waits = column == "open" and (delay_us is not None or not table.clock.timed)
         for account in row.amounts:
+            is_forbidden = heeds_orders and _is_forbidden(row, account)
             for asset, minor in valuation.amounts(row, account, row.value(account)):
                 tally = tallies[valuation.unit_of(asset)]
-                tally.add(column, asset, minor, delay_us, waits)
+                counting = [tally]
                 if account in row.comparisons and row.comparisons[account].escaped:
                     tally.escaped[asset] += minor or 0
                 if row.is_urgent:
                     tally.urgent = tally.urgent or _Tally()
-                    tally.urgent.add(column, asset, minor, delay_us, waits)
+                    counting.append(tally.urgent)
+                for sums in counting:
+                    if is_forbidden:
+                        sums.values["due"][asset] += minor or 0
+                    else:
+                        sums.add(column, asset, minor, delay_us, waits)
     return tuple(tallies[unit].harm(unit, valuation) for unit in valuation.ordered(tallies))
 
 

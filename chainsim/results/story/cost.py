@@ -14,16 +14,16 @@ from chainsim.results.changes.wording import brief_cause
 from chainsim.results.money.summary import wording
 from chainsim.results.money.summary.obligations import Kind, business_minutes
 from chainsim.results.money.summary.orders import ORDER_NOUNS
-from chainsim.results.money.summary.row_wording import FULL_DAY_US, LIMITS, hours
-from chainsim.results.money.summary.setback_values import Ground, Origin, Parties, Setback
+from chainsim.results.money.summary.row_wording import FULL_DAY_US, hours
+from chainsim.results.money.summary.setback_values import Origin, Setback
 from chainsim.results.money.summary.subjects import in_turns
 from chainsim.results.money.summary.values import Breach, HoldUp, Settlements, Sum
 from chainsim.results.story.business import NOUNS, counted, noun_of
 from chainsim.results.story.facts import Story
+from chainsim.results.story.grounds import ledger_reason
 from chainsim.text.prose import MAX_NAMED, first_few, listed
 from chainsim.text.quantities import long_duration, percent, plural
-from chainsim.text.refusals import refusal
-from nodes.ledger.codes import E_CAP, E_DEADLINE, E_FREE_BAL, E_FUNDS, E_NOT_DUE
+from nodes.ledger.codes import E_DEADLINE, E_FREE_BAL, E_FUNDS
 
 _OF_PAYERS: Final = (E_DEADLINE, E_FREE_BAL, E_FUNDS)
 """The refusals whose explanation names the payers."""
@@ -32,19 +32,6 @@ MIN_DELAY_US: Final = 60_000_000
 
 MAX_SETBACKS: Final = 4
 """The number of setbacks that a paragraph describes; the rest are counted."""
-
-GROUNDS: Final[dict[Ground, str]] = {
-    "no-step": "the scenario has no step that pays this",
-    "planned-late": "the scenario plans this only after the deadline",
-    "not-received": "the instructions had not reached the ledger by the deadline",
-    "given-up": "the sender gave up the request",
-    "expired": "the deadline passed before settlement",
-    "expired-unagreed": "the deadline passed before both sides had agreed",
-    "overruled": "an order of an authority cancelled this",
-    "missed-offer": "the offer had closed",
-    "no-bid-accepted": "no bid was accepted",
-    "winners-missing": "winning bids were missing",
-}
 
 
 def own_setbacks(story: Story) -> Iterator[str]:
@@ -55,13 +42,13 @@ def own_setbacks(story: Story) -> Iterator[str]:
     groups = _grouped(setbacks)
     for group in groups[:MAX_SETBACKS]:
         words = _what(story, group)
-        if group[0].origin == "anyway":
+        if group[0].origin == "anyway" and not group[0].order:
             words = f"with or without the faults, {words}"
         yield words
         if "safety" not in story.outcome.violated:  # or else the record can't be relied on
             yield ledger_reason(money, group[0])
     yield _rest(groups)
-    if "open" in story.outcome.concerns or story.is_cut_short:
+    if "open" in story.outcome.concerns or story.is_cut_short or money.waits_only_for_orders:
         yield wording.still_open(money)
     if not money.is_compared and not money.details.count("unsold"):
         yield wording.missed_bids(money)
@@ -71,7 +58,9 @@ def _unknown_blame(story: Story) -> Iterator[str]:
     """Warn that the reasons on record, such as a lack of cash, may be effects of the faults."""
     if story.money.is_compared or story.changed or "safety" in story.outcome.violated:
         return
-    grounds = {setback.ground for setback in _of_origin(story.money, "unknown")}
+    grounds = {
+        setback.ground for setback in _of_origin(story.money, "unknown") if not setback.order
+    }
     if story.faults and grounds - {"no-step", "planned-late"}:  # no fault changes the plan
         yield "it is unknown how much of the following the faults caused, directly or indirectly"
         if story.is_cut_short:  # the comparison may have been asked for, but never reached
@@ -182,10 +171,7 @@ def _rest(groups: Sequence[Sequence[Setback]]) -> str:
 def _what(story: Story, group: Sequence[Setback]) -> str:
     """A clause such as "5.00 EUR failed to settle (2 transfers, 10 % of the day's value)"."""
     money = story.money
-    sums: dict[str, Sum] = {}
-    for setback in group:
-        part = Sum(setback.count, setback.value, setback.unknown)
-        sums[setback.asset] = sums.get(setback.asset, Sum()) + part
+    sums = wording.by_asset(group)
     notes = [_business(money, group)]
     if share := _group_share(money, group):
         notes.append(_share(story, share))
@@ -308,42 +294,10 @@ def _share(story: Story, share: _Share) -> str:
     if share.day is not UNSET and _has_shares_of_several_days(story):
         day = story.clock.timetable.date_of(share.day)
         scope += f" on {day:%A} {day.day} {day:%B}"
-    return f"{percent(share.value, share.day_value)} of the day's value{scope}"
-
-
-def ledger_reason(money: Settlements, setback: Setback) -> str:
-    """A clause with the reason that the run's own record gives; empty if it gives none."""
-    if setback.order:
-        return f"the ledger enforced {setback.order}"
-    payers = _parties(setback.payers)
-    if setback.ground == "queued":
-        end = ", until it expired" if setback.result == "failed" else ""
-        return f"it waited in the ledger's queue for {payers} to have the cash{end}"
-    kinds = {business.kind for business in setback.business}
-    if setback.ground == "not-received" and payers and kinds <= {"payment", "transfer"}:
-        return f"the instructions of {payers} had not reached the ledger by the deadline"
-    if not setback.code.startswith("E_"):
-        return GROUNDS.get(setback.ground, "")
-    why = refusal(setback.code)
-    if setback.limit:
-        why = f"{LIMITS[setback.limit]} would have been exceeded"
-    elif setback.code == E_DEADLINE and payers and kinds == {"payment"}:
-        why = f"the instructions of {payers} arrived after the deadline"
-    elif setback.code == E_CAP and kinds == {"allotment"}:
-        why = "a cap on issuance would have been exceeded"
-    elif setback.code in (E_FREE_BAL, E_FUNDS) and payers and "trade" not in kinds:
-        why = f"{payers} lacked the {'holdings' if setback.asset in money.units else 'cash'}"
-    has_settled = setback.result in ("late", "later", "delayed")
-    if has_settled and setback.code == E_NOT_DUE:  # an early attempt doesn't explain a delay
-        return ""
-    return f"the ledger {'at first ' if has_settled else ''}refused it because {why}"
-
-
-def _parties(parties: Parties) -> str:
-    words = list(parties.largest)
-    if rest := parties.count - len(words):
-        words.append(plural(rest, "other"))
-    return listed(words)
+    part = percent(share.value, share.day_value)
+    if share.value < share.day_value and part == percent(1, 1):
+        part = "nearly all"
+    return f"{part} of the day's value{scope}"
 
 
 def _because(story: Story, group: Sequence[Setback]) -> str:
@@ -373,7 +327,11 @@ def _held_up(story: Story) -> Iterator[str]:
     money = story.money.shown
     opening = "at the worst moment, the faults"
     for held in _hold_ups(money):
-        words = f"{opening} held up {wording.rounded(money, held.value_held_up, held.asset)}"
+        value = wording.rounded(money, held.value_held_up, held.asset)
+        if held.converted_from:
+            own = {asset: Sum(1, minor) for asset, minor in held.converted_from.items()}
+            value = f"{wording.in_assets(money, own)} (converted: {value})"
+        words = f"{opening} held up {value}"
         if share := _held_share(story, held):
             words += f", {_share(story, share)}"
         yield words
@@ -387,10 +345,14 @@ def _held_up(story: Story) -> Iterator[str]:
             yield "none of it had settled when the run ended"
         else:
             rest = wording.rounded(money, held.never_settled, held.asset)
+            if held.converted_from:
+                rest = f"the equivalent of {rest}"
             yield f"of that, {rest} had not settled when the run ended"
             yield f"the rest waited {length}"
         if longer := held.longer:
             value = wording.rounded(money, longer.value, held.asset)
+            if longer.is_converted:
+                value = f"the equivalent of {value}"
             yield f"at other times, {value} waited up to {long_duration(longer.duration_us)}"
 
 

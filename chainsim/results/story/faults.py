@@ -210,18 +210,22 @@ def _deed(line: FaultLine, names: Names, scenario: Scenario | None) -> str:
 
 
 def _messages(fault: Mangle | Link, line: FaultLine, names: Names) -> str:
-    words = ["some"]
+    words = []
     if isinstance(fault, Mangle) and fault.type:
         words.append(listed([type_.upper() for type_ in several(fault.type)]))
     words.append("messages")
     if isinstance(fault, Mangle) and fault.sequence is not None:
         words.append(f"about decision {fault.sequence}")
+    # "All" is true only if the phrase names every limit of the fault.
+    is_all = isinstance(fault, Mangle) and fault.drop and fault.is_outage() and not fault.between
     for side, selectors in (("from", several(fault.from_)), ("to", several(fault.to))):
         if selectors and set(selectors) <= set(line.nodes):
             words.append(f"{side} {names.of(selectors)}")
         elif selectors == ("primary",):
             words.append(f"{side} the leader")
-    return " ".join(words)
+        elif selectors:
+            is_all = False
+    return " ".join(["all" if is_all and (fault.from_ or fault.to) else "some", *words])
 
 
 def _fate(fault: Mangle | Link) -> str:

@@ -23,6 +23,7 @@ _STOPS: Final[dict[State, str]] = {
 }
 AMBER: Final[dict[Concern, str]] = {
     "diverged": "a miscalculated ledger",
+    "escaped": "money that escaped an order",
     "unpaid": "unpaid settlements",
     "failed": "failed settlements",
     "late": "late settlements",
@@ -184,8 +185,5 @@ def _amber(story: Story) -> str:
     """The reason for an amber mark, unless an alarm gives it."""
     if story.outcome.tone != "warning" or story.alarms or not story.outcome.concerns:
         return ""
-    phrases = dict(AMBER)
-    if wording.is_only_blocked(story.money):
-        phrases["failed"] = "settlements that an order blocked"
-    reasons = [phrases[concern] for concern in story.outcome.concerns]
+    reasons = [AMBER[concern] for concern in story.outcome.concerns]
     return f"the result is marked amber for {listed(reasons)}"

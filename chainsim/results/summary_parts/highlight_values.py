@@ -138,6 +138,14 @@ class HeldBack(msgspec.Struct, frozen=True, kw_only=True):
     whether a schema before 5 imposed the wait."""
 
 
+class OpenRequest(msgspec.Struct, frozen=True):
+    """A request that was sent, and how long it had waited for a block when the run ended."""
+
+    party: str
+    type: str
+    wait_us: int
+
+
 class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     """Events on the ledger and among the validators, apart from settlements and outages."""
 
@@ -169,6 +177,8 @@ class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     """Unset if no step waited for an order or a censored step, and up to release 0.10.0."""
     divergences: tuple[Divergence, ...] | msgspec.UnsetType = msgspec.UNSET
     """Unset if no validator diverged."""
+    oldest_open: OpenRequest | msgspec.UnsetType = msgspec.UNSET
+    """Set only after a user's attack, which doesn't declare what it censors."""
     unserved: tuple[Unserved, ...] | msgspec.UnsetType = msgspec.UNSET
     """The longest wait comes first. Unset if there is no such party, and up to release 0.10.0."""
     membership_votes: tuple[MembershipVote, ...] | msgspec.UnsetType = msgspec.UNSET

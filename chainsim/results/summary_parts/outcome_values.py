@@ -8,6 +8,7 @@ Tone = Literal["good", "warning", "bad"]
 """Green, amber or red. A run is ``bad`` if it fails, and ``good`` if it leaves no doubt."""
 Concern = Literal[
     "diverged",
+    "escaped",
     "unpaid",
     "failed",
     "late",
@@ -35,7 +36,8 @@ operator kept a day open after its close, and ``overnight`` that credit outlaste
 means that some honest validator decided nothing new after the steps of a schedule.
 ``diverged`` means that a validator's ledger was wrong at some time, and ``unserved`` that a party's
 business waited for over a minute because the party had no service. ``censored`` means that
-Byzantine validators kept a request out for ten seconds or more, or faked its result."""
+Byzantine validators kept a request out for ten seconds or more, or faked its result. ``escaped``
+means that money settled which an order blocks without the faults; blocked money is no concern."""
 Failure = Literal["safety", "liveness"]
 
 

@@ -13,7 +13,7 @@ from chainsim.results.changes.wording import entry_failure
 from chainsim.results.money.summary.obligations import Kind
 from chainsim.results.money.summary.setback_values import Parties, Setback
 from chainsim.results.story.business import NOUNS, counted
-from chainsim.results.story.cost import ledger_reason
+from chainsim.results.story.grounds import ledger_reason
 from chainsim.stress_testing.findings.remedies import HALT_US
 from chainsim.stress_testing.findings.values import LargestHoldUp, Outage
 from chainsim.text.prose import first_few, listed

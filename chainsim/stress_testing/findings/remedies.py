@@ -245,4 +245,5 @@ def _beyond(harm: TotalHarm, anyway: TotalHarm | None) -> TotalHarm:
         # What never settles counts until the end in both runs, so the difference is no bound.
         delay_at_least=False,
         urgent=_beyond(harm.urgent, anyway.urgent or None) if harm.urgent else harm.urgent,
+        unblocked=harm.unblocked and _beyond(harm.unblocked, anyway.unblocked or anyway),
     )

@@ -148,6 +148,7 @@ class LongerWaits(msgspec.Struct, frozen=True):
 
     value: int
     duration_us: int
+    is_converted: bool | msgspec.UnsetType = msgspec.UNSET
 
 
 class HoldUp(msgspec.Struct, frozen=True, kw_only=True):
@@ -168,6 +169,8 @@ class HoldUp(msgspec.Struct, frozen=True, kw_only=True):
     """The value that is due without the faults on the day of the peak."""
     carried_over: int | msgspec.UnsetType = msgspec.UNSET
     """The part of the value held up that is from earlier days, and so no part of ``day_value``."""
+    converted_from: dict[str, int] | msgspec.UnsetType = msgspec.UNSET
+    """The amounts held up in their own currencies; set if any of them is not ``asset``."""
     longer: LongerWaits | msgspec.UnsetType = msgspec.UNSET
     is_brief: bool | msgspec.UnsetType = msgspec.UNSET
     """Set if value was held up, but every wait, at the peak or not, lasted under a minute."""
@@ -219,6 +222,9 @@ class TotalHarm(msgspec.Struct, frozen=True, kw_only=True):
     """Set if a bank had intraday credit, or missed a draw."""
     credit_at_least: bool | msgspec.UnsetType = msgspec.UNSET
     """Set if the overnight credit is a lower bound: a day has not ended, or a draw was missed."""
+    unblocked: TotalHarm | msgspec.UnsetType = msgspec.UNSET
+    """The figures by which settings are judged; set if an order rightly blocked a row, or one
+    escaped. Such rows are due, but count neither as unsettled or late, nor in the delay."""
 
 
 class Valued(msgspec.Struct, frozen=True, kw_only=True):
@@ -319,6 +325,25 @@ class Settlements(msgspec.Struct, frozen=True, kw_only=True):
             if asset in ("", harm.asset):
                 return harm
         return TotalHarm(asset=asset) if harms else None
+
+    @property
+    def blocked(self) -> list[Setback]:
+        """The failures that are no harm, because an authority meant them."""
+        return [setback for setback in self.setbacks or () if setback.is_rightly_blocked]
+
+    def has_failures(self, *outcomes: Outcome) -> bool:
+        """Whether rows other than the ``blocked`` ones have one of these outcomes."""
+        blocked = sum(setback.count for setback in self.blocked if setback.result in outcomes)
+        return self.details.count(*outcomes) > blocked or any(
+            setback.result in outcomes and setback.origin == "faults"
+            for setback in self.setbacks or ()
+        )
+
+    @property
+    def waits_only_for_orders(self) -> bool:
+        """Whether rows still wait at the end, and orders rightly block all of them."""
+        waiting = [harm for harm in self.total_harm if harm.at_least]
+        return bool(waiting) and not any((harm.unblocked or harm).at_least for harm in waiting)
 
     @property
     def is_only_unsold(self) -> bool:

@@ -7,12 +7,14 @@ from decimal import Decimal
 from typing import Final, get_args
 
 from msgspec import UNSET
+from msgspec.structs import replace
 
 from chainsim.results.changes import wording as changes_wording
 from chainsim.results.changes.values import Cause, Changes
 from chainsim.results.money.extension import describe
 from chainsim.results.money.summary.obligations import FAILURES, Total
 from chainsim.results.money.summary.row_wording import subject
+from chainsim.results.money.summary.setback_values import Setback
 from chainsim.results.money.summary.values import (
     COLUMN_OF,
     COLUMNS,
@@ -105,6 +107,8 @@ def outcomes(
 def failed(summary: Settlements, *, is_cut_short: bool = False) -> str:
     """A phrase on all that is unpaid, failed or unsold; empty if there is none. If the run
     ``is_cut_short``, overdue rows could still have settled."""
+    if summary.blocked:
+        summary = _without_blocked(summary)
     if is_cut_short and summary.details.count("unpaid", "unsold"):
         verb = "had failed or was overdue" if summary.details.count("failed") else "was overdue"
         return _harm(summary, "failed", verb)
@@ -114,15 +118,37 @@ def failed(summary: Settlements, *, is_cut_short: bool = False) -> str:
         words = f"{values(summary, 'failed', MAX_ASSETS)} of {listed(series)}"
         return _attributed(summary, f"{words} (face value) stayed unsold", "failed")
     verb = "failed to settle" + " or stayed unsold" * bool(unsold)
-    if is_only_blocked(summary):
-        verb = "was blocked by an order"
     return _harm(summary, "failed", verb)
 
 
-def is_only_blocked(summary: Settlements) -> bool:
-    """Whether settlements failed, and each of them because of an authority's order."""
-    failures = [setback for setback in summary.setbacks or () if setback.result in FAILURES]
-    return bool(failures) and all(setback.order for setback in failures)
+def by_asset(setbacks: Iterable[Setback]) -> dict[str, Sum]:
+    """The totals of some setbacks in each asset."""
+    sums: dict[str, Sum] = {}
+    for setback in setbacks:
+        part = Sum(setback.count, setback.value, setback.unknown)
+        sums[setback.asset] = sums.get(setback.asset, Sum()) + part
+    return sums
+
+
+def _without_blocked(summary: Settlements) -> Settlements:
+    """The summary whose totals of failures leave out what orders rightly blocked."""
+    failures = [each for each in summary.setbacks or () if each.result in FAILURES]
+    failures = [each for each in failures if not each.is_rightly_blocked]
+    whole = by_asset(failures)
+    anyway = by_asset(each for each in failures if each.origin == "anyway")
+    totals = (
+        replace(
+            line, failed=whole.get(line.asset, Sum()), failed_anyway=anyway.get(line.asset, Sum())
+        )
+        for line in summary.totals
+    )
+    return replace(summary, totals=tuple(totals), exchanges={**summary.exchanges, "failed": 0})
+
+
+def blocked(summary: Settlements) -> str:
+    """A phrase on all that orders rightly blocked; empty if there is none."""
+    worth = in_assets(summary, by_asset(summary.blocked))
+    return worth and f"{worth} was blocked by an order"
 
 
 def queue_overflow(summary: Settlements) -> str:
@@ -193,7 +219,8 @@ def still_open(summary: Settlements) -> str:
     """A phrase on all that is neither settled nor past due; empty if there is none."""
     if not (count := summary.count("open")):
         return ""
-    return f"{values(summary, 'open', MAX_ASSETS)} remained open ({plural(count, 'settlement')})"
+    state = "open or blocked by an order" if summary.waits_only_for_orders else "open"
+    return f"{values(summary, 'open', MAX_ASSETS)} remained {state} ({plural(count, 'settlement')})"
 
 
 def delayed(summary: Settlements) -> str:

@@ -1,0 +1,61 @@
+"""Words the reason that a run has on record for a setback."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from chainsim.results.money.summary.row_wording import LIMITS
+from chainsim.results.money.summary.setback_values import Ground, Parties, Setback
+from chainsim.results.money.summary.values import Settlements
+from chainsim.text.prose import listed
+from chainsim.text.quantities import plural
+from chainsim.text.refusals import refusal
+from nodes.ledger.codes import E_CAP, E_DEADLINE, E_FREE_BAL, E_FUNDS, E_NOT_DUE
+
+GROUNDS: Final[dict[Ground, str]] = {
+    "no-step": "the scenario has no step that pays this",
+    "planned-late": "the scenario plans this only after the deadline",
+    "not-received": "the instructions had not reached the ledger by the deadline",
+    "given-up": "the sender gave up the request",
+    "expired": "the deadline passed before settlement",
+    "expired-unagreed": "the deadline passed before both sides had agreed",
+    "overruled": "an order of an authority cancelled this",
+    "missed-offer": "the offer had closed",
+    "no-bid-accepted": "no bid was accepted",
+    "winners-missing": "winning bids were missing",
+}
+
+
+def ledger_reason(money: Settlements, setback: Setback) -> str:
+    """A clause with the reason that the run's own record gives; empty if it gives none."""
+    if setback.order:
+        return f"the ledger enforced {setback.order}"
+    payers = _parties(setback.payers)
+    if setback.ground == "queued":
+        end = ", until it expired" if setback.result == "failed" else ""
+        return f"it waited in the ledger's queue for {payers} to have the cash{end}"
+    kinds = {business.kind for business in setback.business}
+    if setback.ground == "not-received" and payers and kinds <= {"payment", "transfer"}:
+        return f"the instructions of {payers} had not reached the ledger by the deadline"
+    if not setback.code.startswith("E_"):
+        return GROUNDS.get(setback.ground, "")
+    why = refusal(setback.code)
+    if setback.limit:
+        why = f"{LIMITS[setback.limit]} would have been exceeded"
+    elif setback.code == E_DEADLINE and payers and kinds == {"payment"}:
+        why = f"the instructions of {payers} arrived after the deadline"
+    elif setback.code == E_CAP and kinds == {"allotment"}:
+        why = "a cap on issuance would have been exceeded"
+    elif setback.code in (E_FREE_BAL, E_FUNDS) and payers and "trade" not in kinds:
+        why = f"{payers} lacked the {'holdings' if setback.asset in money.units else 'cash'}"
+    has_settled = setback.result in ("late", "later", "delayed")
+    if has_settled and setback.code == E_NOT_DUE:  # an early attempt doesn't explain a delay
+        return ""
+    return f"the ledger {'at first ' if has_settled else ''}refused it because {why}"
+
+
+def _parties(parties: Parties) -> str:
+    words = list(parties.largest)
+    if rest := parties.count - len(words):
+        words.append(plural(rest, "other"))
+    return listed(words)
