@@ -88,7 +88,7 @@ def outcome_of(run: RunResult | RunSummary) -> Outcome:
 def gravely_censored(fault: FaultLine) -> list[Censored]:
     """The requests that a fault faked, or kept out for as long as an outage of concern lasts."""
     entries = fault.censored or ()
-    return [entry for entry in entries if entry.faked or (entry.longest_us or 0) >= LONG_OUTAGE_US]
+    return [entry for entry in entries if entry.faked or entry.waited_us >= LONG_OUTAGE_US]
 
 
 def is_undecided(run: RunResult | RunSummary) -> bool:

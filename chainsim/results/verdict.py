@@ -300,13 +300,13 @@ def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:
 def _censorship(faults: Sequence[FaultLine]) -> Phrase:
     """Say whose requests were kept out. Faults may share a request, so the phrase counts none."""
     entries = [entry for fault in faults for entry in gravely_censored(fault)]
-    entries.sort(key=lambda entry: -(entry.longest_us or 0))  # only the first few are named
+    entries.sort(key=lambda entry: -entry.waited_us)  # only the first few are named
     faked = [entry for entry in entries if entry.faked]
     types = listed(first_few(dict.fromkeys(entry.type for entry in faked or entries)))
     parties = listed(first_few(dict.fromkeys(entry.party for entry in faked or entries)))
     if faked:
         return Phrase("censored", f"validators faked the success of {types} of {parties}")
-    length = long_duration(max(entry.longest_us or 0 for entry in entries))
+    length = long_duration(max(entry.waited_us for entry in entries))
     if sum(entry.count for entry in entries) > 1:
         length = f"up to {length}"
     return Phrase(

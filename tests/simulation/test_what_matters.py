@@ -135,7 +135,7 @@ def test_the_table_of_a_variation_shows_the_only_currency_of_business():
 
 def test_business_in_two_currencies_is_added_up_in_the_home_currency():
     summary, _ = run(script(IN_RUPEES, pay("4m", "c", "b")), down("c", "2m"), settings=RUPEES)
-    assert "held up 116.43 EUR" in banner(summary)
+    assert "held up 100.00 EUR and 5,000.00 INR (converted: 116.43 EUR)" in banner(summary)
 
 
 def test_the_dashboard_shows_the_only_currency_of_business_from_the_start():

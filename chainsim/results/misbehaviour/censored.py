@@ -64,6 +64,9 @@ def _totals(
         faked=sum(row.is_faked for row in rows),
         deceived=sum(_was_deceived(row, fault) for row in rows),
         longest_us=max(min(_proposed_us(row), end_us) - (row.sent_us or 0) for row in rows),
+        wait_us=max(
+            (row.executed_us or row.refused_us or end_us) - (row.sent_us or 0) for row in rows
+        ),
     )
 
 

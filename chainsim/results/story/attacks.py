@@ -60,4 +60,8 @@ def delay(summary: RunSummary, outcome: Outcome) -> str:
     against = listed([seconds(usual.p50), seconds(usual.max)][: during.requests])
     without = "it" if is_only_cause else "them"
     # Not each of these requests was slowed, so their number only says what the figures cover.
-    return f"{cause} slowed the ledger: {figures}, against {against} without {without} ({requests})"
+    if not is_only_cause:  # the other faults may have caused longer waits at other times
+        requests += " during the attack"
+    is_selective = any(fault.censored for fault in summary.faults) and not summary.service.outages()
+    effect = "delayed some requests" if is_selective else "slowed the ledger"
+    return f"{cause} {effect}: {figures}, against {against} without {without} ({requests})"

@@ -67,6 +67,8 @@ _STEPS: Final = {
     "TRANSFER": "transfer",
     "PAYMENT_QUEUE": "payment",
     "FREEZE": "freeze",
+    "FORCED_TRANSFER": "seizure",
+    "PARTY_BAR": "market ban",
     "BID": "bid",
     "BID_REVEAL": "revealed bid",
     "AUCTION_ALLOT": "allotment",

@@ -78,6 +78,8 @@ def added_by_faults(story: Story) -> Iterator[str]:
         return
     for escape in (money.escapes or ())[:MAX_SETBACKS]:
         yield f"{wording.rounded(money, escape.value, escape.asset)} escaped {escape.order}"
+    if money.escapes:  # further down, the same payments would read as additional ones
+        yield from story.reversals
     held = list(_held_up(story))
     yield from held
     breaches = _of_origin(money, "faults")
@@ -102,7 +104,8 @@ def added_by_faults(story: Story) -> Iterator[str]:
     if not money.details.count("unsold"):
         yield wording.missed_bids(money)
     if money.count("extra"):
-        yield from story.reversals  # first, or else what settled would read as a benefit
+        if not money.escapes:
+            yield from story.reversals  # first, or else what settled would read as a benefit
         yield wording.extra(money)
     yield from _bearers(story)
     yield from _held_back(story)

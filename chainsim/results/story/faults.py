@@ -217,7 +217,7 @@ def _messages(fault: Mangle | Link, line: FaultLine, names: Names) -> str:
     if isinstance(fault, Mangle) and fault.sequence is not None:
         words.append(f"about decision {fault.sequence}")
     # "All" is true only if the phrase names every limit of the fault.
-    is_all = isinstance(fault, Mangle) and fault.drop and fault.is_outage() and not fault.between
+    is_all = isinstance(fault, Mangle) and fault.drop and fault.is_outage()
     for side, selectors in (("from", several(fault.from_)), ("to", several(fault.to))):
         if selectors and set(selectors) <= set(line.nodes):
             words.append(f"{side} {names.of(selectors)}")

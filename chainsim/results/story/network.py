@@ -115,7 +115,7 @@ def _fate_of_censored(summary: RunSummary, names: Names) -> Iterator[str]:
         return
     noun = noun_of(entry.type for entry in entries)
     is_one = sum(entry.count for entry in entries) == 1
-    length = long_duration(max(entry.longest_us or 0 for entry in entries))
+    length = long_duration(max(entry.waited_us for entry in entries))
     if faked := [entry for entry in entries if entry.faked or entry.deceived]:
         what = counted(1, noun) if is_one else f"{noun}s"
         who = names.of(entry.party for entry in faked)

@@ -76,7 +76,8 @@ def unserved(summary: RunSummary, names: Names) -> Iterator[str]:
         if _failed_by_entry(summary):  # entry_failures gives the times
             yield f"as {who} had no service, {wait}"
         elif interruptions(summary):  # this time may lie before the stop, or after it
-            yield f"while the network was serving, {who} had no service for {length}, and {wait}"
+            yield f"while the network was serving, {who} had no service for {length}"
+            yield f"in all, {wait}"
         else:
             yield f"for {length}, {who} had no service, and {wait}"
     if rest := [line for _, lines in groups[MAX_NAMED:] for line in lines]:

@@ -90,6 +90,13 @@ class Censored(msgspec.Struct, frozen=True):
     """The longest time from the sending of one until its proposal, or else the end of the run."""
     deceived: int | msgspec.UnsetType = msgspec.UNSET
     """The number whose client accepted a false success, even if they were executed later."""
+    wait_us: int | msgspec.UnsetType = msgspec.UNSET
+    """Like ``longest_us``, but until the execution; unset up to release 0.11.0."""
+
+    @property
+    def waited_us(self) -> int:
+        """The longest wait on record. Censors can also hold up a request that was proposed."""
+        return self.wait_us or self.longest_us or 0
 
 
 def shown_deeds(deeds: Deeds, clock: Clock) -> str:

@@ -118,6 +118,9 @@ def failed(summary: Settlements, *, is_cut_short: bool = False) -> str:
         words = f"{values(summary, 'failed', MAX_ASSETS)} of {listed(series)}"
         return _attributed(summary, f"{words} (face value) stayed unsold", "failed")
     verb = "failed to settle" + " or stayed unsold" * bool(unsold)
+    failures = [setback for setback in summary.setbacks or () if setback.result in FAILURES]
+    if failures and all(setback.order for setback in failures):
+        verb = "was blocked by an order only with the faults"
     return _harm(summary, "failed", verb)
 
 
