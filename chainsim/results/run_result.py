@@ -120,12 +120,12 @@ class RunResult(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     @lazy
     def oldest_open(self) -> OpenRequest | None:
-        """The first planned request that no block has, if a user's attack may have kept it out."""
+        """The first planned request without a result, if a user's attack may have kept it out."""
         if not any(is_users(fault.behaviour) for fault in self.faults):
             return None
         requests = self.measures.tables.requests
         for row in requests.open:
-            if row.plan and row.sent_us is not None and row.executed_us is None:
+            if row.plan and row.sent_us is not None:
                 return OpenRequest(row.plan.party, row.type, requests.end_us - row.sent_us)
         return None
 

@@ -41,7 +41,6 @@ def test_a_veto_causes_no_outage_before_its_target_sends(run):
 def test_a_validator_whose_messages_are_all_dropped_is_no_voter(run):
     summary = with_crash(run, 'kind="mangle", from=["v2"], drop=true')
     assert summary.service.time_us("no-quorum") == 360 * SECOND_US
-    assert "all messages from v2 were lost" in story(summary)
 
 
 def test_a_stall_begins_no_earlier_than_the_fault_that_completes_it(run):

@@ -139,7 +139,7 @@ class HeldBack(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class OpenRequest(msgspec.Struct, frozen=True):
-    """A request that was sent, and how long it had waited for a block when the run ended."""
+    """A request that was sent, and how long it had waited for a result when the run ended."""
 
     party: str
     type: str
