@@ -29,16 +29,19 @@ from chainsim.results.summary_parts.highlight_values import (
     Frozen,
     Highlights,
     Move,
+    OpenRequest,
     Reconfiguration,
     Tally,
 )
 from chainsim.results.transactions.request_log import RequestRow
 from chainsim.results.transactions.requests import Requests
 from chainsim.results.validators.membership_votes import contested_votes
+from nodes.byzantine import is_users
 from nodes.hostile_clients import ATTACKS
 from nodes.ledger import transactions as tx
 from nodes.ledger.codes import E_DEADLINE, E_DUP, E_NONCE, OK
 from nodes.ledger.receipts import NETTING
+from scenarios.faults.byzantine import ByzantineFault
 from scenarios.plan.order import body_of
 from scenarios.plan.probe import user_receipts
 
@@ -80,10 +83,22 @@ def highlights_of(result: RunResult) -> Highlights:
         moves=tuple(moves) or UNSET,
         divergences=tuple(_divergences(history, requests)) or UNSET,
         attack_waits=_attack_waits(result) or UNSET,
-        oldest_open=result.oldest_open or UNSET,
+        oldest_open=_oldest_open(result) or UNSET,
         unserved=result.unserved or UNSET,
         membership_votes=tuple(contested_votes(result)) or UNSET,
     )
+
+
+def _oldest_open(result: RunResult) -> OpenRequest | None:
+    """The first planned request without a result, if a user's attack may have kept it out."""
+    faults = result.scenario.faults if result.scenario else ()
+    if not any(isinstance(fault, ByzantineFault) and is_users(fault.behaviour) for fault in faults):
+        return None
+    requests = result.measures.tables.requests
+    for row in requests.open:
+        if row.plan and row.sent_us is not None:
+            return OpenRequest(row.plan.party, row.type, requests.end_us - row.sent_us)
+    return None
 
 
 def _attack_waits(result: RunResult) -> AttackWaits | None:

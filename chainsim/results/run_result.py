@@ -30,7 +30,7 @@ from chainsim.results.summary import (
     Transactions,
     WatcherLine,
 )
-from chainsim.results.summary_parts.highlight_values import Divergence, OpenRequest, Unserved
+from chainsim.results.summary_parts.highlight_values import Divergence, Unserved
 from chainsim.results.summary_parts.schedule_values import ScheduleRun
 from chainsim.results.transactions.unserved import unserved_parties
 from chainsim.simulation.meter import ResourceUse
@@ -40,7 +40,6 @@ from consensus.lazy import lazy
 from consensus.types import Committee
 from consensus.types import Sequence as Height
 from nodes.block import Block
-from nodes.byzantine import is_users
 from nodes.ledger.receipts import Receipt
 from scenarios.plan.probe import PROBE
 from scenarios.schema import Scenario
@@ -117,17 +116,6 @@ class RunResult(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     @property
     def service(self) -> Service:
         return self.measures.tables.service
-
-    @lazy
-    def oldest_open(self) -> OpenRequest | None:
-        """The first planned request without a result, if a user's attack may have kept it out."""
-        if not any(is_users(fault.behaviour) for fault in self.faults):
-            return None
-        requests = self.measures.tables.requests
-        for row in requests.open:
-            if row.plan and row.sent_us is not None:
-                return OpenRequest(row.plan.party, row.type, requests.end_us - row.sent_us)
-        return None
 
     @lazy
     def unserved(self) -> tuple[Unserved, ...]:

@@ -4,8 +4,44 @@ import pytest
 
 import chainsim as api
 from chainsim.report.compared_money import effect_of
+from chainsim.results.story.facts import story_of
+from chainsim.results.story.wording import sentences_of
 from chainsim.results.verdict import result_line, verdict
-from tests.simulation.test_escapes import FREEZE, MARKET, PAY, VETO, step, story
+
+MARKET = """
+schema = 4
+name = "orders"
+duration = "60s"
+network.latency = { kind = "constant", value = "20ms" }
+consensus.signatures = "fast"
+validators = 4
+expect = { beside = "undisturbed", safety = "ignore", liveness = "ignore" }
+
+[genesis]
+include = "none"
+currencies = ["USD"]
+parties = [
+  { id = "cb", role = "central-bank" }, { id = "court", role = "licensor" },
+  { id = "alder", role = "bank" }, { id = "birch", role = "bank" },
+]
+accounts = [
+  { id = "alder/a", owner = "alder" },
+  { id = "birch/a", owner = "birch", balance = ["100.00 USD"] },
+  { id = "alder/b", owner = "alder" },
+]
+
+[[workload]]
+kind = "script"
+"""
+
+
+def step(at, sender, tx, body):
+    return f'{{at="{at}", from="{sender}", tx="{tx}", body={{{body}}}, wait=false}}'
+
+
+FREEZE = step("5s", "court", "FREEZE", 'party="birch", order="o1"')
+PAY = step("6s", "birch", "TRANSFER", 'source="birch/a", target="alder/a", amount="40.00 USD"')
+VETO = 'faults=[{kind="byzantine", nodes=["v0", "v1"], behaviour="veto", clients=["court"]}]'
 
 SECOND_US = 1_000_000
 CRASH = '{kind="crash", node="v3", at="20s", until="400s"}'
@@ -59,7 +95,7 @@ def test_a_leader_change_that_returning_validators_force_begins_at_the_repair(ru
 def test_downtime_under_a_users_attack_is_a_lower_bound(run):
     summary = with_crash(run, f'kind="byzantine", behaviour="{__name__}:Mute", node="v2"')
     assert summary.measured["time_down"].at_least
-    assert "Downtime is a lower bound" in story(summary)
+    assert "Downtime is a lower bound" in " ".join(sentences_of(story_of(summary)))
 
 
 def test_the_closing_lines_name_a_request_that_a_users_attack_kept_out(run):
@@ -83,8 +119,8 @@ def test_stopping_an_escape_helps(run):
 
 
 def test_a_real_failure_is_told_without_the_blocked_money(run):
-    body = 'source="cedar/a", target="alder/a", amount="7.00 USD"'
-    summary = run([FREEZE, PAY, step("7s", "cedar", "TRANSFER", body)])
+    body = 'source="alder/b", target="alder/a", amount="7.00 USD"'
+    summary = run([FREEZE, PAY, step("7s", "alder", "TRANSFER", body)])
     assert verdict(summary).startswith("7.00 USD failed to settle")
     assert summary.figures["value_unsettled"] == 47_00
 

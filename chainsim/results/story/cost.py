@@ -369,7 +369,9 @@ def _balances(story: Story) -> Iterator[str]:
     money = story.money
     is_told = money.is_compared and money.has_harm_by_faults
     if story.changed and not is_told and not story.is_cut_short:
-        yield f"{_because_of(story.cause_of_change)}, {story.changed}"
+        # Without a common cause, the phrase names the faults itself.
+        cause = story.cause_of_change
+        yield f"{_because_of(cause)}, {story.changed}" if cause else story.changed
 
 
 def _bearers(story: Story) -> Iterator[str]:

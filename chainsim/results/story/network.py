@@ -127,6 +127,8 @@ def _fate_of_censored(summary: RunSummary, names: Names) -> Iterator[str]:
         yield "no client accepted a false confirmation of a planned payment"
     if is_one and entries[0].unexecuted:
         yield f"the {noun} was still not in the ledger when the run ended, after {length}"
+    elif is_one and entries[0].unexecuted == 0 and not entries[0].accepted:
+        yield f"the censored {noun} reached the ledger after {length}, and was refused"
     elif all(entry.accepted == entry.count for entry in entries):
         yield f"the ledger accepted every censored {noun} in the end"
         if any(map(gravely_censored, summary.faults)):
