@@ -197,7 +197,7 @@ def _hold_up(
         carried_over=_value(carried, valuation) or UNSET,
     )
     if any(wait.asset != unit for wait in at_peak):
-        hold_up = replace(hold_up, converted_from=dict(_amounts(at_peak)))
+        hold_up = replace(hold_up, converted_from=dict(sorted(_amounts(at_peak).items())))
     # The waits at the peak are not enough to decide this: a smaller amount may wait for hours.
     if all(wait.length_us < rule.brief_us for wait in waits):
         return replace(hold_up, is_brief=True)
