@@ -89,6 +89,9 @@ def find(
             if row.line in skipped:
                 continue
             places, clash = _places(sheet, index, columns, options, rest=rest)
+            if places and _lacking(Header(sheet, index, places), columns, options):
+                # Only now, so that "Value (R$)" doesn't compete with a column "Amount".
+                places, clash = _places(sheet, index, columns, options, rest=rest, signs=True)
             header = Header(sheet, index, places)
             if not _lacking(header, columns, options):
                 if clash is not None:
@@ -183,9 +186,16 @@ def _lacking(header: Header, columns: tuple[Column, ...], options: Reading) -> l
 
 
 def _places(
-    sheet: Sheet, index: int, columns: tuple[Column, ...], options: Reading, *, rest: bool
+    sheet: Sheet,
+    index: int,
+    columns: tuple[Column, ...],
+    options: Reading,
+    *,
+    rest: bool,
+    signs: bool = False,
 ) -> tuple[Places, FileError | None]:
-    """Match a row's cells to the expected columns; also return an error if two match the same."""
+    """Match a row's cells to the expected columns; also return an error if two match the same.
+    With ``signs``, a header also matches if it has a local currency sign."""
     row = sheet.rows[index]
     places, clash = _mapped(sheet, index, columns, options), None
     taken: dict[str, int] = {}
@@ -193,6 +203,9 @@ def _places(
         if not isinstance(cell, str) or not 0 < len(cell) <= MAX_TEXT or number in places:
             continue
         found = match(cell, columns)
+        has_money_unit = found is not None and found[1] and "$" in found[0].units
+        if has_money_unit or (signs and found is None):
+            found = match(with_codes(cell, options.codes), columns) or found
         if found and (fits := found[0].fits) and (below := cells_below(sheet, index, number)):
             found = found if any(map(fits, below)) else None
         key = found[0].key if found else words(cell).replace(" ", "_")

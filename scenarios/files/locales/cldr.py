@@ -8,13 +8,25 @@ from __future__ import annotations
 import unicodedata
 from contextlib import suppress
 from functools import cache
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
     from babel import Locale
 
 Codes = frozenset[str]
 """The ISO codes of a scenario's currencies."""
+
+CUSTOMARY: Final = {
+    "AED": "Dh Dhs", "AUD": "AU$", "BBD": "BB$", "BDT": "Tk", "BMD": "BM$", "BND": "BN$",
+    "BSD": "BS$", "BZD": "BZ$", "CAD": "C$", "CHF": "SFr", "CNY": "RMB", "DKK": "Dkr",
+    "EGP": "E£ EG£ LE L.E.", "FJD": "F$ FJ$", "GBP": "GB£", "GHS": "GH¢ ₵", "GYD": "G$ GY$",
+    "IDR": "Rp", "JMD": "J$ JM$", "JPY": "円", "KES": "Ksh Kshs", "KWD": "KD", "KYD": "KY$",
+    "LBP": "L£", "LRD": "L$ LR$", "MYR": "RM", "NAD": "N$ NA$", "NGN": "N", "NOK": "Nkr",
+    "PAB": "B/ B/.", "PEN": "S/ S/.", "SEK": "Skr", "SGD": "S$ SG$", "SRD": "SR$", "SSP": "SS£",
+    "SYP": "S£", "TRY": "TL", "TTD": "TT$", "TWD": "TW$", "TZS": "Tsh Tshs", "UAH": "грн",
+    "UGX": "Ush Ushs", "USD": "U$", "ZMW": "ZK",
+}  # fmt: skip
+"""Customary signs that the CLDR lacks, or knows only in the currency's own country."""
 
 
 @cache
@@ -55,6 +67,7 @@ def signs_of(code: str) -> frozenset[str]:
     home = locales_of(code[:2]) or locales_of(min(countries, default=""))
     signs = {get_currency_symbol(code, locale) for locale in home}
     signs.add(get_currency_symbol(code, "en"))
+    signs.update(CUSTOMARY.get(code, "").split())
     if countries and locales_of(code[:2]):
         # Banks often export in English, even where it is no official language.
         with suppress(UnknownLocaleError):
@@ -87,7 +100,8 @@ def is_sign(text: str, codes: Codes) -> bool:
 
 
 def currencies_with_sign(sign: str) -> list[str]:
-    """The currencies of the world that have this sign in English, as BRL has "R$"."""
+    """The currencies of the world that have this sign in English or by custom: BRL for "R$"."""
     from babel import Locale
 
-    return [code for code, symbol in Locale("en").currency_symbols.items() if symbol == sign]
+    english = [code for code, symbol in Locale("en").currency_symbols.items() if symbol == sign]
+    return english or [code for code, signs in CUSTOMARY.items() if sign in signs.split()]

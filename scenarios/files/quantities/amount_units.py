@@ -42,7 +42,7 @@ from scenarios.files.quantities.shared_signs import (
 )
 from scenarios.files.quantities.title_units import title_currency, title_scale
 from scenarios.files.records import Entry, Record, Table
-from scenarios.files.sheets import FileError, Remedy, words
+from scenarios.files.sheets import MAX_TEXT, FileError, Remedy, words
 from scenarios.units import (
     CURRENCIES,
 )
@@ -115,7 +115,7 @@ def _cell_unit(found: Table, cell: Entry, key: str, beside: str, options: Readin
     if is_sign_or_scale:
         doubt_scale_or_sign(beside, key, options)
     try:
-        return unit_of(beside, found.codes)
+        return unit_of(with_codes(beside, found.codes), found.codes)
     except ValueError as error:
         if len(found.marks(key)) > 1:
             raise FileError(str(error), cell.line, cell.column) from None
@@ -240,7 +240,7 @@ def _note(options: Reading, key: str, scale: int | None, mark: str, assumed: str
 
 def _parsed(text: str, codes: Codes) -> MoneyUnit:
     try:
-        return unit_of(text, codes)
+        return unit_of(with_codes(text, codes), codes)
     except ValueError as error:
         raise FileError(str(error)) from None
 
@@ -248,7 +248,11 @@ def _parsed(text: str, codes: Codes) -> MoneyUnit:
 def _row_unit(found: Table, record: Record) -> MoneyUnit:
     cell = record.cells.get("unit")
     try:
-        return unit_of(str(cell.value), found.codes) if cell else _NO_UNIT
+        return (
+            unit_of(with_codes(cell.text[:MAX_TEXT], found.codes), found.codes)
+            if cell
+            else _NO_UNIT
+        )
     except ValueError as error:
         assert cell is not None
         text = f"{error}; if this column isn't the unit of the amounts"
@@ -308,4 +312,6 @@ def _header_unit(header: str, codes: Codes) -> tuple[MoneyUnit, bool]:
     try:
         return unit_of(" ".join(word for word in named if word in MONEY), codes), not any(doubts)
     except ValueError:
-        return _NO_UNIT, False
+        # If only the scales conflict, the currency still holds once ``units`` names the scale.
+        rest = " ".join(word for word in named if word in MONEY and word not in SCALES)
+        return unit_of(rest, codes) if is_unit(rest, codes) else _NO_UNIT, False

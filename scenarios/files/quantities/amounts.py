@@ -104,7 +104,7 @@ def in_notation(cell: Entry, options: Reading) -> str | None:
 
 def states_unit(found: Table, key: str) -> bool:
     """Whether a header, title, option or cell gives a column's scale or currency."""
-    told = titles(found.remarks)
+    told = titles(found.remarks, found.codes)
     in_cells = any(
         re.search(r"[^\d\s.,'eE+-]", str(it.value))
         or format_text(it.format, Decimal(1))

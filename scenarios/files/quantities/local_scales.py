@@ -6,7 +6,7 @@ import re
 from functools import lru_cache
 from typing import Final, NamedTuple
 
-from scenarios.files.locales.cldr import Codes, compact_scales, signs_of
+from scenarios.files.locales.cldr import compact_scales, signs_of
 from scenarios.files.quantities.money_words import CURRENCY_WORDS, SCALES
 from scenarios.files.sheets import words
 from scenarios.units import CURRENCIES
@@ -40,8 +40,3 @@ def local_meaning(text: str, code: str) -> LocalMeaning | None:
         if scales and SCALES[word] not in scales and local_signs.intersection(written):
             return LocalMeaning(word.upper(), min(scales))
     return None
-
-
-def names_scale(title: str, codes: Codes) -> bool:
-    """Whether a title has a local word for a scale. Shorter words have too many other meanings."""
-    return any(len(word) > 2 and word in compact_scales(codes) for word in words(title).split())

@@ -1,16 +1,27 @@
-"""The words with which tables name currencies and scales, and their meaning in a title."""
+"""Parses the scale and currency of an amount: in a scenario, a cell, a header or a title.
+
+``with_codes`` finds currency signs while the text still has its punctuation, and ``unit_of`` reads
+the resulting words.
+"""
 
 from __future__ import annotations
 
 import re
 import unicodedata
+from collections.abc import Iterator
 from functools import lru_cache
 from typing import Final
 
 import msgspec
 
 from scenarios.files.extent import CURRENCY_SIGNS
-from scenarios.files.locales.cldr import Codes, compact_scales, currencies_with_sign, signs_of
+from scenarios.files.locales.cldr import (
+    CUSTOMARY,
+    Codes,
+    compact_scales,
+    currencies_with_sign,
+    signs_of,
+)
 from scenarios.files.sheets import Row, words
 from scenarios.units import CURRENCIES
 
@@ -29,6 +40,11 @@ _SCALE_WORDS: Final = {
     10**12: "trillion trillions tn trn",
 }
 SCALES: Final = {word: scale for scale, names in _SCALE_WORDS.items() for word in names.split()}
+_COMPOUND: Final = re.compile(
+    r"10+ \w+|000 000s?|hundreds \w{4,}|(lakh|lac)s? cr\w*"
+    r"|(thousand|000)s? (cr\w*|mn|[mb]illions?)"
+)
+"""Matches the neighbouring scales that multiply, such as "100 million" and "lakh crore"."""
 
 _RUPEES: Final = ("PKR", "INR", "LKR", "NPR", "MUR")
 _DOLLARS: Final = ("USD", "CAD", "AUD", "NZD", "SGD", "HKD")
@@ -85,20 +101,30 @@ def unit_of(text: str, codes: Codes = frozenset()) -> MoneyUnit:
     # A sign may have several words, as "R$" and "F CFA" do.
     longest_first = sorted(signs, key=len, reverse=True)
     pattern = "".join(rf"{re.escape(sign)}(?!\S)|" for sign in longest_first) + r"\S+"
-    scale: int | None = None
+    named = re.findall(pattern, " ".join(parts))
     currency: tuple[str, ...] = ()
-    for word in re.findall(pattern, " ".join(parts)):
+    scales: list[int] = []
+    previous = ""
+    for word in (it for it in named if it != "of"):
         if word in SCALES or re.fullmatch("10{1,12}", word):
-            scale = (1 if scale is None else scale) * (
-                SCALES[word] if word in SCALES else int(word)
-            )
+            scale = SCALES[word] if word in SCALES else int(word)
+            if scale != MINOR and _COMPOUND.fullmatch(f"{previous} {word}"):
+                scale *= scales.pop()
+            elif word == previous:
+                raise ValueError(f'"{text}" names two scales')
+            scales.append(scale)
         elif meant := (*CURRENCY_WORDS.get(word, ()), *signs.get(word, ())):
             currency = tuple(code for code in currency or meant if code in meant)
             if not currency:
                 raise ValueError(f'"{text}" names two currencies')
         elif word not in MONEY:
             raise ValueError(f'unknown unit "{word}"')
-    return MoneyUnit(scale, currency)
+        previous = word
+    # A header may say its scale twice, as in "Amount in millions ($m)".
+    distinct = set(scales) - {1} or set(scales)
+    if len(distinct) > 1:
+        raise ValueError(f'"{text}" names two scales')
+    return MoneyUnit(min(distinct, default=None), currency)
 
 
 @lru_cache(maxsize=8)
@@ -110,6 +136,9 @@ def _users_by_sign(codes: Codes) -> dict[str, list[str]]:
             is_free = sign in _SHARED or sign not in MONEY
             if is_free and code not in CURRENCY_WORDS.get(sign, ()):
                 users.setdefault(sign, []).append(code)
+    for sign, sharing in users.items():  # C$ is the córdoba before it is the Canadian dollar
+        official = [it for it in sharing if sign not in map(words, CUSTOMARY.get(it, "").split())]
+        users[sign] = official or sharing
     return users
 
 
@@ -121,57 +150,71 @@ def is_unit(text: str, codes: Codes = frozenset()) -> bool:
         return False
 
 
-_PREFIXED_SIGN: Final = re.compile(rf"(?<![^\W_])[A-Za-z]{{1,3}}[{CURRENCY_SIGNS}]")
-"""Matches a sign such as R$ or HK$."""
-_SLASHED_CODES: Final = {"S": "PEN", "B": "PAB"}
-_SLASHED_SIGN: Final = re.compile(r"(?<![^\W_])([SB])/\.?(?=\s*([^\W\d_]*))")
-"""Matches the signs S/ and B/., and captures the next word. Without its slash, which ``words``
-drops, the first would be no sign and the second would mean billions."""
+_SIGN: Final = re.compile(
+    rf"(?P<symbol>(?<![^\W_])(?:[A-Za-z]{{1,3}}[{CURRENCY_SIGNS}]|[A-Z]/\.?)|[{CURRENCY_SIGNS}])"
+    rf"|[^\s\d()\[\],:;_/'\u2019{CURRENCY_SIGNS}-]+"
+)
+"""Matches what may be a sign: a symbol with the letters before it, or any word."""
 _BRACKETED_WORD: Final = re.compile(r"[^\s\d()\[\],'\u2019]+(?=[^(\[]*[)\]])")
-_LAST_WORD: Final = re.compile(r"(?<=\s)(?![A-Za-z]\W*$)[^\s\d()\[\]]{2,}$")
-"""Matches the end of "Kwota w zł" or "Monto Bs.S", but not a single letter, as in "Amount R"."""
 
 
-def _code_for(sign: str, codes: Codes, *, or_foreign: bool = False) -> str:
-    """The code, between spaces, of the only currency with a local sign; otherwise the sign."""
-    if MONEY.issuperset(words(sign).split()):
-        return sign
-    users = _users_by_sign(codes).get(words(sign), [])
-    if or_foreign and not users:
-        users = currencies_with_sign(sign)
-    if or_foreign and not users:
-        # The letters of a sign that the CLDR lacks, such as E£, begin the currency's code.
-        name = {"£": "pound", "$": "dollar"}.get(sign[-1])
-        users = [code for code in codes if code.startswith(sign[:-1]) and name in signs_of(code)]
-    return f" {users[0]} " if len(users) == 1 else sign
+def _signs(text: str, codes: Codes, *, is_title: bool) -> Iterator[tuple[re.Match[str], list[str]]]:
+    """Yield each sign in a text that ``CURRENCY_WORDS`` lacks, with the currencies that use it."""
+    said = words(text).split()
+    has_currency = "C" in _classified(text)[1]
+    for found in _SIGN.finditer(text):
+        sign, key = found[0], words(found[0])
+        before, after = text[: found.start()], text[found.end() :]
+        is_known = MONEY.issuperset(key.split())
+        users: list[str] = []
+        if "/" in sign:
+            # "S/ IVA" (without tax) and "B/F" (brought forward) are abbreviations.
+            if not after.lstrip()[:1].isalpha() or words(after).split()[0] in MONEY:
+                users = currencies_with_sign(sign)
+        elif found["symbol"] and not is_known:
+            users = _users_by_sign(codes).get(key) or currencies_with_sign(sign)
+            if is_title and not users:
+                users = _users_by_sign(frozenset(CURRENCIES)).get(key, [])
+        elif has_currency or not _is_place_of_unit(before, sign, after, is_title=is_title):
+            continue
+        elif len(key) == 1 and key in SCALES and sum(it in SCALES for it in said) > 1:
+            users = [code for code in sorted(codes) if key.upper() in signs_of(code)]  # K'000
+        elif not is_known and not (is_title and key in _ALSO_WORDS):
+            users = _users_by_sign(codes).get(key, [])
+            if is_title and not users and len(key) > 1:
+                users = currencies_with_sign(sign)
+        if users:
+            yield found, users
 
 
-def _code_for_slashed(sign: re.Match[str]) -> str:
-    letter, next_word = sign.groups()
-    if next_word and next_word.lower() not in SCALES:
-        return sign[0]  # an abbreviation, as in "S/ IVA" (without tax) or "B/F" (brought forward)
-    return f" {_SLASHED_CODES[letter]} "
+def _is_place_of_unit(before: str, word: str, after: str, *, is_title: bool) -> bool:
+    """Whether a word stands where a unit does. Elsewhere, "R" or "kr" may mean anything."""
+    earlier, later = words(before).split(), words(after).removeprefix("in ").split()
+    is_introduced = not before.rstrip()[-1:].isalnum() or earlier[-1] in (*_LEADS, "of", *SCALES)
+    if later and later[0] in SCALES:
+        return is_introduced or len(word) > 1 or not is_title or not after.startswith(" in ")
+    if is_title:
+        ends_phrase = not after.lstrip()[:1].isalnum()
+        has_scale = not SCALES.keys().isdisjoint((*earlier, *later))
+        return is_introduced and ends_phrase and (len(word) > 1 or has_scale)
+    is_last = bool(earlier) and not after and len(word.rstrip(".")) > 1
+    return is_last or bool(_BRACKETED_WORD.match(word + after))
 
 
-@lru_cache(maxsize=32)
-def with_codes(header: str, codes: Codes) -> str:
-    """A header with currency codes in place of local signs, which ``MONEY`` lacks."""
-    header = _PREFIXED_SIGN.sub(lambda sign: _code_for(sign[0], codes, or_foreign=True), header)
-    header = _SLASHED_SIGN.sub(_code_for_slashed, header)
-    if CURRENCY_WORDS.keys() & words(header).split():
-        return header
-    # Letters such as "R" or "kr" may mean anything, so they count only where a unit stands.
-    for place in (_BRACKETED_WORD, _LAST_WORD):
-        header = place.sub(lambda word: _code_for(word[0], codes), header)
-    return header
+@lru_cache(maxsize=256)
+def with_codes(text: str, codes: Codes, *, is_title: bool = False) -> str:
+    """A text with currency codes in place of the local signs that fit only one currency."""
+    for sign, users in reversed(list(_signs(text, codes, is_title=is_title))):
+        if len(users) == 1:
+            text = f"{text[: sign.start()]} {users[0]} {text[sign.end() :]}"
+    return text
 
 
 _SPELLINGS: Final = {
     **{f"{scale}kr": "kr" for scale in ("", "t", "k", "m", "mn", "md", "mdr", "mio", "mrd")},
-    "skr": "sek", "nkr": "nok", "dkr": "dkk", "sfr": "chf", "fr": "franc", "cfa": "franc",
-    "rmb": "cny", "円": "jpy", "руб": "rubles", "грн": "uah",  # noqa: RUF001
+    "fr": "franc", "cfa": "franc", "руб": "rubles",  # noqa: RUF001
 }  # fmt: skip
-"""Usual spellings of signs, each with the word or code by which the CLDR knows its currencies."""
+"""Words in headers that hint at several currencies, with the word by which the CLDR knows them."""
 _ALSO_WORDS: Final = ("db", "dt", "gold", "mark", "real", "silver", "unit", "won")
 """Signs and names of currencies that a header more often uses in another sense, such as debit."""
 
@@ -187,7 +230,7 @@ def local_sign(header: str, codes: Codes) -> tuple[str, tuple[str, ...]]:
         is_last = word == unknown[-1] != unknown[0] and len(word) > 1
         if sign in _ALSO_WORDS or not (is_in_place or is_last):
             continue
-        users = CURRENCY_WORDS.get(sign) or _users_by_sign(codes).get(sign)
+        users = _users_by_sign(codes).get(sign)
         # Most letters are a sign somewhere, and the signs of the world are slow to load.
         if not users and not re.fullmatch("[a-qs-z%#]", sign) and (is_in_place or len(sign) <= 3):
             users = _users_by_sign(frozenset(CURRENCIES)).get(sign)
@@ -213,6 +256,8 @@ class Titles(msgspec.Struct):
     """Currencies that a title mentions without saying that the table's amounts are in them."""
 
 
+_MAX_SEARCHED: Final = 500
+"""The characters of a title that are searched for signs, which takes quadratic time."""
 _TOKEN: Final = re.compile(rf"\d+(?:[.,/'-]\d+)*s?|[^\W\d_]+|[(){CURRENCY_SIGNS}]")
 _DATE: Final = re.compile(
     r"(?i)\b\d{1,4}[./-]\d\d?[./-]\d{2,4}\b|\b(?:19|20)\d\d$"
@@ -241,7 +286,9 @@ def titles(rows: tuple[Row, ...], codes: Codes = frozenset()) -> Titles:
     found = Titles()
     for row in rows:
         text = unicodedata.normalize("NFKC", row.text)
-        text = _PREFIXED_SIGN.sub(lambda sign: _code_for(sign[0], codes), text)
+        text = with_codes(text[:_MAX_SEARCHED], codes, is_title=True) + text[_MAX_SEARCHED:]
+        for _, sharing in _signs(text[:_MAX_SEARCHED], codes, is_title=True):
+            found.currencies.setdefault(tuple(sharing), row)
         tokens, letters = _classified(text)
         # The tokens lack the "US" of "US$", which rules out the scenario's other dollars and pesos.
         users = frozenset() if re.search(r"(?i)\bu\.?s\b|\bpak", text) else codes

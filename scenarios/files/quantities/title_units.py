@@ -7,7 +7,6 @@ from functools import lru_cache
 from typing import Final
 
 from scenarios.files.options import OptionNeeded, Reading
-from scenarios.files.quantities.local_scales import names_scale
 from scenarios.files.quantities.money_words import MONEY, is_unit, suggested_scale, titles
 from scenarios.files.records import Table
 from scenarios.files.sheets import FileError, Remedy, Row, words
@@ -18,7 +17,7 @@ _OTHER_COLUMN: Final = {"amount": "quantity", "quantity": "amount"}
 
 def title_scale(found: Table, key: str, options: Reading) -> int | None:
     """The scale that a table's titles state for the column ``key``; None if they state none."""
-    told = titles(found.remarks)
+    told = titles(found.remarks, found.codes)
     rows = list(told.scales.values())
     if len(rows) > 1:
         text = f'both "{rows[0].text}" and "{rows[1].text}" may give the unit'
@@ -34,12 +33,8 @@ def title_scale(found: Table, key: str, options: Reading) -> int | None:
         options.warn(cause, f"to {question}", row.line, units=remedy)
     if (row := told.unreadable) and not rows:
         doubt_titles([row], key, options.doubt_unit if options.has_strict_units else options.warn)
-    elif not rows and key not in options.units:
+    elif not rows:
         doubt_titles([it for it in found.remarks if not is_unit(it.text)], key, options.warn)
-    elif not rows:  # the option names only a currency
-        doubt_titles(
-            [it for it in found.remarks if names_scale(it.text, found.codes)], key, options.warn
-        )
     own, other = (found.headers.get(it, "") for it in (key, _OTHER_COLUMN.get(key, "")))
     if rows and other and _names_only(rows[0].text, other, own):
         cause = f'the scale in "{rows[0].text[:80]}" is also applied to "{own}"'
