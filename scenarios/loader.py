@@ -11,6 +11,7 @@ from __future__ import annotations
 import gc
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
+from functools import partial
 from itertools import cycle
 from pathlib import Path
 from typing import Any, Final
@@ -39,7 +40,9 @@ from scenarios.market.implied import with_implied
 from scenarios.market.market_warnings import market_warnings
 from scenarios.market.party_names import matches_note
 from scenarios.market.raw_genesis import RawGenesis
-from scenarios.notation import Notation, written
+from scenarios.meanings import Meanings
+from scenarios.misleading import judge_amounts, price_warnings
+from scenarios.notation import Notation, rewrite_early, written
 from scenarios.overridden import override_warnings
 from scenarios.places.city_names import unify_cities
 from scenarios.plan.selectors import with_owners_resolved
@@ -157,11 +160,13 @@ def load_text(
     if settings:
         check_depth(document, source)
     earlier = EarlierReading(document)
+    rewrite_early(document)
     placement = shorthands.CityPlacement(document)
     programmes = Programmes(document)
     programmes.declare_series()
-    # Stored scenarios are in minor units, even where an earlier release kept a decimal point.
-    places = {} if stored else RawGenesis(document).series_places()
+    # Older stored scenarios are in minor units, even where a release kept a decimal point.
+    in_minor = stored and not Meanings.of(document).explicit_amounts
+    places = {} if in_minor else RawGenesis(document).series_places()
     errors += from_minor(document, minor_codes(document.get("genesis")), places)
     read: list[FileSummary | str] = []
     unread, located = expand(document, folder or Path(), read.append, earlier)
@@ -169,8 +174,12 @@ def load_text(
     if not_text := setting.undecodable(document, settings):
         raise ScenarioErrors(source, [*errors, *not_text])
     unify_cities(document)
+    files = [it for it in read if isinstance(it, FileSummary)]
+    imported = tuple(it.field for it in files)
     # Data files can add scripts that define series.
-    notation = Notation(document, {} if stored else RawGenesis(document).series_places())
+    notation = Notation(
+        document, {} if in_minor else RawGenesis(document).series_places(), imported
+    )
     errors += notation.rewrite_bodies()
     notation.add_default_times()
     # A top-level key that the file already has there was not misplaced.
@@ -188,6 +197,12 @@ def load_text(
         errors += conflicts
         if not errors:
             scenario, errors = with_implied(scenario)
+    origin = partial(_origin, parsed, settings)
+    in_cells = {it.field: it.amount_doubt for it in files if it.amount_doubt}
+    refused, misleading = judge_amounts(
+        {} if stored else notation.doubts | in_cells, document, origin
+    )
+    errors += refused
     errors = located(programmes.located(errors))
     errors = [placement.located(it) for it in errors if not (stored and it.only_new_runs)]
     if errors:
@@ -199,8 +214,10 @@ def load_text(
         warn_of_calendar_gaps(scenario, read)
         found = earlier.warning(), _loss_warning(document, scenario), _idle_warning(scenario)
         read += filter(None, found)
-        imported = [it.field for it in read if isinstance(it, FileSummary)]
-        read += (*notation.warnings(imported), *code_warnings(document))
+        read += misleading
+        if not stored:
+            read += price_warnings(document, imported, origin)
+        read += (*notation.warnings(), *code_warnings(document))
         read += (*parsed.warnings, *override_warnings(scenario, parsed))
         read += (*lock_warnings(scenario), *rate_warnings(scenario), *upgrade_warnings(scenario))
         read += (*market_warnings(scenario), *placement_warnings(scenario))
@@ -225,6 +242,13 @@ def load_text(
     doubts = [text for item in read if isinstance(item, FileSummary) for text in _doubts(item)]
     warnings = (*(scenario.warnings or ()), *map(printable, doubts)) or None
     return msgspec.structs.replace(scenario, calendar=calendar, faults=faults, warnings=warnings)
+
+
+def _origin(parsed: Source, settings: list[str], path: str) -> Source | None:
+    """The file that states the value at ``path``; None if an override does."""
+    if any(_touches(path, setting.partition("=")[0].strip()) for setting in settings):
+        return None
+    return parsed.defining(path)
 
 
 def _likely_causes(

@@ -44,5 +44,6 @@ class Meanings:
     strict_weights = Rule(4)  # A weight of metal without a unit is a question.
     ordered_transfers = Rule(4)  # In real days, cash transfers keep their planned order.
 
+    explicit_amounts = Rule(5)  # "100 BOND" and "500.000 EUR" are refused, because they mislead.
     rules_v8 = Rule(5)  # A chain starts with rules version 8: no authority creates its co-signer.
     unannounced_orders = Rule(5)  # Business does not wait for a freeze or a similar order.

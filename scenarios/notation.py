@@ -28,13 +28,14 @@ from scenarios.calendar.real_weeks import RealWeeks
 from scenarios.calendar.timetable import Timetable, timetable_of
 from scenarios.data_files import shipped_calendars
 from scenarios.errors import ScenarioError, quoted, unknown
+from scenarios.files.quantities.typed import TypedAmounts
 from scenarios.market.genesis import decimals_of, first_business_day
 from scenarios.market.genesis_merge import merged
 from scenarios.market.raw_genesis import Raw, RawGenesis
 from scenarios.meanings import Meanings
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import Converter, entries, whole
-from scenarios.syntax.minor_units import token_decimals
+from scenarios.syntax.minor_units import minor_codes, token_decimals
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY
 from scenarios.syntax.toml_writer import Rows, to_document
 from scenarios.units import (
@@ -44,6 +45,8 @@ from scenarios.units import (
     UnitError,
     as_loaded,
     as_written,
+    padded_clock,
+    parse_duration,
     parse_face,
     parse_major,
     parse_moment,
@@ -55,6 +58,7 @@ from scenarios.units import (
 from scenarios.validation.closed_days import SENDING_TIMES
 from scenarios.workload import WORKLOADS, Workload
 from scenarios.workload.bodies import convert_amounts, convert_fields, unit_of
+from scenarios.workload.script import Script
 
 _IN_PERCENT: Final = ("coupon_e4", "spread_e4", "rate_e4", "cutoff_e4")
 """The fields of transactions that are in percent, except for the exchange rate of FX_FIX."""
@@ -63,7 +67,13 @@ _IN_PERCENT: Final = ("coupon_e4", "spread_e4", "rate_e4", "cutoff_e4")
 class Notation:
     """Rewrites the values of one document, whose overrides and data files are already applied."""
 
-    def __init__(self, document: Raw, series_places: Decimals) -> None:
+    def __init__(self, document: Raw, series_places: Decimals, imported: Collection[str]) -> None:
+        """``imported`` are the paths of the arrays that were read from data files."""
+        self.doubts: Final[dict[str, str]] = {}
+        """Path -> why the amount that was typed there misleads."""
+        self._imported: Final = tuple(f"{it}[" for it in imported)
+        self._amounts: Final = _amounts_of(document)
+        self._minor_codes: Final = minor_codes(document.get("genesis"))
         self._document: Final = document
         self._tokens: Final = token_decimals(document.get("genesis"))
         self._places: Final = series_places
@@ -88,16 +98,29 @@ class Notation:
                 self._fractions[path] = value
             return without_percent_sign(value)
         if unit == "money" and isinstance(value, str):
+            typed = value
+            if not path.startswith(self._imported):
+                value = self._plain_amount(typed, path)
             if (face := parse_face(value, self._tokens)) is not None:
                 amount, currency = face
                 self._faces.setdefault((amount.asset, currency), path)
                 return show_amount(amount)
             # ``from_minor`` has converted the amounts of series that are named like currencies.
             if with_point(value) not in CURRENCIES and (major := parse_major(value, self._places)):
-                self._points.setdefault(major.asset, (path, value, show_amount(major)))
+                if value == typed:
+                    self._points.setdefault(major.asset, (path, value, show_amount(major)))
                 return show_amount(major)
             return as_loaded(value, self._tokens)
         return value
+
+    def _plain_amount(self, typed: str, path: str) -> str:
+        text = self._amounts.plain(typed)
+        if text == typed:
+            if doubt := self._amounts.doubt(text):
+                self.doubts[path] = f"in {quoted(text)}, {doubt}"
+        elif (asset := text.split()[-1]) in self._minor_codes:
+            raise UnitError(f'expected {asset} in whole minor units, like "150 {asset}"')
+        return text
 
     def rewrite_bodies(self) -> list[ScenarioError]:
         """Rewrite the bodies of script steps, which have the ledger's types, in place."""
@@ -135,10 +158,9 @@ class Notation:
                 what = f"is in {currency}, not {stated}" if currency else "has no face value"
                 yield ScenarioError(path, f"{series} {what}")
 
-    def warnings(self, imported: Collection[str]) -> Iterator[str]:
-        """Describe the numbers of a valid scenario that were probably meant in another unit.
-        ``imported`` are the paths of the arrays that were read from data files."""
-        rows = tuple(f"{it}[" for it in imported)
+    def warnings(self) -> Iterator[str]:
+        """Describe the numbers of a valid scenario that were probably meant in another unit."""
+        rows = self._imported
         for path, value in self._fractions.items():
             if not path.startswith((*rows, *self._in_percent)):
                 yield (
@@ -204,6 +226,47 @@ class Notation:
         return _read_timetable(self._document, regular.time_of)
 
 
+def _amounts_of(document: Raw) -> TypedAmounts:
+    genesis = RawGenesis(document)
+    tokens = token_decimals(document.get("genesis"))
+    return TypedAmounts(genesis.currencies, tokens, genesis.series_units())
+
+
+def rewrite_early(document: Raw) -> None:
+    """Rewrite, in place, the typed values that are read before ``Notation`` or without it. A
+    denomination gives its series a currency, and a file of bids is compared with the target."""
+    genesis, expect = document.get("genesis"), document.get("expect")
+    fields = [(step.get("body"), "denomination") for _, step in _steps(document)]
+    if isinstance(genesis, dict):
+        fields += [(series, "denomination") for _, series in _tables(genesis, "series")]
+    if isinstance(expect, dict):
+        fields += [(metric, "value") for _, metric in _tables(expect, "metric")]
+    for _, workload in _tables(document, "workload"):
+        fields.append((workload, "target"))
+        for _, row in _tables(workload, "rows"):
+            for key in ("time", "deadline"):
+                if isinstance(row.get(key), str | datetime.time):
+                    row[key] = padded_clock(str(row[key]))
+    amounts = _amounts_of(document)
+    for table, key in fields:
+        text = table.get(key) if isinstance(table, dict) else None
+        if table is None or not isinstance(text, str) or _is_duration(text):
+            continue
+        with suppress(UnitError):  # the conversion of the whole document reports it
+            text = amounts.plain(text)
+            if text.rpartition(" ")[2] not in minor_codes(genesis):
+                table[key] = text
+
+
+def _is_duration(text: str) -> bool:
+    """Whether a metric's bound is a duration, although the s of "2s" may be a currency's sign."""
+    try:
+        parse_duration(text)
+    except UnitError:
+        return False
+    return True
+
+
 def _smallest_usual_percent(path: str) -> Decimal:
     """The percentage below which the field at ``path`` more likely contains a fraction."""
     if ".tax." in path:
@@ -212,11 +275,21 @@ def _smallest_usual_percent(path: str) -> Decimal:
 
 
 def written(scenario: Scenario, *, brief: bool = False) -> Raw:
-    """Convert a loaded scenario back to a TOML document, with token amounts in major units."""
+    """Convert a loaded scenario back to a TOML document, with token amounts in major units. If its
+    schema requires that, so are the amounts of series."""
     decimals = decimals_of(scenario)
-    document: Raw = to_document(scenario, brief=brief, decimals=decimals)
+    amounts = None
+    if scenario.meanings.explicit_amounts:
+        scripts = [to_document(it) for it in scenario.workload if isinstance(it, Script)]
+        amounts = _amounts_of({"genesis": to_document(scenario.genesis), "workload": scripts})
+
+    def in_major_units(text: str, tokens: Decimals = decimals) -> str:
+        return as_written(amounts.explicit(text) if amounts else text, tokens)
+
+    money = in_major_units if decimals or amounts else None
+    document: Raw = to_document(scenario, brief=brief, money=money)
     if brief and scenario.calendar.hours and scenario.workload:  # they have other default times
-        document["workload"] = [to_document(it, decimals=decimals) for it in scenario.workload]
+        document["workload"] = [to_document(it, money=money) for it in scenario.workload]
     if scenario.meanings.stated_cities:  # A default city must not become a stated one.
         tables = (*document["validators"], *document.get("observers", ()))
         for table, node in zip(tables, (*scenario.validators, *scenario.observers), strict=True):
@@ -226,9 +299,9 @@ def written(scenario: Scenario, *, brief: bool = False) -> Raw:
     if scenario.schedule is not None:  # Hundreds of steps get a line each, without their defaults.
         steps = (to_document(step, brief=True) for step in scenario.schedule.steps)
         document["schedule"] = to_document(scenario.schedule, brief=True) | {"steps": Rows(steps)}
-    for _, step in _steps(document) if decimals else ():
-        if "body" in step:
-            step["body"] = convert_amounts(step["tx"], step["body"], as_written, decimals)
+    for _, step in _steps(document) if money else ():
+        if "body" in step and step["tx"] in BODIES:
+            step["body"] = convert_amounts(step["tx"], step["body"], in_major_units, decimals)
     return document
 
 

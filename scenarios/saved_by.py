@@ -1,4 +1,4 @@
-"""Recognises the scenario files that a release saved before the steps of a plan had an order."""
+"""Recognises the scenario files that chainsim saved, and those whose steps have no order yet."""
 
 from __future__ import annotations
 
@@ -12,6 +12,21 @@ _COMMENTS: Final = re.compile(r"(?:\s*+#.*+)*+")
 _HEADER: Final = re.compile(r"^# Violated \S+, version ([0-9.]+)\.\s*$", re.MULTILINE)
 """The comment with which ``explore --save-regressions`` begins a file."""
 _IN_RUN_FOLDER: Final = ("scenario.toml", "smallest.toml")
+_BRIEF_START: Final = re.compile(r'\s*schema = \d\nname = ".*"\nseed = \d+\n')
+_RESOLVED_TABLES: Final = ("consensus", "network", "calendar", "genesis", "expect")
+
+
+def is_saved(text: str) -> bool:
+    """Whether a text has the layout of ``resolved_toml`` or ``brief_toml``. Saved files have no
+    mark, so this is a guess, which must never decide a value."""
+    comments = _COMMENTS.match(text)
+    body = text[comments.end() :] if comments else text
+    if comments and _HEADER.search(comments[0]):
+        return True
+    if _BRIEF_START.match(body) and re.search(r"(?m)^rules_version = \d+$", body):
+        return True
+    has_defaults = "\ntags = " in body and "\nreorder = " in body
+    return has_defaults and all(f"\n[{table}]\n" in body for table in _RESOLVED_TABLES)
 
 
 def predates_order(text: str, path: Path) -> bool:

@@ -15,7 +15,8 @@ from scenarios.data_files import data_text, shipped, shipped_text
 from scenarios.errors import ScenarioError, ScenarioErrors, did_you_mean
 from scenarios.extension import Extension
 from scenarios.files.references import data_file_advice, move_files
-from scenarios.saved_by import predates_order
+from scenarios.meanings import Meanings
+from scenarios.saved_by import is_saved, predates_order
 from scenarios.syntax import shorthands
 from scenarios.syntax.line_numbers import key_lines, line_of
 from scenarios.syntax.toml_remedies import explained
@@ -62,6 +63,8 @@ class Source:
             self._extend(folder, (*variants, (folder / Path(name).name).resolve()))
         elif "replace" in self.document:
             self._refuse(ScenarioError("replace", "there is no base; add extends, or remove this"))
+        self.meanings: Final = Meanings.of(self.document)
+        """The meanings of this file, before any variant or override changes its schema."""
         shorthands.expand_validator_count(self.document)
         self.node_ids: Final = shorthands.node_ids(self.document)
         """The validators and observers, before any variant or override changes them."""
@@ -101,6 +104,11 @@ class Source:
 
     def _refuse(self, *errors: ScenarioError) -> NoReturn:
         raise ScenarioErrors(self.name, map(self.located, errors))
+
+    @cached_property
+    def is_by_user(self) -> bool:
+        """Whether the file is neither shipped with chainsim nor saved by it."""
+        return not is_saved(self._text) and self._text not in map(shipped_text, shipped())
 
     @cached_property
     def _lines(self) -> dict[str, int]:

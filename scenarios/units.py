@@ -58,22 +58,28 @@ _DURATION_US: Final = {
     "ms": 1000,
     "s": PPM,
     "m": 60 * PPM,
-    "min": 60 * PPM,
     "h": 3600 * PPM,
     "d": 86_400 * PPM,
     "y": 365 * 86_400 * PPM,
 }
-_PER_HOUR: Final = {"s": 3600, "m": 60, "min": 60, "h": 1}
+_DURATION_WORDS: Final = {
+    "microsecond": "us", "millisecond": "ms", "second": "s", "sec": "s", "minute": "m", "min": "m",
+    "hour": "h", "hr": "h", "day": "d", "year": "y",
+}  # fmt: skip
+_PER_HOUR: Final = {"s": 3600, "m": 60, "h": 1}
 _BITS: Final = {"bit": 1, "kbit": 10**3, "Mbit": 10**6, "Gbit": 10**9}
-_PART: Final = re.compile(r"([0-9]{1,30}(?:\.[0-9]{1,30})?)\s*(us|ms|s|min|m|h|d|y)\s*")
+_PART: Final = re.compile(
+    r"([0-9]{1,30}(?:\.[0-9]{1,30})?)\s*"
+    rf"(?:({'|'.join(_DURATION_WORDS)})s?|(us|ms|s|m|h|d|y))\s*"
+)
 _DURATION: Final = re.compile(f"-?(?:{_PART.pattern})+")
 _DATE: Final = "[0-9]{4}-[0-9]{2}-[0-9]{2}"
-_CLOCK: Final = r"[0-9]{2}:[0-9]{2}(?::[0-9]{2}(?:\.[0-9]{1,6})?)?"
+_CLOCK: Final = r"[0-9]{1,2}:[0-9]{2}(?::[0-9]{2}(?:\.[0-9]{1,6})?)?"
 _TIME: Final = re.compile(f"(?:{_DURATION.pattern}|{_DATE}[T ]{_CLOCK})")
 _DATED: Final = re.compile(f"{_DATE}|[0-9]{{1,2}}:[0-9]{{2}}")
 _HOURS: Final = re.compile(r"([0-9]{1,2}):([0-5][0-9]) *- *([0-9]{1,2}):([0-5][0-9])")
-_RATE: Final = re.compile(_NUMBER + r"\s*/\s*(s|m|min|h)")
-_BANDWIDTH: Final = re.compile(_NUMBER + r"\s*(bit|kbit|Mbit|Gbit)(?:/s)?")
+_RATE: Final = re.compile(_NUMBER + r"\s*/\s*(s|sec|second|m|min|minute|h|hr|hour)")
+_BANDWIDTH: Final = re.compile(_NUMBER + r"\s*([kKMG]?)(?:bit|bit/s|bps|b/s)")
 _PERCENT: Final = re.compile(_NUMBER + r"\s*(%)")
 _ASSET: Final = r"\s+([A-Za-z0-9][A-Za-z0-9._-]{0,63})"
 _MONEY: Final = re.compile(_NUMBER + _ASSET)
@@ -132,7 +138,10 @@ def parse_signed_duration(value: Any, wanted: str = _DURATION_WANTED) -> int:
     if _is_dated(value):
         raise UnitError('expected a length of time, like "2s" or "1h30m", not a date or clock time')
     _match(_DURATION, value, wanted)
-    parts = [(Decimal(number), _DURATION_US[unit]) for number, unit in _PART.findall(value)]
+    parts = [
+        (Decimal(number), _DURATION_US[unit or _DURATION_WORDS[word]])
+        for number, word, unit in _PART.findall(value)
+    ]
     if any(left <= right for (_, left), (_, right) in pairwise(parts)):
         raise UnitError('expected each unit once and the largest first, like "1h30m"')
     total_us = sum(_whole(number, size_us, "a microsecond") for number, size_us in parts)
@@ -154,6 +163,11 @@ def _is_dated(value: Any) -> bool:
     return isinstance(value, datetime.date | datetime.time)
 
 
+def padded_clock(text: str) -> str:
+    """A clock time with two digits for its hour: "9:30" becomes "09:30"."""
+    return f"0{text}" if text[1:2] == ":" else text
+
+
 def parse_moment(value: Any) -> datetime.datetime | None:
     """Parse a local date and time, or its text; None if ``value`` is no date or clock time at all.
     Raises ``UnitError`` for either of them alone, and for a UTC offset."""
@@ -165,7 +179,7 @@ def parse_moment(value: Any) -> datetime.datetime | None:
     if not re.match(f"{_DATE}[Tt ]{_CLOCK}", text):
         raise UnitError(f"expected {_MOMENT_WANTED}")
     try:
-        moment = datetime.datetime.fromisoformat(text)
+        moment = datetime.datetime.fromisoformat(text[:11] + padded_clock(text[11:]))
     except ValueError:
         raise UnitError(f"expected {_MOMENT_WANTED}; this date or time does not exist") from None
     if moment.tzinfo is not None:
@@ -226,6 +240,7 @@ def parse_rate(value: Any) -> int:
     if isinstance(value, str) and re.search(r"/\s*(d|day|w|week)\s*$", value):
         raise UnitError(_RATE_TOO_LOW)
     number, unit = _match(_RATE, value, _RATE_WANTED)
+    unit = _DURATION_WORDS.get(unit, unit)
     if 0 < number < 1 and number * _PER_HOUR[unit] < 1:
         raise UnitError(_RATE_TOO_LOW)
     result = _whole(number, _PER_HOUR[unit], "one an hour")
@@ -247,8 +262,8 @@ _BANDWIDTH_WANTED: Final = 'a bandwidth, like "100Mbit", "64kbit" or "1Gbit" (pe
 
 def parse_bandwidth(value: Any) -> int:
     """Parse a bandwidth such as ``"100Mbit"`` into bits per second. Raises ``UnitError``."""
-    number, unit = _match(_BANDWIDTH, value, _BANDWIDTH_WANTED)
-    result = _whole(number, _BITS[unit], "a bit per second")
+    number, prefix = _match(_BANDWIDTH, value, _BANDWIDTH_WANTED)
+    result = _whole(number, _BITS[prefix.replace("K", "k") + "bit"], "a bit per second")
     if result <= 0:
         raise UnitError(f"expected {_BANDWIDTH_WANTED}, above zero")
     return result
@@ -369,6 +384,11 @@ def parse_face(text: str, decimals: Decimals = NO_DECIMALS) -> tuple[Amount, str
     return Amount(parse_amount(f"{found[1]} {found[2]}", decimals).minor, found[3]), found[2]
 
 
+def plain_words(text: str) -> list[str]:
+    """The number and the one or two names of an amount in plain notation; otherwise empty."""
+    return text.split() if _ANY_MONEY.fullmatch(text.strip()) else []
+
+
 def with_point(text: str) -> str:
     """The asset of an amount that has a decimal point, like ``"10.00 RTB-31"``; otherwise empty."""
     found = _MONEY.fullmatch(text.strip())
@@ -469,4 +489,4 @@ Factor = Annotated[
     int,
     msgspec.Meta(extra={"unit": "factor"}, extra_json_schema={"x-unit": "number", "minimum": 0}),
 ]
-Money = Annotated[str, _text("money", _ANY_MONEY, "1000000.00 PKR")]
+Money = Annotated[str, _text("money", re.compile(r".*\d.*"), "1000000.00 PKR")]

@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from chainsim.text.amounts import Units
 from chainsim.text.quantities import grouped
-from scenarios.units import UnitError, parse_amount, show_amount
+from scenarios.units import UnitError, parse_amount, parse_face, show_amount
 
 _CASH: Final = frozenset({"amount", "tax", "net", "unsold", "settled", "used"})
 """The whole numbers of a settlement that are minor units, where their record has a currency."""
@@ -24,6 +24,9 @@ def settings(units: Units, values: dict[str, str]) -> dict[str, str]:
     found = dict(values)
     for path, text in values.items():
         with suppress(UnitError):
+            if face := parse_face(text, units.decimals):
+                found[path] = units.text(face[0].minor, face[0].asset)
+                continue
             stated = parse_amount(text, units.decimals)
             if units.knows(stated.asset) and show_amount(stated, units.decimals) == text:
                 found[path] = units.text(stated.minor, stated.asset)

@@ -63,6 +63,8 @@ class FileSummary(msgspec.Struct, kw_only=True):
     """Lesser warnings, each with the dates that it concerns; without dates it concerns any run."""
     run_warnings: list[str] = []
     """The ``warnings_between`` the first and last date of the run, once the scenario has loaded."""
+    amount_doubt: str = ""
+    """Describes the first cell whose scenario notation misleads; the loader reports it."""
     date_doubt: str = ""
     """The warning that the dates may be wrong, which errors about the rows repeat."""
     encoding_doubt: str = ""

@@ -7,6 +7,7 @@ that a recorded run doesn't depend on the defaults of later versions.
 from __future__ import annotations
 
 import datetime
+from collections.abc import Callable
 from decimal import Decimal
 from functools import lru_cache
 from typing import Any
@@ -16,7 +17,7 @@ from msgspec import inspect
 
 from scenarios.errors import BARE_KEY
 from scenarios.syntax.conversion import struct_type
-from scenarios.units import NO_DECIMALS, UNITS, Decimals, as_written
+from scenarios.units import UNITS
 
 
 class Rows(tuple[Any, ...]):
@@ -25,9 +26,12 @@ class Rows(tuple[Any, ...]):
     __slots__ = ()
 
 
-def to_document(value: Any, *, brief: bool = False, decimals: Decimals = NO_DECIMALS) -> Any:
+_Rewrite = Callable[[str], str]
+
+
+def to_document(value: Any, *, brief: bool = False, money: _Rewrite | None = None) -> Any:
     """A struct as plain data in the units of a file, without the fields that are None or, if
-    ``brief``, have their default. Amounts of tokens get their ``decimals``."""
+    ``brief``, have their default. ``money`` rewrites each amount."""
     if not isinstance(value, msgspec.Struct):
         return value
     info = struct_type(type(value))
@@ -39,13 +43,13 @@ def to_document(value: Any, *, brief: bool = False, decimals: Decimals = NO_DECI
         if brief and given == (factory() if callable(factory) else field.default):
             continue
         if given is not None:
-            table[field.encode_name] = _plain(field.type, given, brief, decimals)
+            table[field.encode_name] = _plain(field.type, given, brief, money)
     return table
 
 
-def _plain(type_: inspect.Type, value: Any, brief: bool, decimals: Decimals) -> Any:
-    if decimals and isinstance(value, str) and _unit(type_, value) == "money":
-        return as_written(value, decimals)
+def _plain(type_: inspect.Type, value: Any, brief: bool, money: _Rewrite | None) -> Any:
+    if money and isinstance(value, str) and _unit(type_, value) == "money":
+        return money(value)
     if value is None or isinstance(value, (str, datetime.date)):
         return value
     unit = _unit(type_, value)
@@ -53,11 +57,11 @@ def _plain(type_: inspect.Type, value: Any, brief: bool, decimals: Decimals) -> 
         return UNITS[unit].show(value)
     if isinstance(value, tuple | list):
         item = _item_type(type_)
-        return [_plain(item, v, brief, decimals) for v in value]
+        return [_plain(item, v, brief, money) for v in value]
     if isinstance(value, dict):
         item = inspect.AnyType()
-        return {k: _plain(item, v, brief, decimals) for k, v in value.items() if v is not None}
-    return to_document(value, brief=brief, decimals=decimals)
+        return {k: _plain(item, v, brief, money) for k, v in value.items() if v is not None}
+    return to_document(value, brief=brief, money=money)
 
 
 def _unit(type_: inspect.Type, value: Any) -> str | None:

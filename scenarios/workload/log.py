@@ -42,7 +42,7 @@ _LEDGER_ID: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._/+-]{0,63}")
 ClockTime = Annotated[
     str,
     msgspec.Meta(
-        pattern=r"^([01][0-9]|2[0-3]):[0-5][0-9](:[0-5][0-9](\.[0-9]{1,6})?)?$",
+        pattern=r"^([01]?[0-9]|2[0-3]):[0-5][0-9](:[0-5][0-9](\.[0-9]{1,6})?)?$",
         description='a time of day, like "09:30:00"',
     ),
 ]

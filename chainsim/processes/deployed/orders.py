@@ -10,6 +10,7 @@ import tomllib
 from collections.abc import Iterator
 from contextlib import suppress
 from decimal import Decimal
+from functools import partial
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
@@ -18,13 +19,17 @@ from msgspec import inspect
 
 from chainsim import wall_clock
 from chainsim.processes.deployed.folder import Folder, Unusable
-from chainsim.text.amounts import tokens_of
+from chainsim.text.amounts import genesis_units, tokens_of
 from consensus.crypto import Signer
 from consensus.encoding import digest_of
 from consensus.limits import MAX_OPERATION_BYTES
+from nodes.ledger.genesis import Genesis
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.transactions import BODIES, Transaction
 from nodes.ledger.versions import RULES_V1
+from scenarios.files.quantities.money_words import is_unit
+from scenarios.files.quantities.quotes import PRICE_FIELDS, price_doubt
+from scenarios.files.quantities.typed import TypedAmounts
 from scenarios.keys import Keys
 from scenarios.syntax.minor_units import LATER_CODES, from_minor
 from scenarios.units import (
@@ -34,6 +39,11 @@ from scenarios.units import (
     UnitError,
     as_loaded,
     parse_duration,
+    parse_face,
+    parse_major,
+    places_of,
+    plain_words,
+    show_amount,
     with_point,
 )
 from scenarios.workload.bodies import convert_amounts, convert_fields, read_body, stated_units
@@ -42,6 +52,7 @@ MAX_ORDERS: Final = 50_000
 """Limit on the transactions of one call; they must fit into the client's queue."""
 MAX_REFERENCE: Final = 128
 _REFERENCE_BYTES: Final = 4 * MAX_REFERENCE + 16
+_UNKNOWN: Final = "?"
 _RELATIVE: Final = re.compile(r"(?:now\s*)?\+\s*(.+)|in\s+(.+)|now")
 _TIMES: Final = 'a time from now like "+20s", or one with its zone like "2026-01-05T14:00:00+05:00"'
 
@@ -99,9 +110,13 @@ def order_of(folder: Folder, type_name: str, body: Any, reference: Any = None) -
     version, tokens = folder.spec.genesis.rules_version, tokens_of(folder.spec.genesis)
     if type_name in BODIES:
         try:
-            convert_amounts(type_name, fields, _without_point, tokens)
+            plain = partial(_plain_amount, folder.spec.genesis, warnings)
+            fields = convert_amounts(type_name, fields, plain, tokens)
         except UnitError as error:
             raise Unusable(str(error)) from None
+    for key in PRICE_FIELDS.get(type_name, ()):
+        if doubt := price_doubt(fields.get(key)):
+            warnings.append(f"body.{key}: {doubt}")
     operation = _encode(type_name, fields, version, tokens, folder.began_us, warnings)
     if reference and len(operation) > MAX_OPERATION_BYTES - _REFERENCE_BYTES:
         size = f"{len(operation):,} bytes (at most {MAX_OPERATION_BYTES - _REFERENCE_BYTES:,})"
@@ -109,12 +124,40 @@ def order_of(folder: Folder, type_name: str, body: Any, reference: Any = None) -
     return Order(operation, reference or "", written, tuple(warnings), relative)
 
 
-def _without_point(text: str, tokens: Decimals) -> str:
-    """Refuses "10.00 RTB-31": a node's folder doesn't know the currency of every series."""
+def _plain_amount(genesis: Genesis, warnings: list[str], typed: str, tokens: Decimals) -> str:
+    """Rewrites a typed amount in plain notation, with a series in minor units. A node's folder
+    knows only the series of the genesis, so a face value must name its currency."""
+    series = genesis_units(genesis).series
+    # The last word may be a later series, whose currency is unknown.
+    last = typed.strip().rpartition(" ")[2]
+    is_unit_word = last in genesis.currencies or is_unit(last, frozenset(genesis.currencies))
+    later = {last: _UNKNOWN} if last[:1].isalpha() and not is_unit_word else {}
+    is_plain = len(plain_words(typed)) == 2
+    amounts = TypedAmounts(genesis.currencies, tokens, {**later, **series})
+    text = typed if is_plain else amounts.plain(typed)
+    if doubt := TypedAmounts(genesis.currencies, tokens, {}).doubt(text):
+        warnings.append(f'in "{typed}", {doubt}')
+    has_decimals = RuleSet(genesis.rules_version).currency_decimals
+    if not is_plain and not has_decimals and LATER_CODES.intersection(text.split()):
+        raise UnitError("expected whole minor units, because the chain began under rules version 1")
+    if face := parse_face(text, tokens):
+        amount, currency = face
+        if amount.asset not in series:
+            unknown = f"{amount.asset} is not in the genesis, so its currency can't be checked"
+            if len({places_of(it, tokens) for it in (currency, *genesis.currencies)}) > 1:
+                raise UnitError(f'{unknown}; if it is {currency}, write "{show_amount(amount)}"')
+            if {*genesis.currencies} != {currency}:
+                warnings.append(unknown)
+        elif series[amount.asset] != currency:
+            raise UnitError(f"{amount.asset} is in {series[amount.asset]}, not {currency}")
+        return show_amount(amount)
+    if not is_plain and last in series:  # such as "1.500 fine ounces of GOLD"
+        major = parse_major(text, {last: places_of(series[last], tokens)})
+        return show_amount(major) if major else text
     if (asset := with_point(text)) and asset not in CURRENCIES and asset not in tokens:
         raise UnitError(
             "expected a series in minor units, such as cents of face value or thousandths of an "
-            "ounce, without a decimal point"
+            'ounce, without a decimal point, or with its currency, like "100.00 USD BOND"'
         )
     return text
 

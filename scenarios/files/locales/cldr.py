@@ -22,9 +22,9 @@ CUSTOMARY: Final = {
     "EGP": "E£ EG£ LE L.E.", "FJD": "F$ FJ$", "GBP": "GB£", "GHS": "GH¢ ₵", "GYD": "G$ GY$",
     "IDR": "Rp", "JMD": "J$ JM$", "JPY": "円", "KES": "Ksh Kshs", "KWD": "KD", "KYD": "KY$",
     "LBP": "L£", "LRD": "L$ LR$", "MYR": "RM", "NAD": "N$ NA$", "NGN": "N", "NOK": "Nkr",
-    "PAB": "B/ B/.", "PEN": "S/ S/.", "SEK": "Skr", "SGD": "S$ SG$", "SRD": "SR$", "SSP": "SS£",
-    "SYP": "S£", "TRY": "TL", "TTD": "TT$", "TWD": "TW$", "TZS": "Tsh Tshs", "UAH": "грн",
-    "UGX": "Ush Ushs", "USD": "U$", "ZMW": "ZK",
+    "PAB": "B/ B/.", "PEN": "S/ S/.", "PHP": "P", "SEK": "Skr", "SGD": "S$ SG$", "SRD": "SR$",
+    "SSP": "SS£", "SYP": "S£", "TRY": "TL", "TTD": "TT$", "TWD": "TW$", "TZS": "Tsh Tshs",
+    "UAH": "грн", "UGX": "Ush Ushs", "USD": "U$", "ZMW": "ZK",
 }  # fmt: skip
 """Customary signs that the CLDR lacks, or knows only in the currency's own country."""
 
@@ -46,6 +46,14 @@ def home_locales(codes: Codes) -> list[Locale]:
     """The locales of the countries that issue these currencies. ISO 4217 begins a code with that of
     its country, so a currency of several countries, such as EUR, has none."""
     return [locale for code in sorted(codes) for locale in locales_of(code[:2])]
+
+
+def countries_of(codes: Codes) -> frozenset[str]:
+    """The countries that use these currencies, which ``home_locales`` takes in their place."""
+    from babel.core import get_global
+
+    users = get_global("all_currencies")
+    return frozenset(country for code in codes for country in users.get(code, ()))
 
 
 def all_locales() -> list[Locale]:

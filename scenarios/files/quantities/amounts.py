@@ -8,11 +8,11 @@ from contextlib import suppress
 from decimal import ROUND_DOWN, ROUND_HALF_EVEN, ROUND_HALF_UP, Decimal
 from typing import Final
 
-from nodes.ledger.currencies import commodity_unit
+from nodes.ledger.currencies import OUNCES, commodity_unit
 from nodes.ledger.records import MAX_AMOUNT
 from scenarios.errors import quoted
 from scenarios.files.extent import DIVISION
-from scenarios.files.formats import plain_sign
+from scenarios.files.formats import decimal_mark, plain_sign
 from scenarios.files.number_formats import format_text
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.quantities.amount_units import PLURALS, asset_and_scale
@@ -23,6 +23,7 @@ from scenarios.files.quantities.money_words import (
     local_sign,
     titles,
 )
+from scenarios.files.quantities.typed import TypedAmounts
 from scenarios.files.records import NIL, Column, Entry, Record, Table
 from scenarios.files.sheets import FileError, Remedy, words
 from scenarios.syntax.minor_units import from_minor
@@ -32,6 +33,7 @@ from scenarios.units import (
     UnitError,
     decimals_advice,
     parse_amount,
+    parse_face,
     parse_major,
     places_of,
     show_amount,
@@ -56,6 +58,9 @@ def money(
     """
     cell = record.required(key)
     text = None if asset else in_notation(cell, options)
+    # Most cells have two decimals, which can't mislead.
+    if text is not None and not re.search(r"\.\d\d ", cell.text):
+        text = text if _keeps_notation(found, cell, options) else None
     if text is None:
         text = _converted(found, record, options, key, asset, default)
     elif options.earlier.loaded:
@@ -69,6 +74,24 @@ def money(
     return text
 
 
+def _keeps_notation(found: Table, cell: Entry, options: Reading) -> bool:
+    """Whether a cell that looks like scenario notation is read so; notes if that may mislead."""
+    number, *_, asset = cell.text.split()
+    is_series = asset in options.series_places
+    if decimal_mark(number) == "?" and cell.column and not is_series:
+        if mark := found.numbers(cell.column).mark:
+            return mark == "."  # beside "1.500.000 EUR", the point of "500.000 EUR" is no decimal
+    elif not is_series:
+        return True
+    if not options.summary.amount_doubt:
+        unit = OUNCES if asset in options.metals else options.currencies.get(asset, "")
+        amounts = TypedAmounts(options.codes, options.decimals, {asset: unit} if is_series else {})
+        if doubt := amounts.doubt(cell.text):
+            place = f"{options.summary.file}, line {cell.line}"
+            options.summary.amount_doubt = f"{place}: in {quoted(cell.text)}, {doubt}"
+    return True
+
+
 def in_notation(cell: Entry, options: Reading) -> str | None:
     """Parse a cell in scenario notation, like "50000000000 PIB-3Y-20AUG2023"; else None."""
     if (
@@ -78,6 +101,10 @@ def in_notation(cell: Entry, options: Reading) -> str | None:
     ):
         return None
     try:
+        face = parse_face(cell.value, options.decimals)
+        if face and face[0].asset in options.series_places and face[0].asset not in options.metals:
+            is_in_its_currency = options.currencies.get(face[0].asset) == face[1]
+            return show_amount(face[0]) if is_in_its_currency else None
         major = parse_major(cell.value, options.series_places)
         amount = major or parse_amount(cell.value, options.decimals)
     except UnitError:

@@ -6,7 +6,7 @@ import re
 from functools import lru_cache
 from typing import Final, NamedTuple
 
-from scenarios.files.locales.cldr import compact_scales, signs_of
+from scenarios.files.locales.cldr import Codes, compact_scales, countries_of, signs_of
 from scenarios.files.quantities.money_words import CURRENCY_WORDS, SCALES
 from scenarios.files.sheets import words
 from scenarios.units import CURRENCIES
@@ -21,6 +21,7 @@ class LocalMeaning(NamedTuple):
 
 CHILEAN_THOUSANDS: Final = LocalMeaning("M$", 1000)
 """Chile writes M$ for thousands of pesos and MM$ for millions, which the CLDR doesn't record."""
+_LARGE_MARKETS: Final = frozenset(("BR", "DE", "ES", "FR", "ID", "IT", "NL", "PL", "SE", "TR"))
 
 
 @lru_cache(maxsize=256)
@@ -40,3 +41,13 @@ def local_meaning(text: str, code: str) -> LocalMeaning | None:
         if scales and SCALES[word] not in scales and local_signs.intersection(written):
             return LocalMeaning(word.upper(), min(scales))
     return None
+
+
+def names_scale(title: str, codes: Codes) -> bool:
+    """Whether a title seems to name a scale in a local language, or that of a large market."""
+    local = compact_scales(countries_of(codes) | _LARGE_MARKETS)
+    # Titles inflect the CLDR's words: "mil" becomes "milhares". Short ones have other meanings.
+    stems = ("mil", "migl", *({word[:4] for word in local if len(word) > 4} - {"bill", "bili"}))
+    return any(
+        word.startswith(stems) or (len(word) > 2 and word in local) for word in words(title).split()
+    )

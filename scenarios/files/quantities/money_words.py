@@ -181,8 +181,11 @@ def _signs(text: str, codes: Codes, *, is_title: bool) -> Iterator[tuple[re.Matc
             users = [code for code in sorted(codes) if key.upper() in signs_of(code)]  # K'000
         elif not is_known and not (is_title and key in _ALSO_WORDS):
             users = _users_by_sign(codes).get(key, [])
-            if is_title and not users and len(key) > 1:
+            if is_title and not users and len(key) > 1 and not SCALES.keys().isdisjoint(said):
                 users = currencies_with_sign(sign)
+            is_short_unit = len(key) < 3 and before.endswith("(") and after.startswith(" in ")
+            if is_title and not users and is_short_unit:  # "(R in millions)" in another market
+                users = _users_by_sign(frozenset(CURRENCIES)).get(key, [])
         if users:
             yield found, users
 
@@ -192,7 +195,9 @@ def _is_place_of_unit(before: str, word: str, after: str, *, is_title: bool) -> 
     earlier, later = words(before).split(), words(after).removeprefix("in ").split()
     is_introduced = not before.rstrip()[-1:].isalnum() or earlier[-1] in (*_LEADS, "of", *SCALES)
     if later and later[0] in SCALES:
-        return is_introduced or len(word) > 1 or not is_title or not after.startswith(" in ")
+        # The letter of "Series K (in millions)" belongs to the name before it.
+        is_apart = re.match(r"\s*([(,:-]|in )", after)
+        return is_introduced or len(word) > 1 or not (is_title and is_apart)
     if is_title:
         ends_phrase = not after.lstrip()[:1].isalnum()
         has_scale = not SCALES.keys().isdisjoint((*earlier, *later))

@@ -7,6 +7,7 @@ from functools import lru_cache
 from typing import Final
 
 from scenarios.files.options import OptionNeeded, Reading
+from scenarios.files.quantities.local_scales import names_scale
 from scenarios.files.quantities.money_words import MONEY, is_unit, suggested_scale, titles
 from scenarios.files.records import Table
 from scenarios.files.sheets import FileError, Remedy, Row, words
@@ -33,6 +34,9 @@ def title_scale(found: Table, key: str, options: Reading) -> int | None:
         options.warn(cause, f"to {question}", row.line, units=remedy)
     if (row := told.unreadable) and not rows:
         doubt_titles([row], key, options.doubt_unit if options.has_strict_units else options.warn)
+    elif not rows and key in options.units:  # the option names only a currency
+        scaled = [it for it in found.remarks if names_scale(it.text, found.codes)]
+        doubt_titles(scaled, key, options.warn)
     elif not rows:
         doubt_titles([it for it in found.remarks if not is_unit(it.text)], key, options.warn)
     own, other = (found.headers.get(it, "") for it in (key, _OTHER_COLUMN.get(key, "")))

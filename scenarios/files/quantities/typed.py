@@ -1,0 +1,182 @@
+"""Reads an amount as people type it, such as "Rs 5 crore", with the parsers of a table's cells.
+
+A cell has its column to settle a doubt. A typed amount has nothing, so every doubt is an error.
+The result is in the plain notation of ``scenarios.units``, in which no text changes its value.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Mapping
+from decimal import Context, Decimal
+from typing import Final
+
+from nodes.ledger.currencies import COMMODITY_UNITS
+from scenarios.files.formats import (
+    Numbers,
+    Unclear,
+    decimal_mark,
+    plain_sign,
+    stray_symbol,
+    written,
+)
+from scenarios.files.locales.cldr import signs_of
+from scenarios.files.quantities.local_scales import local_meaning
+from scenarios.files.quantities.money_words import MINOR, SCALES, unit_of, with_codes
+from scenarios.files.sheets import MAX_TEXT, trimmed, words
+from scenarios.units import (
+    CURRENCIES,
+    Amount,
+    Decimals,
+    UnitError,
+    places_of,
+    plain_words,
+    show_amount,
+)
+
+_UNROUNDED: Final = Context(prec=2 * MAX_TEXT)
+
+
+class TypedAmounts:
+    """The amounts of one market. ``series`` gives each series' currency or commodity's unit."""
+
+    def __init__(self, codes: Iterable[str], tokens: Decimals, series: Mapping[str, str]) -> None:
+        self._codes: Final = frozenset(codes)
+        self._tokens: Final = tokens
+        self._series: Final = {id_: unit for id_, unit in series.items() if id_ not in self._codes}
+
+    def plain(self, text: str) -> str:
+        """Rewrite an amount in plain notation. A text that names no known asset stays as it is,
+        for ``parse_amount`` to judge. Raises ``UnitError``."""
+        parts = plain_words(text)
+        if parts and self._is_plain(*parts[1:]):
+            return text
+        try:
+            return self._rewritten(" ".join(str(trimmed(text)).split())) or text
+        except ValueError as error:
+            if len(parts) == 2 and not isinstance(error, UnitError):
+                return text  # a script may name an unknown asset on purpose
+            raise UnitError(str(error)) from None
+
+    def _is_plain(self, asset: str, series: str = "") -> bool:
+        is_cash = asset in CURRENCIES or asset in self._tokens
+        if not series:
+            return is_cash or asset in self._series
+        return is_cash and (series in self._series or series.lower() not in SCALES)
+
+    def _rewritten(self, text: str) -> str:
+        rest, _, series = text.rpartition(" ")
+        own = self._series.get(series, "")
+        number = written(plain_sign(rest.removesuffix(" of") if own else text))
+        if number is None:
+            return ""
+        is_weight = own in COMMODITY_UNITS and number.unit.endswith(own)
+        unit = number.unit.removesuffix(own) if is_weight else number.unit
+        scale, currency = self._unit(unit, text, own)
+        if not (currency or own):
+            return ""
+        has_thousandths = scale == 1 and places_of(currency or own, self._tokens) >= 3
+        value = _number(number.digits, has_thousandths=has_thousandths)
+        value = _UNROUNDED.multiply(Decimal(f"{number.sign}{value:f}{number.power}"), scale)
+        digits = f"{value.normalize(_UNROUNDED):f}"
+        if not own:
+            return f"{digits} {currency}"
+        if currency:
+            return f"{digits} {currency} {series}"
+        has_decimals = decimal_mark(number.digits).replace("?", ".") in set(number.digits)
+        is_bare = scale == 1 and not (is_weight or has_decimals)
+        if is_bare and (doubt := self.doubt(f"{digits} {series}")):
+            raise UnitError(doubt)
+        return f"{digits} {series}" if "." in digits else f"{digits}.0 {series}"
+
+    def _unit(self, unit: str, text: str, own: str) -> tuple[int, str]:
+        """The scale, and the currency or "", in the ``unit`` of the amount ``text``. ``own`` is the
+        currency of its series, if any. Raises ``ValueError``."""
+        meanings: list[set[str]] = []
+        others = []
+        for place, word in enumerate(unit.split()):
+            leads = place == 0 and text.startswith(word)
+            if word in self._codes:
+                meanings.append({word})
+            elif leads and word.lower() in SCALES:  # K5 is five kwacha, and never 5,000
+                meanings.append({code for code in self._codes if word in signs_of(code)})
+            else:
+                others.append(word)
+        rest = " ".join(others)
+        if meanings and "/" not in rest:  # beside a code, K is no sign
+            coded = rest
+        else:
+            coded = with_codes(f"({rest})", self._codes)[1:-1]
+        if symbol := stray_symbol(coded):
+            raise ValueError(f"the amount has the unknown symbol {symbol}")
+        stated = unit_of(coded, self._codes)
+        if stated.currency:
+            meanings.append(set(stated.currency))
+        if stated.scale == MINOR:
+            raise ValueError("expected an amount in major units")
+        if "cr" in words(unit).split() and re.search(r"CR|[.,]\d\d ?Cr", text):
+            raise ValueError('"Cr" may mean crores or a credit; write "crore", or leave it out')
+        if not meanings:
+            return stated.scale or 1, ""
+        named = set.intersection(*meanings)
+        fitting = sorted(named & {own} or named & self._codes or named)
+        if len(fitting) != 1:
+            meant = " or ".join(fitting) or "several things"
+            raise UnitError(f'"{unit}" may mean {meant}; write one currency code')
+        if local := local_meaning(unit, fitting[0]):
+            raise UnitError(f'"{local.abbreviation}" has two meanings; write the scale as a word')
+        return stated.scale or 1, fitting[0]
+
+    def doubt(self, text: str) -> str:
+        """Why an amount in plain notation misleads, with the spellings of both readings; or ""."""
+        number, *assets = plain_words(text) or [""]
+        if not assets:
+            return ""
+        asset = assets[0]
+        unit = self._series.get(asset, asset)
+        if number.isdecimal() and int(number) and (minor := self.explicit(text)) != text:
+            major = self.explicit(f"{int(number) * 10 ** places_of(unit, self._tokens)} {asset}")
+            return (
+                "a whole number beside a series counts minor units; "
+                f'write "{minor}" for that, or "{major}"'
+            )
+        if decimal_mark(number) == "?" and places_of(unit, self._tokens, default=3) < 3:
+            if not number.endswith("0"):
+                return ""  # it is refused for its decimals
+            name = " ".join(assets if unit == asset else (unit, asset))
+            return (
+                "the point is read as a decimal mark, but may mark thousands; "
+                f'write "{number[:-1]} {name}" for that, or "{number.replace(".", "")} {name}"'
+            )
+        return ""
+
+    def explicit(self, text: str) -> str:
+        """Rewrite the minor units of a series, "150 TB", as "1.50 PKR TB" or, for a commodity, as
+        "0.150 GOLD". Any other text stays as it is."""
+        parts = plain_words(text)
+        if len(parts) != 2 or not parts[0].isdecimal() or parts[1] in CURRENCIES:
+            return text
+        minor, series = parts
+        unit = self._series.get(series, "")
+        if not places_of(unit, self._tokens):
+            return text
+        major = show_amount(Amount(int(minor), unit), self._tokens)
+        return f"{major.split()[0] if unit in COMMODITY_UNITS else major} {series}"
+
+
+def _number(digits: str, *, has_thousandths: bool) -> Decimal:
+    """The value of digits with separators. Raises ``UnitError`` if they have two, or none."""
+    is_lone_comma = re.fullmatch(r"\d*,\d{3,}", digits)
+    if is_lone_comma or (decimal_mark(digits) == "?" and not has_thousandths):
+        whole, part = re.split("[.,]", digits)
+        thousands, decimals = int(whole + part), part.rstrip("0") or "0"
+        if len(decimals) == 3 and not has_thousandths:
+            decimals += "0"  # or the answer would raise the same question
+        raise UnitError(
+            f'the separator in "{digits}" may mark thousands or decimals; write {thousands} or '
+            f"{thousands:,}.00 for thousands, and {whole}.{decimals} for decimals"
+        )
+    try:
+        return Numbers((), None, ",").number(digits)[0]
+    except Unclear:
+        raise UnitError("expected digits in groups, like 1,000,000.00") from None
