@@ -37,7 +37,7 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
     series: str
     """The security or metal that is sold or bought back."""
     amount: Money
-    """The face value on offer, in the currency of the series; for metal, like ``"1000 GOLD"``."""
+    """The face value on offer, in the currency of the series; for metal, like ``"1.000 GOLD"``."""
     price: Decimal = _PAR
     """The clean price per 100 of face value; for metal, the price of a fine ounce."""
     buyback: bool = False

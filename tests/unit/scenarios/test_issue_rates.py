@@ -119,7 +119,7 @@ def test_the_warning_names_the_issue_the_reason_and_the_remedy() -> None:
     read: list[object] = []
     text, workload = (it.replace("CURRENCY", "KES") for it in (MARKET, f"[{DAYS}, {AUCTION}]"))
     load_text(text, overrides=[f"workload={workload}"], report=read.append)
-    (warning,) = read
+    (warning,) = (it for it in read if "counts minor units" not in str(it))
     assert warning == (
         "workload[1] issues BILL on 2027-04-01, but no rate of KES per USD is fixed between "
         "2027-03-31 and that step. The ledger needs it to count the issue against the programme "

@@ -25,7 +25,9 @@ validators = 4
 include = "none"
 currencies = ["PKR", "USD", "EUR", "KWD", "ZMW", "IDR", "USDC"]
 decimals = { USDC = 6 }
-parties = [{ id = "a", role = "bank" }, { id = "b", role = "bank" }, { id = "m", role = "ministry" }]
+parties = [
+  { id = "a", role = "bank" }, { id = "b", role = "bank" }, { id = "m", role = "ministry" },
+]
 accounts = [{ id = "a/x", owner = "a" }, { id = "b/x", owner = "b" }, { id = "m/x", owner = "m" }]
 [[genesis.series]]
 id = "TB"
@@ -127,9 +129,11 @@ def test_misleading_amount_is_refused_only_in_a_file_of_schema_5(tmp_path, typed
 
 
 def test_cell_is_refused_for_its_notation_but_not_for_what_it_is_converted_to():
-    rows = '{ file = "t.csv", text = "Time,From,To,Quantity,Amount\\n10:00,a/x,b/x,%s,$7" }'
-    text = MARKET % (5, "1 PKR") + LOG % rows
-    assert load_text(text % "7.00 USD TB").workload[0].rows[0].quantity == "700 TB"
+    text = MARKET % (5, "1 PKR") + '[genesis.balances]\nfile = "t.csv"\n'
+    text += 'text = "Account,Amount\\na/x,%s"'
+    assert load_text(text % "7.00 USD TB").genesis.balances[0].amount == "700 TB"
+    euros = load_text(text % "5.000 EUR\\nb/x,1.500.000 EUR").genesis.balances
+    assert euros[0].amount == "5000.00 EUR"
     with pytest.raises(ScenarioErrors, match=r"line 2: .* counts minor units"):
         load_text(text % "7 TB")
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import csv
-import random
 from decimal import Decimal
 from pathlib import Path
 
@@ -11,7 +10,8 @@ import pytest
 from babel import numbers
 
 from scenarios.loader import ScenarioErrors
-from scenarios.units import Amount, parse_amount
+from scenarios.rng import Stream
+from scenarios.units import parse_amount
 from tests.unit.scenarios.files.local_logs import market
 
 LOCALES = (
@@ -37,22 +37,22 @@ def reading(codes, cell="", header="Amount", title="", units="", typed=""):
 
 @pytest.mark.parametrize("locale", LOCALES)
 def test_amount_of_any_locale_is_read_exactly_or_questioned(locale):
-    draw = random.Random(locale)
+    draw = Stream(1, locale)
     code = numbers.get_territory_currencies(locale[-2:])[0]
     sign = numbers.get_currency_symbol(code, locale)
     # Another currency comes first, so that a dropped sign shows.
     codes, exact = f"THB {code}", 0
     for _ in range(2):
-        count = draw.randrange(2, 999)
-        word, scale = draw.choice([("thousands", 10**3), ("millions", 10**6), ("billions", 10**9)])
+        count = draw.between(2, 999)
+        word, scale = draw.pick([("thousands", 10**3), ("millions", 10**6), ("billions", 10**9)])
         value = Decimal(count * scale)
         full = numbers.format_currency(value, code, locale=locale)
         short = numbers.format_compact_currency(value, code, locale=locale)
-        unit = draw.choice([f"({sign} {word})", f"({sign} in {word})", f"in {word} ({sign})"])
+        unit = draw.pick([f"({sign} {word})", f"({sign} in {word})", f"in {word} ({sign})"])
         places = [{place: text} for place in ("typed", "cell") for text in (full, short)]
         places.append({"cell": count, "header": f"Amount {unit}"})
         places.append({"cell": count, "title": f"Payments {unit}"})
-        meant = Amount(parse_amount(f"{value} {code}").minor, code)
+        meant = parse_amount(f"{value} {code}")
         for place in places:
             read = reading(codes, **place)
             if not read.endswith("?"):
