@@ -3,8 +3,8 @@
 from tests.cases import sized
 from tests.properties.order_days import examine
 
-SEEDS = sized(range(5), range(70_000, 70_200))
-"""The relations were developed on seeds below 1,000."""
+SEEDS = sized((0, 1, 2, 3, 70_094), range(70_000, 70_200))
+"""In the last of the sample, a payment shares the order's instant."""
 
 
 def test_escaped_value_and_outages_agree_with_the_chains_of_generated_days():

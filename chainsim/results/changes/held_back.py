@@ -25,7 +25,7 @@ from scenarios.workload.script import Script
 
 def held_back(scenario: Scenario, requests: Requests, table: SettlementTable) -> HeldBack | None:
     """The first step that waited for the order which blocked it, or else for a censored step."""
-    waits = list(waits_for_orders(requests, table)) if scenario.faults else []
+    waits = list(waits_for_orders(scenario, requests, table)) if scenario.faults else []
     if not waits:
         return _behind_censored(scenario, requests)
     step, order, _ = min(waits, key=lambda wait: wait[0].due_us)
@@ -46,7 +46,7 @@ def held_back(scenario: Scenario, requests: Requests, table: SettlementTable) ->
 
 
 def waits_for_orders(
-    requests: Requests, table: SettlementTable
+    scenario: Scenario, requests: Requests, table: SettlementTable
 ) -> Iterator[tuple[RequestRow, RequestRow, Movement]]:
     """Yield each step that was held for another party's delayed order, and was then blocked by it,
     together with that order and the blocked row. Such a step had no chance to escape."""
@@ -55,11 +55,18 @@ def waits_for_orders(
     if not orders:
         return
     # A step names only the last one that it waited for, which may just share an order's round.
-    instants_us = {order.due_us for order in orders}
+    # But an unannounced order holds up no round.
+    instants_us = {
+        order.due_us
+        for order in orders
+        if not (scenario.meanings.unannounced_orders and order.plan and restricts(order.plan))
+    }
+    positions = {order.step for order in orders}
     behind: set[int | None] = set()
     for step in steps:
-        last = step.waited_for
-        if last is not None and (last in behind or steps[last].due_us in instants_us):
+        if (last := step.waited_for) is None:
+            continue
+        if last in behind or last in positions or steps[last].due_us in instants_us:
             behind.add(step.step)
     for row in table.rows:
         held = row.plan.origin if row.plan.step is None else steps[row.plan.step]

@@ -108,7 +108,7 @@ def impacts(
             tally.assets.add(asset)
             tally.escaped += valuation.worth(minor or 0, asset)
 
-    for _, _, row in waits_for_orders(requests, table):
+    for _, _, row in waits_for_orders(scenario, requests, table):
         for account in row.blocked_by:
             for asset, _ in valuation.amounts(row, account, row.value(account)):
                 tallies[valuation.unit_of(asset)].escaped_at_least = True
