@@ -317,7 +317,9 @@ class Scenario(Table, frozen=True, kw_only=True):
     """A complete scenario file."""
 
     schema: Schema = 1
-    """The version of this format; write 4 in new files. Under 4, a fault of a city relies on no
+    """The version of this format; write 5 in new files. Under 5, misleading amounts are refused,
+    restrictive orders come unannounced, and the ledger's rules default to version 8.
+    From 4 on, a fault of a city relies on no
     default city, and transfers keep their order in real days. From 3 on, the weekend follows the
     calendar, and real days run through it. From 2 on, a data file is refused unless every column is
     accounted for. An earlier version keeps its results, and warns where the latest would differ."""

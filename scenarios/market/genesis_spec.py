@@ -74,7 +74,7 @@ class PartySpec(Table, frozen=True, kw_only=True):
     name: str | None = None
     """The party's full name."""
     city: str | None = None
-    """The city of the party's client. Left out: its validator's city, else karachi. Under schema 4,
+    """The city of the party's client. Left out: its validator's city, else karachi. From schema 4,
     a party that sends can't rely on karachi if a fault selects a city."""
     licence: Licence | None = None
     """For an exchange: its initial licence state."""
@@ -280,7 +280,7 @@ class SeriesSpec(Table, frozen=True, kw_only=True):
     """The full name of the series."""
     pkr_per_usd: Decimal | None = None
     """The exchange rate at which holdings at the start count towards the programme. Left out: they
-    don't count, unless a scenario of schema 3 or 4 states a cap. With 0 they never count."""
+    don't count, unless a scenario from schema 3 on states a cap. With 0 they never count."""
     rules: RulesSpec | None = None
     """Restrictions on holders and transfers."""
     underlying: str | None = None
@@ -403,14 +403,15 @@ class GenesisSpec(Table, frozen=True, kw_only=True):
     balances: Annotated[tuple[BalanceSpec, ...], takes_file("balances")] = ()
     """Opening balances, as a list or a file."""
     rules_version: Annotated[int, msgspec.Meta(ge=RULES_V1, le=LATEST_RULES)] | None = None
-    """The version of the ledger's rules: 1 for those of release 0.2.0. Left out: 5 from schema 3,
-    otherwise 4, or a later one if the genesis needs it."""
+    """The version of the ledger's rules: 1 for those of release 0.2.0. Left out: 8 from schema 5,
+    5 from schema 3, otherwise 4, or a later one if the genesis needs it."""
     decimals: dict[str, int] | None = None
     """The decimal places of tokens among ``currencies``, from 0 to 6, like ``{ USDC = 2 }``. Left
     out: a token is counted in whole units."""
     weekend: tuple[Weekday, ...] | None = None
     """The days that are closed in every week, like ``["friday", "saturday"]``. Left out: under
-    schema 3 or 4, those of the countries and markets in ``calendar``; else Saturday and Sunday."""
+    schema 3 or later, those of the countries and markets in ``calendar``; else Saturday and
+    Sunday."""
     cash_scale: Factor | None = None
     """A factor, like 0.75, on the free opening cash of all parties except the issuer (the ministry)
     and the central bank. Each balance is rounded down, but keeps at least one minor unit."""

@@ -51,7 +51,7 @@ def test_duration_parses_to_microseconds(text: str, microseconds: int) -> None:
 
 @pytest.mark.parametrize(
     "value",
-    ["2", "2 months", "s", "", "1e3s", "0.5us", "-1s", "2ms1s", "2S", 2, None, "٣s", "9" * 25 + "s"],
+    ["2", "2 mo", "s", "", "1e3s", "0.5us", "-1s", "2ms1s", "2S", 2, None, "٣s", "9" * 25 + "s"],
 )
 def test_malformed_duration_raises_unit_error(value: object) -> None:
     with pytest.raises(UnitError):
