@@ -59,7 +59,7 @@ def money(
     cell = record.required(key)
     text = None if asset else in_notation(cell, options)
     # Most cells have two decimals, which can't mislead.
-    if text is not None and not re.search(r"\.\d\d ", cell.text):
+    if text is not None and str(cell.value).partition(" ")[0][-3:-2] != ".":
         text = text if _keeps_notation(found, cell, options) else None
     if text is None:
         text = _converted(found, record, options, key, asset, default)
@@ -101,7 +101,7 @@ def in_notation(cell: Entry, options: Reading) -> str | None:
     ):
         return None
     try:
-        face = parse_face(cell.value, options.decimals)
+        face = parse_face(cell.value, options.decimals) if cell.value.count(" ") > 1 else None
         if face and face[0].asset in options.series_places and face[0].asset not in options.metals:
             is_in_its_currency = options.currencies.get(face[0].asset) == face[1]
             return show_amount(face[0]) if is_in_its_currency else None
