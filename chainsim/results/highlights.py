@@ -11,6 +11,7 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.results.changes.held_back import held_back
+from chainsim.results.changes.order_fates import order_fate
 from chainsim.results.history import History
 from chainsim.results.measures import wait_of
 from chainsim.results.money.clock import BusinessClock
@@ -66,6 +67,7 @@ def highlights_of(result: RunResult) -> Highlights:
         Move(it.at_us, it.node, it.city, it.node not in result.end.nodes) for it in history.moves
     )
     held = held_back(result.scenario, requests, table) if result.scenario else None
+    fates = (order_fate(escape, steps, table) for escape in result.money.escapes or ())
     return Highlights(
         receipts=tuple(Tally(*key, count) for key, count in results.items()),
         licences=_licences(steps),
@@ -80,6 +82,7 @@ def highlights_of(result: RunResult) -> Highlights:
         tolerated=history.committee.max_byzantine,
         completion=_completion(result),
         held_back=held or UNSET,
+        order_fates=tuple(fates) or UNSET,
         moves=tuple(moves) or UNSET,
         divergences=tuple(_divergences(history, requests)) or UNSET,
         attack_waits=_attack_waits(result) or UNSET,

@@ -66,6 +66,7 @@ def outcome_of(run: RunResult | RunSummary) -> Outcome:
         "resisted": any(fault.refusers and not fault.behaviour for fault in run.faults),
         "dropped": run.transactions.dropped > 0,
         "held": run.transactions.held > 0,
+        "untested-order": run.has_untested_order,
         "liveness-not-judged": _is_liveness_unjudged(run),
         "idle-faults": not violated and bool(idle_faults(run)),
         "stuck": not violated and _is_stuck(run),

@@ -16,7 +16,8 @@ from typing import Final
 from chainsim.results.summary import IGNORED, ExpectationLine
 from chainsim.results.transactions.requests import Requests
 from chainsim.text.receipts import Refusals
-from nodes.ledger.codes import E_DUP, OK
+from chainsim.text.refusals import refusal
+from nodes.ledger.codes import E_DUP, E_UNVERIFIED, OK
 from nodes.ledger.receipts import Receipt
 from scenarios.expect_spec import Expect
 from scenarios.plan.remedies import TOO_LATE
@@ -43,7 +44,9 @@ def refused_steps(
         return
     refused: dict[tuple[str, int], Receipt] = {}
     partial: set[tuple[str, int]] = set()
+    has_bar = False
     for result in receipts:
+        has_bar |= (result.type, result.code) == ("PARTY_BAR", OK)
         if result.number and result.code != OK:
             refused[result.client, result.number] = result
         elif _is_partial(result):
@@ -77,7 +80,10 @@ def refused_steps(
         reference = ""
         if isinstance(workload, Log) and first.row is not None:
             reference = workload.rows[first.row].reference
-        got = _reason(refusals, reference, details.readable(refusals[0].detail, first))
+        detail = details.readable(refusals[0].detail, first)
+        if has_bar and refusals[0].code == E_UNVERIFIED:
+            detail = refusal(E_UNVERIFIED)  # the receipt calls a barred party "not verified"
+        got = _reason(refusals, reference, detail)
         yield ExpectationLine(name=name, ok=ok, wanted=IGNORED if ok else OK, got=got)
 
 

@@ -31,7 +31,12 @@ from chainsim.results.summary_parts.check_values import (
     Shown,
     Subject,
 )
-from chainsim.results.summary_parts.highlight_values import Divergence, Highlights, Unserved
+from chainsim.results.summary_parts.highlight_values import (
+    Divergence,
+    Highlights,
+    OrderFate,
+    Unserved,
+)
 from chainsim.results.summary_parts.node_values import FaultLine, NodeLine, Term, WatcherLine
 from chainsim.results.summary_parts.outcome_values import Outcome
 from chainsim.results.summary_parts.schedule_values import ScheduleRun
@@ -204,6 +209,15 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def divergences(self) -> tuple[Divergence, ...]:
         return (self.highlights and self.highlights.divergences) or ()
+
+    @property
+    def has_untested_order(self) -> bool:
+        step = self.highlights and self.highlights.held_back
+        return bool(step and step.blocked)
+
+    @property
+    def order_fates(self) -> tuple[OrderFate, ...]:
+        return (self.highlights and self.highlights.order_fates) or ()
 
     @property
     def unserved(self) -> tuple[Unserved, ...]:

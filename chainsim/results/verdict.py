@@ -69,10 +69,17 @@ def verdict(summary: RunSummary) -> str:
 
 
 def result_line(summary: RunSummary) -> str:
-    """The closing line below a run's story: the result, the counts of checks, any request that was
-    kept out, and any proof."""
+    """The closing line below a run's story: the result, the counts of checks, any money that
+    escaped an order or might have, any request that was kept out, and any proof."""
     result = f"{_result(summary)}: {_counts(summary)}"
-    return "; ".join((result, *_kept_out(summary), *proof(summary)))
+    return "; ".join((result, *_escapes(summary), *_kept_out(summary), *proof(summary)))
+
+
+def _escapes(summary: RunSummary) -> Iterator[str]:
+    if escaped := _on_branch(summary, wording.escaped(summary.money)):
+        is_lifted = set(summary.order_fates) == {"lifted"}
+        yield escaped + (" by settling after it was lifted" if is_lifted else "")
+    yield from (it.long for it in concerns(summary) if it.topic == "untested-order")
 
 
 def _kept_out(summary: RunSummary) -> Iterator[str]:
@@ -265,6 +272,8 @@ def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:
                 yield Phrase(concern, f"{who} miscalculated a balance", ending)
         elif concern == "censored":
             yield _censorship(run.faults)
+        elif concern == "untested-order":
+            yield Phrase(concern, "a step was made to wait for an order that it might have escaped")
         elif concern == "resisted":
             yield Phrase(concern, "a coalition blocked the removal of a member")
         elif concern == "unserved":

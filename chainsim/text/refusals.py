@@ -32,7 +32,7 @@ REFUSALS: Final = {
     codes.E_KEY: "the new key was not acceptable",
     codes.E_LATE: "the request came after the close",
     codes.E_LEI: "the Legal Entity Identifier was invalid",
-    codes.E_LICENCE: "a licence was missing",
+    codes.E_LICENCE: "a licence was not in force",
     codes.E_MAXBAL: "the holder's limit was reached",
     codes.E_NCB_CAP: "the limit on non-competitive bids was exceeded",
     codes.E_NONCE: "the request number was used already or too old",

@@ -8,7 +8,7 @@ from chainsim.explore.sweep.worst import worst_lines
 from chainsim.results.money import remedy
 from chainsim.results.story.facts import story_of
 from chainsim.results.story.wording import sentences_of
-from chainsim.results.verdict import verdict
+from chainsim.results.verdict import result_line, verdict
 from chainsim.stress_testing.findings.notes import notes
 from chainsim.stress_testing.ranking import Ranking
 
@@ -134,6 +134,8 @@ def test_an_escape_is_told_and_breaks_a_bound(market, fault, protocol):
     summary = api.run(market(FREEZE, PAY), [fault, bound, f"consensus.protocol={protocol}"]).summary
     assert "40.00 USD escaped a freeze that court ordered (o1)." in story(summary)
     assert "40.00 USD escaped an authority's order" in verdict(summary)
+    assert "40.00 USD escaped an authority's order" in result_line(summary)
+    assert summary.order_fates == ("other",)
     assert "metric value_escaped" in [line.name for line in summary.expectations if not line.ok]
 
 
@@ -229,3 +231,48 @@ def test_a_key_recovery_without_a_key_undoes_a_rotation(market):
     theft = step("2s", "birch", "KEY_ROTATE", "", ', cosigners=["birch"], expect_code="OK"')
     summary = api.run(market(theft, RECOVER, PAY)).summary
     assert (summary.exit_code, summary.money.count("on_time")) == (0, 1)
+
+
+@pytest.mark.parametrize(
+    ("steps", "fault", "phrases"),
+    [
+        (
+            [FREEZE, PAY, step("8s", "court", "UNFREEZE", 'party="birch", order="o1"')],
+            'faults=[{kind="crash", node="birch", at="4s", for="20s"}]',
+            ["40.00 USD settled after a freeze that court ordered (o1) had been lifted."],
+        ),
+        (
+            [FREEZE, PAY],
+            'faults=[{kind="crash", node="court", at="4s"}]',
+            ["freeze was never sent"],
+        ),
+        (
+            [FREEZE_PART, PAY],
+            censor("FREEZE"),
+            ["3 balances, counting an account's free and frozen"],
+        ),
+        (
+            [FREEZE, PAY, step("9s", "cedar", "TRANSFER", leg("9.00 USD", "cedar", "alder"))],
+            censor("FREEZE", "fake-payment", '"v0", "v1"'),
+            ["sent false confirmations.", "had enough funds only"],
+        ),
+    ],
+    ids=["lifted", "unsent", "partitions", "faked"],
+)
+def test_the_story_says_how_value_escaped(market, steps, fault, phrases):
+    told = story(api.run(market(*steps), [fault]).summary)
+    assert [phrase for phrase in phrases if phrase not in told] == [], told
+
+
+def test_a_run_that_cannot_show_an_escape_is_amber(market):
+    path = market(order("PARTY_BAR", 'party="birch", order="o1"'), PAY.replace(RACING, ""))
+    summary = api.run(path, [censor("PARTY_BAR")]).summary
+    assert (summary.exit_code, summary.outcome.concerns) == (0, ("untested-order",))
+    assert "might have escaped" in result_line(summary)
+    assert any("unverified or barred" in line.got for line in summary.expectations)
+
+
+def test_a_failed_seizure_is_not_told_as_lateness(market):
+    days = 'calendar={start=2027-03-01, day="24h"}'
+    told = story(api.run(market(SEIZE, PAY), [censor("FORCED_TRANSFER"), days]).summary)
+    assert "Nothing settled late, but a seizure failed." in told

@@ -218,7 +218,8 @@ def test_main_cause_is_that_of_the_largest_value_and_not_of_the_most_rows():
 def test_money_that_moves_only_because_of_a_fault_leads_an_amber_closing_line():
     freeze = step(10, "cb", "FREEZE", 'account = "alder/a", order = "o"')
     summary = run(freeze + pay(11, 1500), down("cb", 9, 12), BESIDE)
-    assert (summary.outcome.tone, summary.outcome.concerns) == ("warning", ("changed", "unserved"))
+    assert summary.outcome.tone == "warning"
+    assert summary.outcome.concerns == ("escaped", "changed", "unserved")
     assert verdict(summary).startswith("1,500.00 EUR escaped an authority's order")
     assert "alder ends with 1,500.00 EUR less" in verdict(summary)
     assert [(it.used, it.baseline_used) for it in summary.money.liquidity] == [(150_000, 0)]

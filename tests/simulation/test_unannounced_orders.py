@@ -5,6 +5,8 @@ from datetime import date
 
 import pytest
 
+from chainsim.results.story.facts import story_of
+from chainsim.results.story.wording import sentences_of
 from chainsim.stress_testing.screening.rows import Screening, screened
 from tests.properties.attacks import load
 from tests.properties.order_days import (
@@ -120,7 +122,11 @@ def test_an_auction_closes_without_a_falsely_confirmed_bid():
         "settles": at(86_500),
     }
     day["faults"][0]["for"] = "60s"
-    steps = steps_of(run(day))
+    result = run(day)
+    told = " ".join(sentences_of(story_of(result.summary)))
+    assert "EUR less was paid than without the faults" in told
+    assert "BID of alder was falsely confirmed and never executed" in told
+    steps = steps_of(result)
     assert [(step.plan.party, step.type) for step in steps if not step.succeeded] == [
         ("alder", "BID")
     ]

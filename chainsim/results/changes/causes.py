@@ -223,7 +223,10 @@ class Causes:
         if pair.is_deal and not root:
             found = self._lack_of_funds(pair) or self._through(pair, relations.named(pair))
         kind: Kind = "race" if close else "deadline" if code else "unfinished"
-        return found or _cause(kind, pair, root)
+        cause = found or _cause(kind, pair, root)
+        if cause == Cause("unfinished", pair.step.party, pair.step.type) and pair.row.is_faked:
+            return Cause(cause.kind, cause.party, cause.type, is_faked=True)
+        return cause
 
     def _close_of(self, pair: Pair) -> Pair | None:
         """The step that closed the offer or auction of an order or bid, in the run with faults."""

@@ -60,6 +60,8 @@ class Cause(msgspec.Struct, frozen=True):
     """The entry nodes whose failure made all these parties absent."""
     by_coalition: bool | msgspec.UnsetType = msgspec.UNSET
     """True if ``censor`` stands for a coalition of more than f validators."""
+    is_faked: bool | msgspec.UnsetType = msgspec.UNSET
+    """True if the step is unfinished because its sender accepted a false confirmation."""
 
     @property
     def parties(self) -> tuple[str, ...]:

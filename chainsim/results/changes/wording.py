@@ -57,6 +57,8 @@ def outage_of(found: Cause) -> str:
 def brief_cause(found: Cause) -> str:
     """A cause as a clause, without the description of its outage."""
     clause = "{censor} censored {party}" if found.censor else _CAUSES[found.kind]
+    if found.is_faked:
+        clause = "{type} of {party} was falsely confirmed and never executed"
     if found.entry_nodes and not found.censor:
         clause = "{party} {was} absent while the {entry}"
     if found.outage and found.kind == "absent":

@@ -21,7 +21,7 @@ from chainsim.text.prose import MAX_NAMED, first_few, listed
 from chainsim.text.quantities import plural
 from chainsim.text.refusals import refusal
 from chainsim.text.scales import spoken
-from nodes.ledger.codes import E_DUP, E_NONCE, E_STATE, OK
+from nodes.ledger.codes import E_DUP, E_FREE_BAL, E_FUNDS, E_NONCE, E_STATE, OK
 from nodes.ledger.currencies import OUNCES, PLAIN_UNITS
 
 MAX_REASONS: Final = 5
@@ -237,7 +237,13 @@ def reversals(summary: RunSummary) -> Iterator[str]:
     for code, types in list(let_through.items())[:MAX_REASONS]:
         what = counted(len(types), noun_of(types))
         them = "it" if len(types) == 1 else "them"
-        yield f"the faults let {what} slip through"
+        if code in (E_FREE_BAL, E_FUNDS):  # a lack of funds is no ban that a step could evade
+            yield f"{what} had enough funds only with the faults"
+            continue
+        if set(summary.order_fates) == {"lifted"}:
+            yield f"the ledger accepted {what} only with the faults"
+        else:
+            yield f"the faults let {what} slip through"
         yield f"without the faults, the ledger refused {them} because {refusal(code)}"
     if blocked:
         yield f"the ledger refused {counted(len(blocked), noun_of(blocked))} only with the faults"

@@ -76,8 +76,7 @@ def added_by_faults(story: Story) -> Iterator[str]:
         yield from _balances(story)
         yield from _held_back(story)
         return
-    for escape in (money.escapes or ())[:MAX_SETBACKS]:
-        yield f"{wording.rounded(money, escape.value, escape.asset)} escaped {escape.order}"
+    yield from _escapes(story)
     if money.escapes:  # further down, the same payments would read as additional ones
         yield from story.reversals
     held = list(_held_up(story))
@@ -109,6 +108,20 @@ def added_by_faults(story: Story) -> Iterator[str]:
         yield wording.extra(money)
     yield from _bearers(story)
     yield from _held_back(story)
+
+
+def _escapes(story: Story) -> Iterator[str]:
+    fates = iter(story.order_fates)
+    for escape in (story.money.escapes or ())[:MAX_SETBACKS]:
+        value = wording.rounded(story.money, escape.value, escape.asset)
+        fate = next(fates, "other")
+        if fate == "lifted":
+            yield f"{value} settled after {escape.order} had been lifted"
+            yield "it counts as escaped, because that order blocks it without the faults"
+        else:
+            yield f"{value} escaped {escape.order}"
+        if fate == "unsent":
+            yield f"the {ORDER_NOUNS[escape.order.type]} was never sent"
 
 
 def _held_back(story: Story) -> Iterator[str]:
@@ -334,6 +347,11 @@ def _held_up(story: Story) -> Iterator[str]:
         if held.converted_from:
             own = {asset: Sum(1, minor) for asset, minor in held.converted_from.items()}
             value = f"{wording.in_assets(money, own)} (converted: {value})"
+        is_all_settled = not (money.count("failed") or money.count("open"))
+        if money.missed_bids and is_all_settled and held.never_settled == held.value_held_up:
+            yield f"with other bids, {value} less was paid than without the faults"
+            yield "that difference counts as held up, although nobody owes it"
+            continue
         words = f"{opening} held up {value}"
         if share := _held_share(story, held):
             words += f", {_share(story, share)}"

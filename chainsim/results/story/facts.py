@@ -36,7 +36,7 @@ from chainsim.results.story.sites import (
     unserved,
 )
 from chainsim.results.summary import RunSummary
-from chainsim.results.summary_parts.highlight_values import HeldBack
+from chainsim.results.summary_parts.highlight_values import HeldBack, OrderFate
 from chainsim.results.verdict import coming_stop
 from chainsim.text.moments import Clock
 from chainsim.text.prose import first_few
@@ -87,6 +87,7 @@ class Story(msgspec.Struct, frozen=True, kw_only=True):
     recovery: Recovery
     caveats: tuple[str, ...]
     held_back: HeldBack | None = None
+    order_fates: tuple[OrderFate, ...] = ()
     credit: tuple[str, ...] = ()
     moves: tuple[str, ...] = ()
     """The moves to standby sites."""
@@ -178,6 +179,7 @@ def story_of(
         changed=_changed(summary, names),
         cause_of_change=_cause_of_change(summary, names),
         held_back=_held_back(summary, names),
+        order_fates=summary.order_fates,
         recovery=recovery_of(summary, outcome),
         credit=tuple(credit_wording.story(money, names.party)),
         moves=tuple(moves(summary, names)),
@@ -242,4 +244,4 @@ def _changed(summary: RunSummary, names: Names) -> str:
     costs = tuple(replace(cost, party=names.party(cost.party)) for cost in changes.costs)
     # A party whose own transfer settles only with the faults holds less, but has lost nothing.
     is_loss = summary.money.has_harm_by_faults or not summary.money.count("extra")
-    return wording.changed(replace(changes, costs=costs), with_party=is_loss)
+    return wording.changed(replace(changes, costs=costs), with_party=is_loss, with_parts=True)

@@ -15,7 +15,14 @@ from scenarios.market.party_names import distinct_names
 from scenarios.market.raw_genesis import Raw, RawGenesis, named_tables
 from scenarios.syntax.minor_units import token_decimals
 from scenarios.syntax.overrides import parse_path
-from scenarios.units import UnitError, parse_amount, parse_duration, parse_moment, show_amount
+from scenarios.units import (
+    UnitError,
+    parse_amount,
+    parse_duration,
+    parse_face,
+    parse_moment,
+    show_amount,
+)
 
 TIMES: Final = {
     "allots": "allotment",
@@ -213,6 +220,9 @@ class Settings:
             us = parse_duration(text)
             return self._clock.at(us) if self.is_clock_time(path) else long_duration(us)
         with suppress(UnitError):
+            if face := parse_face(text, decimals):
+                stated, currency = face
+                return spoken(stated.minor, stated.asset, currency, decimals)
             stated = parse_amount(text, decimals)
             if self.units.knows(stated.asset) and show_amount(stated, decimals) == text:
                 return spoken(

@@ -7,9 +7,9 @@ from typing import Final
 
 from chainsim.results.money.summary import wording
 from chainsim.results.service.periods import State
+from chainsim.results.story.business import NOUNS, counted
 from chainsim.results.story.cost import added_by_faults, own_setbacks
 from chainsim.results.story.facts import Story
-from chainsim.results.story.recovery import Recovery
 from chainsim.results.summary_parts.outcome_values import Concern
 from chainsim.text.prose import listed, sentences
 from chainsim.text.quantities import long_duration, plural
@@ -40,6 +40,7 @@ AMBER: Final[dict[Concern, str]] = {
     "unserved": "business that waited without service",
     "held": "steps that still wait",
     "doubt": "a warning",
+    "untested-order": "a possible escape that the run could not test",
     "liveness-not-judged": "a check without a verdict",
     "idle-faults": "faults without an effect",
     "stuck": "validators that decided nothing new after the steps",
@@ -53,7 +54,7 @@ def sentences_of(
     """The story's sentences, joined into a string for each paragraph: any fork and alarms, the
     business, the faults, and what they added. An output that ``has_objectives`` or ``draws_fork``
     shows those itself."""
-    objectives = [] if has_objectives else _objectives(story.recovery)
+    objectives = [] if has_objectives else _objectives(story)
     closing = [*objectives, wording.extension(story.money), *story.caveats, _amber(story)]
     closing.append(story.hint)
     cost = list(added_by_faults(story))
@@ -167,13 +168,22 @@ def _stops(story: Story) -> Iterator[str]:
         yield "after a later stop, service had not resumed when the run ended"
 
 
-def _objectives(recovery: Recovery) -> Iterator[str]:
+def _objectives(story: Story) -> Iterator[str]:
+    recovery, money = story.recovery, story.money
     if not recovery.objectives:
         return
     if recovery.resumed_in_time is not None:
         verdict = "met" if recovery.resumed_in_time else "missed"
         yield f"the objective of resuming within two hours was {verdict}"
-    if recovery.completed is False:
+    breaches = money.details.totals
+    has_only_failures = {it.outcome for it in breaches} == {"failed"} and not money.count("late")
+    if recovery.completed is False and has_only_failures:
+        kinds = {it.kind for it in breaches}
+        is_one_kind = len(kinds) == 1 and not money.details.totals_left_out
+        what = counted(money.count("failed"), NOUNS[kinds.pop()] if is_one_kind else "settlement")
+        yield f"nothing settled late, but {what} failed"
+        yield "settlement on the day of the outage therefore counts as incomplete"
+    elif recovery.completed is False:
         yield "settlement on the day of the outage was not completed on time"
     elif recovery.completed and recovery.has_other_breaches:
         yield "the faults kept nothing from settling on the day of the outage, but other causes did"

@@ -10,6 +10,8 @@ from chainsim.results.money.summary.obligations import Kind
 from chainsim.results.summary_parts.work_values import Wait
 from nodes.ledger.codes import OK
 
+OrderFate = Literal["unsent", "lifted", "other"]
+"""Why an order let value escape: it was never sent, or was lifted before the value settled."""
 Completion = Literal["missed", "unknown", "apart", "complete"]
 """The settlement of the days on which service stopped, worst first. ``apart`` means complete,
 apart from rows that also fail or are late without the faults."""
@@ -177,6 +179,8 @@ class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     """Unset if no step waited for an order or a censored step, and up to release 0.10.0."""
     divergences: tuple[Divergence, ...] | msgspec.UnsetType = msgspec.UNSET
     """Unset if no validator diverged."""
+    order_fates: tuple[OrderFate, ...] | msgspec.UnsetType = msgspec.UNSET
+    """One for each of ``Settlements.escapes``; unset without any, and up to release 0.11.0."""
     oldest_open: OpenRequest | msgspec.UnsetType = msgspec.UNSET
     """Set only after a user's attack, which doesn't declare what it censors."""
     unserved: tuple[Unserved, ...] | msgspec.UnsetType = msgspec.UNSET

@@ -25,6 +25,7 @@ Concern = Literal[
     "unserved",
     "held",
     "doubt",
+    "untested-order",
     "liveness-not-judged",
     "idle-faults",
     "stuck",
@@ -37,7 +38,8 @@ means that some honest validator decided nothing new after the steps of a schedu
 ``diverged`` means that a validator's ledger was wrong at some time, and ``unserved`` that a party's
 business waited for over a minute because the party had no service. ``censored`` means that
 Byzantine validators kept a request out for ten seconds or more, or faked its result. ``escaped``
-means that money settled which an order blocks without the faults; blocked money is no concern."""
+means that money settled which an order blocks without the faults; blocked money is no concern.
+``untested-order`` means that the plan made a step wait for the delayed order that blocked it."""
 Failure = Literal["safety", "liveness"]
 
 

@@ -24,7 +24,7 @@ class FakePayment(Coalition):
     """
 
     NAME = "fake-payment"
-    DEED = "sent false confirmations of payments"
+    DEED = "sent false confirmations"
     DEFAULT_TYPES = PAYMENTS
     STOPPED_BY = (31,)
     ATTACKS_WITH = (Reply,)

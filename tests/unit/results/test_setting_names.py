@@ -98,3 +98,7 @@ def test_a_setting_is_named_through_its_entries(path, text, name, value):
 def test_tables_and_arrays_are_described_in_words_that_tell_them_apart(path, phrases):
     values = list(map(parse_value, phrases))
     assert distinct_words(Settings(DOCUMENT), path, values) == list(phrases.values())
+
+
+def test_a_face_value_is_formatted():
+    assert Settings().value("workload[0].amount", "2500000.00 EUR BOND").startswith("2.50 million")

@@ -29,7 +29,7 @@ def told(summary):
             "moved",
         ),
         ("explore-base", "refused it because the payer had too little cash", "did not fit"),
-        ("revoked-mid-settlement", "a licence was missing, and was then cancelled", "seized"),
+        ("revoked-mid-settlement", "a licence was not in force, and was then cancelled", "seized"),
         ("upgrade-and-new-holiday", "moved a coupon and a redemption", "froze"),
         ("double-spender", "not what an attacker moved", "distinct"),
         ("key-rotation", "had as many blocks as the other", "reliable"),
