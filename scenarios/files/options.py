@@ -137,6 +137,8 @@ class Reading(FileTable, frozen=True, kw_only=True):
     """Whether ambiguous units and scales are errors too (from schema 3 on)."""
     has_strict_weights: bool = False
     """Whether a weight without a unit is an error too (from schema 4 on)."""
+    has_strict_signs: bool = False
+    """Whether a letter that may be a scale or a currency is an error too (from schema 5 on)."""
     metals: frozenset[str] = frozenset()
     """The ids of the series of metal."""
     is_trial: bool = False

@@ -160,6 +160,7 @@ def fill(
         is_strict=Meanings.of(document).strict_files,
         has_strict_units=Meanings.of(document).strict_units,
         has_strict_weights=Meanings.of(document).strict_weights,
+        has_strict_signs=Meanings.of(document).explicit_amounts,
         first_day=_first_day(document),
         metals=frozenset(id_ for id_, series in directory.series.items() if series.get("metal")),
     )

@@ -113,7 +113,7 @@ def _cell_unit(found: Table, cell: Entry, key: str, beside: str, options: Readin
     if is_stated and (is_sign_or_scale or not is_unit(beside)):
         return _NO_UNIT
     if is_sign_or_scale:
-        doubt_scale_or_sign(beside, key, options)
+        doubt_scale_or_sign(beside, "after an amount", key, options)
     try:
         return unit_of(with_codes(beside, found.codes), found.codes)
     except ValueError as error:

@@ -16,6 +16,7 @@ from scenarios.files.quantities.money_words import (
     MoneyUnit,
     is_unit,
     local_sign,
+    scale_word,
     unit_of,
 )
 from scenarios.files.records import Table
@@ -111,15 +112,12 @@ def doubt_last_letter(found: Table, key: str, assumed: str, options: Reading) ->
         return
     stated = options.units.get(key, "")
     if sign.lower() in SCALES and not stated:
-        cause = f"{quoted(sign)} in {quoted(header)} is read as a scale, but is also"
-        unit = f"{users[0]} ones"
+        doubt_scale_or_sign(sign, f"in {quoted(header)}", key, options)
     elif assumed not in users:
         cause = f"the amounts under {quoted(header)} are read as {assumed}, but {quoted(sign)} is"
+        cause += f" the sign of {users[0]}"
         unit = f"{stated} {users[0]}".strip()
-    else:
-        return
-    cause += f" the sign of {users[0]}"
-    options.summary.propose(Proposal(cause, "if it means that", {"units": {key: unit}}))
+        options.summary.propose(Proposal(cause, "if it means that", {"units": {key: unit}}))
 
 
 def has_ambiguous_scale(header: str, codes: Codes) -> bool:
@@ -130,11 +128,16 @@ def has_ambiguous_scale(header: str, codes: Codes) -> bool:
     return any(local_meaning(header, code) for code in codes)
 
 
-def doubt_scale_or_sign(letter: str, key: str, options: Reading) -> None:
-    """Warn of a letter after an amount that is read as a scale, but is a currency's sign too."""
+def doubt_scale_or_sign(letter: str, place: str, key: str, options: Reading) -> None:
+    """Report a letter at a ``place`` that is read as a scale, but is a currency's sign too."""
     code = min(code for code in options.codes if letter in signs_of(code))
-    cause = f"{quoted(letter)} after an amount is read as a scale, but is also the sign of {code}"
-    options.summary.propose(Proposal(cause, "if it is that", {"units": {key: f"{code} ones"}}))
+    remedy = {key: f"{code} ones"}
+    if options.has_strict_signs and key not in options.units:
+        scaled = f'for the scale write "{code} {scale_word(SCALES[letter.lower()])}"'
+        cause = f"{quoted(letter)} {place} may be a scale or the sign of {code}"
+        raise OptionNeeded(f"{cause}; {scaled}; for the sign", units=remedy)
+    cause = f"{quoted(letter)} {place} is read as a scale, but is also the sign of {code}"
+    options.summary.propose(Proposal(cause, "if it means that", {"units": remedy}))
 
 
 def doubt_column_sign(header: str, unit: str, asset: str, options: Reading) -> None:

@@ -2,13 +2,23 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Sequence
 from functools import lru_cache
 from typing import Final
 
+from scenarios.files.locales.cldr import Codes, compact_scales, is_sign
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.quantities.local_scales import names_scale
-from scenarios.files.quantities.money_words import MONEY, is_unit, suggested_scale, titles
+from scenarios.files.quantities.money_words import (
+    MONEY,
+    SCALES,
+    is_unit,
+    scale_word,
+    suggested_scale,
+    titles,
+)
+from scenarios.files.quantities.shared_signs import doubt_scale_or_sign
 from scenarios.files.records import Table
 from scenarios.files.sheets import FileError, Remedy, Row, words
 from scenarios.short_lists import listed
@@ -27,7 +37,7 @@ def title_scale(found: Table, key: str, options: Reading) -> int | None:
     if row := told.unclear or told.multiple:
         cause = f'"{row.text[:80]}" may give the unit'
         question = 'name the scale with any factor in digits ("ones" for no scale)'
-        remedy = {key: suggested_scale(row.text, "million")}
+        remedy = {key: suggested_scale(row.text, _local_scale(row.text, found.codes))}
         if told.unclear:
             raise OptionNeeded(f"{cause}; {question}", row.line, units=remedy)
         cause += ", but the word or number before its scale is not applied"
@@ -39,12 +49,23 @@ def title_scale(found: Table, key: str, options: Reading) -> int | None:
         doubt_titles(scaled, key, options.warn)
     elif not rows:
         doubt_titles([it for it in found.remarks if not is_unit(it.text)], key, options.warn)
+    if rows and not told.currencies:
+        for word in re.findall(r"\w+", rows[0].text):
+            if SCALES.get(word.lower()) in told.scales and is_sign(word, found.codes):
+                doubt_scale_or_sign(word, f'in "{rows[0].text[:80]}"', key, options)
     own, other = (found.headers.get(it, "") for it in (key, _OTHER_COLUMN.get(key, "")))
     if rows and other and _names_only(rows[0].text, other, own):
         cause = f'the scale in "{rows[0].text[:80]}" is also applied to "{own}"'
         question = 'name that column\'s scale, like "million"; if it has none'
         options.doubt_unit(cause, question, rows[0].line, units={key: "ones"})
     return next(iter(told.scales), None)
+
+
+def _local_scale(title: str, codes: Codes) -> str:
+    """The scale to suggest for a title that names none in English. In Brazil, "mil" is 1,000."""
+    local = compact_scales(codes)
+    scales = {scale for word in words(title).split() for scale in local.get(word, ())}
+    return scale_word(scales.pop()) if len(scales) == 1 else "million"
 
 
 def doubt_titles(rows: Sequence[Row], key: str, report: Callable[..., None]) -> None:

@@ -167,3 +167,32 @@ def test_deployed_party_keeps_integers_and_accepts_face_values():
     for amount in ("100.00 EUR TB", "100.00 TB", "100.00 USD LATER", "1,000,000 LATER"):
         with pytest.raises(Unusable):
             sent(amount)
+
+
+def balances_file(schema, table, option=""):
+    market = (MARKET % (schema, "1 PKR")).replace('"IDR"', '"BRL"')
+    return f"{market}[genesis.balances]\nfile = 't.csv'\ntext = '''{table}'''\n{option}"
+
+
+@pytest.mark.parametrize(
+    "table",
+    [
+        "Amounts in K\nAccount,Amount\na/x,25",
+        "Account,Amount (K)\na/x,25",
+        "Account,Amount\na/x,25 K",
+    ],
+)
+def test_a_letter_that_is_both_scale_and_sign_is_a_question_under_schema_5(table):
+    said = []
+    load_text(balances_file(4, table), report=said.append)
+    assert "is also the sign of ZMW" in " ".join(map(str, said))
+    with pytest.raises(ScenarioErrors, match="may be a scale or the sign of ZMW"):
+        load_text(balances_file(5, table))
+    for unit, amount in (("ones", "25.00 ZMW"), ("thousand", "25000.00 ZMW")):
+        scenario = load_text(balances_file(5, table, f'units.amount = "ZMW {unit}"'))
+        assert scenario.genesis.balances[0].amount == amount
+
+
+def test_the_question_about_a_brazilian_title_suggests_thousands_for_mil():
+    with pytest.raises(ScenarioErrors, match='amount = "thousand"'):
+        load_text(balances_file(5, "Valores em R$ mil\nAccount,Amount\na/x,25"))
