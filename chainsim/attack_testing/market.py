@@ -153,7 +153,7 @@ class AttackedMarket:
 
     @cached_property
     def powers(self) -> Powers:
-        """What the members' keys can do to this market without any validator."""
+        """The powers that the members' keys have over this market without any validator."""
         parties = {party.id: party for party in self.genesis.parties}
         for id_, role in self.assumed_roles.items():
             licence = "LICENSED" if role == "vasp" else "NONE"

@@ -236,7 +236,7 @@ class AttackWording:
         yield f"They can read all balances and orders{bids}."
 
     def powers(self) -> Iterator[str]:
-        """What the members' keys can do without seats, and what that means for an investor."""
+        """Yield sentences on the powers of the members' keys, and on an investor's risk."""
         shown = {each.power: each.subject for each in self.findings.evidence}
         if not shown:
             yield f"With their keys alone, none of the {len(POWERS)} known ways to do harm worked."

@@ -33,7 +33,7 @@ _UNORDERED: Final = {
     "executed": "a validator executed it in another block",
     "final": "its client nevertheless accepted a result",
 }
-"""What is known of a request in no block, by its outcome in the table ``requests``."""
+"""The description of a request in no block, by its outcome in the table ``requests``."""
 
 
 def id_of(receipt: ReceiptRow) -> str:

@@ -30,14 +30,14 @@ Outcome = Literal[
     "unordered",
     "unknown",
 ]
-"""What became of a transaction by the last block; docs/reference/browsing.md defines each."""
+"""The state of a transaction after the last block; docs/reference/browsing.md defines each."""
 
 
 class Shown(msgspec.Struct, frozen=True, dict=True, tag_field="kind", tag=str.lower):
     """A value that prints as its screen."""
 
     notes: tuple[str, ...]
-    """What limits the value, such as the branch of a fork that it belongs to."""
+    """Caveats on the value, such as the branch of a fork that it belongs to."""
 
     def draw_with(self, draw: Callable[[Shown, int | None], Screen]) -> None:
         """Set the function behind ``screen``, which needs the chain's calendar and names."""
@@ -73,7 +73,7 @@ class Entry(msgspec.Struct, frozen=True, kw_only=True):
     sender: str
     type: str
     line: str
-    """What it asks for, in business terms."""
+    """The request in business terms."""
     outcome: Outcome
     code: str = ""
     """The receipt's code. OK means that the ledger accepted it, and not that it was paid."""
@@ -154,7 +154,7 @@ class Block(Shown, frozen=True, kw_only=True):
     validators: tuple[str, ...]
     transactions: tuple[Entry, ...]
     actions: tuple[Entry, ...]
-    """What the ledger did by itself, such as settling queued payments."""
+    """The ledger's own actions, such as settling queued payments."""
 
 
 class BlockLine(msgspec.Struct, frozen=True):

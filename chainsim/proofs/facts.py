@@ -76,7 +76,7 @@ class ProvenTransaction(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Fact(msgspec.Struct, frozen=True):
-    """What holds as of a checkpoint."""
+    """A proven transaction or proven holdings, as of a checkpoint."""
 
     transaction: ProvenTransaction | None
     holdings: tuple[Amount, ...]

@@ -30,7 +30,7 @@ from nodes.state_tree import StateTree
 
 
 class Subject(NamedTuple):
-    """What to prove: the receipt at a position of a block, or some (account, asset)."""
+    """The subject of a proof: the receipt at a position of a block, or some (account, asset)."""
 
     height: int = 0
     position: int = 0

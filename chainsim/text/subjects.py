@@ -17,7 +17,7 @@ only for the amount in the refusal of a later step of its trade."""
 
 
 class Subjects:
-    """What a chain's ids refer to. As on the ledger, the first definition of an id counts."""
+    """The meanings of a chain's ids. As on the ledger, the first definition of an id counts."""
 
     def __init__(self, units: Units, owners: Mapping[str, str] | None = None) -> None:
         self._series: Final = dict(units.series)

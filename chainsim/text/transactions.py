@@ -201,7 +201,7 @@ def _field(body: tx.Body, name: str, form: str, sender: str, subjects: Subjects)
 
 
 def system_line(type_name: str, data: Mapping[str, str], subjects: Subjects) -> str:
-    """What the ledger did by itself, from the type and the data of a system receipt."""
+    """Describes an action of the ledger itself, from the type and the data of a system receipt."""
     if type_name not in SYSTEM_LINES:
         return one_line(f"the ledger records {type_name}")
     fields = defaultdict(lambda: "(unknown)", data)

@@ -39,7 +39,7 @@ class Coalition(Behaviour):
     DEFENDS_MEMBERS = True
     CENSORS = True
     STEADY = True
-    IDLE = "it received no such transaction"
+    IDLE = "it received no transaction of the types and senders that it targets"
     DEFAULT_TYPES: ClassVar[tuple[str, ...]] = ()
     """The targeted transaction types if the scenario names none; empty means all."""
 

@@ -20,7 +20,7 @@ from tests.mutants.edits import Planting, Row, table
 FIRST: Final = 201
 """The first mutant number of this table."""
 
-_BATCH = '"batch", self.time_us, tuple(r.digest for r in self.requests)'
+_BATCH = "self.time_us, tuple(r.digest for r in self.requests)"
 
 _ROWS: Final[tuple[Row, ...]] = (
     (
@@ -31,7 +31,7 @@ _ROWS: Final[tuple[Row, ...]] = (
     (
         "the block time isn't part of a batch's digest",
         "agreement",
-        ((Batch, "digest", _BATCH, _BATCH.replace("self.time_us, ", "")),),
+        ((Batch, "digest", _BATCH, _BATCH.replace("self.time_us", "0")),),
     ),
     (
         "a commit certificate's epoch isn't checked",

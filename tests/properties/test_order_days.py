@@ -3,7 +3,7 @@
 from tests.cases import sized
 from tests.properties.order_days import examine
 
-SEEDS = sized((0, 1, 2, 3, 70_094), range(70_000, 70_200))
+SEEDS = sized((0, 1, 2, 3, 70_094), range(71_000, 71_200))
 """In the last of the sample, a payment shares the order's instant."""
 
 

@@ -98,7 +98,7 @@ def test_money_is_spent_twice_as_far_as_the_payments_exceed_the_funds(amount, tw
 def test_a_blocked_removal_is_no_idle_fault():
     summary, story = attack("veto", 3, pay("b", minute=2), fault=REMOVAL)
     assert "amber for a removal that a coalition blocked." in story
-    assert "no such transaction" not in str(summary.faults[0].what_each_did(summary.clock))
+    assert "received no transaction" not in str(summary.faults[0].what_each_did(summary.clock))
 
 
 def test_a_censored_removal_is_told_as_a_membership_change():

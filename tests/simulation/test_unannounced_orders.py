@@ -145,3 +145,14 @@ def test_screening_agrees_on_the_lower_bound_of_an_earlier_schema():
     impacts = screened({0: (trial.scenario, ())})[0].money.impacts
     assert impacts == trial.summary.money.impacts
     assert impacts[0].escaped_at_least
+
+
+def test_money_that_escapes_after_the_close_is_not_said_to_settle_without_the_faults():
+    outage = {"kind": "crash", "nodes": PAIR, "for": "60s"}
+    absence = {"kind": "crash", "node": "fsa", "for": "150s"}
+    day = market([order(30), FLIGHT], [outage, absence])
+    day["calendar"]["hours"] = "09:00-09:01"
+    trial = run(day)
+    text = " ".join(sentences_of(story_of(trial.summary, trial.scenario)))
+    assert "does not settle at all without the faults" in text
+    assert "With or without the faults" not in text

@@ -42,7 +42,9 @@ def own_setbacks(story: Story) -> Iterator[str]:
     groups = _grouped(setbacks)
     for group in groups[:MAX_SETBACKS]:
         words = _what(story, group)
-        if group[0].origin == "anyway" and not group[0].order:
+        if group[0].is_extra:
+            words += ", and does not settle at all without the faults"
+        elif group[0].origin == "anyway" and not group[0].order:
             words = f"with or without the faults, {words}"
         yield words
         if "safety" not in story.outcome.violated:  # or else the record can't be relied on
@@ -173,7 +175,9 @@ def _grouped(setbacks: Iterable[Setback]) -> list[list[Setback]]:
             why = setback.cause and setback.cause.family
         elif setback.ground in ("queued", "not-received") or setback.code in _OF_PAYERS:
             why = why, setback.asset  # the reason names the payers, who differ by asset
-        groups.setdefault((setback.result, setback.order, why), []).append(setback)
+        groups.setdefault((setback.result, setback.order, setback.is_extra, why), []).append(
+            setback
+        )
     # An authority meant to block its rows, so they must not crowd out what went wrong.
     return sorted(groups.values(), key=lambda group: bool(group[0].order))
 

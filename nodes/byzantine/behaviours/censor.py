@@ -27,7 +27,7 @@ class Censor(Behaviour):
     STOPPED_BY = (18, 21)
     AS_PRIMARY = True
     STEADY = True
-    IDLE = "it led, and received no such transaction"
+    IDLE = "no transaction that it targets reached it while it led"
 
     def inbound(self, event: Event) -> Iterable[Event]:
         if isinstance(event, Receive) and isinstance(event.message, Request):

@@ -77,6 +77,8 @@ class Setback(msgspec.Struct, frozen=True, kw_only=True):
     """The number of that day, from 0; set if the run has business on several days."""
     is_foreseen: bool | msgspec.UnsetType = msgspec.UNSET
     """Set if the rows are unpaid for good, but fall due only after the scenario's end."""
+    is_extra: bool | msgspec.UnsetType = msgspec.UNSET
+    """Set if the rows are late, but don't settle at all without the faults."""
 
     @property
     def is_rightly_blocked(self) -> bool:

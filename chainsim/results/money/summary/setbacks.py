@@ -47,6 +47,7 @@ class Portion(NamedTuple):
     longest_us: int
     cause: Cause | None = None
     baseline_us: int = 0
+    is_extra: bool = False
 
 
 def setbacks_of(table: SettlementTable) -> tuple[Setback, ...]:
@@ -60,7 +61,9 @@ def setbacks_of(table: SettlementTable) -> tuple[Setback, ...]:
                 order = row.blocked_by.get(account)
                 reason = _ground_of_portion(part, table), limit_of(row), order and order.family
                 cause = part.cause and part.cause.family
-                groups[part.result, part.origin, reason, cause, row.asset].append(part)
+                groups[part.result, part.origin, reason, cause, row.asset, part.is_extra].append(
+                    part
+                )
     if not groups:
         return ()
     day_values = Counter[tuple[int | None, str]]()
@@ -115,7 +118,7 @@ def portions(row: Movement, account: str, table: SettlementTable) -> Iterator[Po
     if whole.result == "delayed":
         yield caused._replace(longest_us=added_us) if is_later else whole
     elif twin.effect == "extra" and twin.harm == 0:
-        yield whole  # without the faults it doesn't settle at all
+        yield whole._replace(is_extra=True)  # without the faults it doesn't settle at all
     elif not twin.shares(row.outcome):
         yield caused
     elif twin.harm and value:
@@ -225,6 +228,7 @@ def _setback(
         day_value=0 if day is None else day_values[day, first.row.asset],
         day=day if day is not None and any(other != day for other, _ in day_values) else UNSET,
         is_foreseen=(first.result == "unpaid" and is_due_later) or UNSET,
+        is_extra=first.is_extra or UNSET,
     )
 
 
