@@ -1,4 +1,4 @@
-"""Who owns a validator, for expectations, ``seats`` and the selector ``owner:NAME``."""
+"""The owners of validators, for expectations, ``seats`` and the selector ``owner:NAME``."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What generated days say about escapes and outages agrees with their chains and traces."""
+"""The escapes and outages reported for generated days agree with their chains and traces."""
 
 from tests.cases import sized
 from tests.properties.order_days import examine
