@@ -335,6 +335,11 @@ class Scenario(Table, frozen=True, kw_only=True):
     """The seed of all randomness: equal seeds give equal executions."""
     duration: Time
     """Virtual time at which the run ends at the latest. It ends sooner once all work is done."""
+    stop_early: bool | None = None
+    """``false``: the run lasts its whole ``duration``, even if all work is done. Left out: true."""
+    plan_until: Time | None = None
+    """The duration for which the workloads are planned. A saved test states it, because the test
+    ended earlier or later than its scenario. Left out: ``duration``."""
     skip_idle: bool | None = None
     """Whether the simulator skips time in which all nodes only repeat their messages. Left out:
     true."""
@@ -391,6 +396,13 @@ def declared(scenario: Scenario) -> Declaration:
 def conduct(scenario: Scenario) -> Conduct:
     """The behaviour that the checks may expect of the scenario's honest validators."""
     return declared(scenario).conduct(settings_of(Parameters, scenario.consensus))
+
+
+def last_planned_us(scenario: Scenario) -> int:
+    """The latest time that a step or a fault may have."""
+    if isinstance(scenario.plan_until, int):
+        return max(scenario.duration, scenario.plan_until)
+    return scenario.duration
 
 
 def is_long(scenario: Scenario) -> bool:

@@ -19,6 +19,7 @@ from chainsim.results.run_result import RunResult
 from chainsim.results.service.periods import Service
 from chainsim.runs.build import Simulation
 from chainsim.runs.legacy import CURRENT, Legacy
+from chainsim.runs.recording import within_fault_budget
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import FaultChanged, Record, Sent
 from chainsim.trace.voting import Voting
@@ -27,7 +28,6 @@ from nodes.ledger.memo import ExecutionMemo
 from nodes.validator import Validator
 from scenarios.faults import Fault
 from scenarios.schema import Scenario, ledger_nodes
-from scenarios.validation.fault_budget import budget_problems
 
 SLICE_NS: Final = 8_000_000
 """Target wall-clock duration of one simulation slice."""
@@ -179,7 +179,7 @@ class LiveRun:
 
     def _stop(self) -> bool:
         """Whether the run has no work left and may end; polled every 50 ms of virtual time."""
-        self._settled = self.simulation.settled()
+        self._settled = self.simulation.may_stop()
         return self._settled
 
     def leave(self) -> RunResult:
@@ -229,14 +229,11 @@ class LiveRun:
         """Ends the user-injected fault number ``index`` at the next microsecond."""
         fault = self.scenario.faults[index]
         assert fault.at is not None
-        begun = fault.at <= self.now_us
         end_us = max(self.now_us, fault.at) + 1
         faults = list(self.scenario.faults)
         faults[index] = msgspec.structs.replace(fault, until=end_us)
-        # Slowed work in progress was timed without this end, so it has to be executed again.
-        if begun and fault.kind not in ("slow", "slow-fsync"):
+        if self.simulation.world.faults.end(index, faults[index]):
             self._set_faults(tuple(faults))
-            self.simulation.world.faults.end(index, end_us)
         else:
             self.amend(tuple(faults))
 
@@ -261,11 +258,7 @@ class LiveRun:
 
     def _set_faults(self, faults: tuple[Fault, ...]) -> None:
         """Replaces the scenario's faults; safety is no longer expected if too many nodes fail."""
-        scenario = msgspec.structs.replace(self.scenario, faults=faults)
-        if any(budget_problems(scenario)):
-            expect = msgspec.structs.replace(scenario.expect, safety="ignore")
-            scenario = msgspec.structs.replace(scenario, expect=expect)
-        self.scenario = scenario
+        self.scenario = within_fault_budget(msgspec.structs.replace(self.scenario, faults=faults))
         rows = planned(faults, len(self.given))
         self.model.info = msgspec.structs.replace(self.model.info, faults=rows)
 

@@ -186,7 +186,7 @@ class Simulation(Setup):
         """Runs the part of ``run`` that precedes ``at_us``."""
 
         def is_over() -> bool:
-            self._has_settled_early = self.settled()
+            self._has_settled_early = self.may_stop()
             return self._has_settled_early
 
         if at_us > 0 and not self._has_settled_early:
@@ -220,7 +220,7 @@ class Simulation(Setup):
             return bool(until_failed) and self.suite.has_failed_for_good(until_failed)
 
         def is_over() -> bool:
-            return self.settled() or has_failed()
+            return self.may_stop() or has_failed()
 
         self._progress = progress
         self._enable_shortcuts()
@@ -238,6 +238,10 @@ class Simulation(Setup):
             self.world.enable_look_ahead()
         else:
             self.world.scheduler.chunk = EXTERNAL_CHUNK
+
+    def may_stop(self) -> bool:
+        """Whether the run may end now, before its duration is over."""
+        return self.scenario.stop_early is not False and self.settled()
 
     def settled(self) -> bool:
         """Whether all requests are final, all nodes have caught up, and neither a fault nor an
@@ -310,7 +314,7 @@ class Simulation(Setup):
         same = Simulation(self.scenario, recorder, frozenset(), legacy=self.legacy)
         if same.session is not None:  # this run doesn't know yet which nodes are honest
             same.session.on_invariant = None
-        same.world.run(self.scenario.duration, stop=same.settled)
+        same.world.run(self.scenario.duration, stop=same.may_stop)
         same.release_child()
 
     def finish(self, ended: Ending) -> RunResult:

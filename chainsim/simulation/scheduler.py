@@ -127,9 +127,13 @@ class Scheduler:
             if self._latest_near is not None:
                 heappush(self.heap, self._latest_near)
 
-    def cancel(self, action: Action) -> None:
-        """Remove all events that would call ``action``."""
-        self.heap[:] = [entry for entry in self.heap if entry[3] != action]
+    def cancel(self, action: Action, payload: object = None) -> None:
+        """Remove the events that would call ``action``: all, or those with this ``payload``."""
+
+        def is_cancelled(entry: Entry) -> bool:
+            return entry[3] == action and (payload is None or entry[4] is payload)
+
+        self.heap[:] = [entry for entry in self.heap if not is_cancelled(entry)]
         heapify(self.heap)
 
     def next_barrier_us(self, now_us: int) -> int:

@@ -22,10 +22,8 @@ from msgspec.msgpack import encode
 from msgspec.structs import astuple, replace
 
 from chainsim.results import run_folder
-from chainsim.runs.build import build
+from chainsim.runs.recording import Recording
 from chainsim.testing import kept_runs
-from chainsim.testing.recording import Recording
-from chainsim.trace.recorder import Recorder
 from scenarios.faults import Fault
 from scenarios.schema import Scenario
 from scenarios.workload.script import Step
@@ -226,4 +224,4 @@ def _scenario(header: _Header, operations: list[_Operation]) -> Scenario:
         recording.steps.extend(Step(**each) for each in fields)
         if operation.faults is not None:
             recording.faults[:] = operation.faults
-    return recording.up_to(operations[-1].until_us, build(base, Recorder()).plan)
+    return recording.up_to(operations[-1].until_us)

@@ -20,6 +20,7 @@ from chainsim.external.replica import ExternalReplica
 from chainsim.output_files import write_file
 from chainsim.results.complaints import complaints
 from chainsim.results.run_result import RunResult
+from chainsim.runs.recording import Recording
 from chainsim.runs.settings import world_settings
 from chainsim.testing import black_box, verdict
 from chainsim.testing.errors import WrongUse
@@ -28,13 +29,13 @@ from chainsim.testing.faults import check_fault, ended, read_fault
 from chainsim.testing.orders import Labels, Order
 from chainsim.testing.predicates import Predicates, name_of
 from chainsim.testing.readings import Readings
-from chainsim.testing.recording import Recording
 from chainsim.testing.stepper import Stepper
 from chainsim.trace.records import Record
 from nodes.byzantine.users import Attack
 from scenarios.errors import did_you_mean
 from scenarios.faults import Fault
 from scenarios.faults.client import ClientFault
+from scenarios.faults.clock import ClockFault
 from scenarios.loader import resolved_toml
 from scenarios.plan.attackers import hostile_parties
 from scenarios.schema import Scenario, client_id
@@ -189,10 +190,15 @@ class Cluster(Readings):
         now_us = self._stepper.now_us + 1
         healed = {index: ended(faults[index], now_us) for index in indices}
         changes = {index: fault for index, fault in healed.items() if fault is not None}
-        if changes:
-            for index, fault in changes.items():
-                faults[index] = fault
+        needs_replay = False
+        for index, fault in changes.items():
+            faults[index] = fault
+            # The length of a clock fault decides whether the checks count its node as honest.
+            if isinstance(fault, ClockFault) or not self._simulation.world.faults.end(index, fault):
+                needs_replay = True
+        if needs_replay:
             self._stepper.rebuild()
+        if changes:
             self._run(now_us)
 
     def _inject(self, *faults: Fault) -> Injected:
@@ -284,7 +290,7 @@ class Cluster(Readings):
 
     def run(self) -> RunResult:
         """Runs to the end of the scenario, as the command line would."""
-        self._run(self._recording.base.duration, stop=self._simulation.settled)
+        self._run(self._recording.base.duration, stop=self._simulation.may_stop)
         self.has_ended = True
         result = self._simulation.conclude()
         self._predicates.raise_error()
@@ -323,7 +329,7 @@ class Cluster(Readings):
         with ``view``, ``executed`` and ``elected_leader``. Raises ``WrongUse``.
 
         Don't keep it: restarts replace it, and so do operations that replay the run, such as
-        ``heal``. On a new cluster, this call uses the first microsecond to start the nodes.
+        ``byzantine``. On a new cluster, this call uses the first microsecond to start the nodes.
         """
         self._boot()
         validator = self._validator(node)
@@ -396,7 +402,7 @@ class Cluster(Readings):
     @property
     def scenario(self) -> Scenario:
         """A scenario that reproduces all operations so far, and ends at the current time."""
-        return self._recording.up_to(self.now_us, self._planned)
+        return self._recording.up_to(self.now_us)
 
     def reproduces(self) -> bool:
         """Whether running ``scenario`` gives this run's digest. It does, unless the test patched

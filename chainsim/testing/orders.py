@@ -66,7 +66,7 @@ class Labels:
         if not mine or not others:
             raise WrongUse("the genesis has too little cash to send strings: submit Order objects")
         self._count += 1
-        amount = Money(ASSET, self._count)
+        amount = Money(self._genesis.currency, self._count)
         body = Transfer(source=mine[0].id, target=others[0].id, amount=amount)
         return Order(mine[0].owner, Transaction(body))
 

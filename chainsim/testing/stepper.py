@@ -1,7 +1,7 @@
 """Runs a cluster's simulation in steps that a saved scenario can reproduce.
 
 A step ends only after the last event of a microsecond, as a scenario does. A change that a running
-simulation can't take, such as an earlier end of a fault, is made by replaying the run.
+simulation can't take, such as a new Byzantine validator, is made by replaying the run.
 """
 
 from __future__ import annotations
@@ -11,9 +11,9 @@ from functools import partial
 from typing import Final
 
 from chainsim.runs.build import build
+from chainsim.runs.recording import Recording
 from chainsim.simulation.scheduler import END, FAULT
 from chainsim.testing.history import History
-from chainsim.testing.recording import Recording
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import MILESTONES, MessageMoved, Record
 

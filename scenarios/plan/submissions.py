@@ -88,7 +88,7 @@ def context_of(scenario: Scenario, genesis: Genesis, keys: Keys, index: int = 0)
         genesis,
         keys,
         scenario.seed,
-        scenario.duration,
+        scenario.plan_until if isinstance(scenario.plan_until, int) else scenario.duration,
         scenario.calendar.day,
         index,
         workloads=workloads,
@@ -96,6 +96,7 @@ def context_of(scenario: Scenario, genesis: Genesis, keys: Keys, index: int = 0)
         hours=hours_of(valid),
         real_weeks=real_weeks_of(valid),
         meanings=scenario.meanings,
+        run_us=scenario.duration,
         stated_parties=scenario.genesis.parties,
     )
 

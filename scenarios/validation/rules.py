@@ -44,6 +44,7 @@ from scenarios.schema import (
     Scenario,
     Validator,
     declared,
+    last_planned_us,
     ledger_nodes,
     light_observers,
     seats,
@@ -323,7 +324,7 @@ def _times(scenario: Scenario) -> Iterator[ScenarioError]:
     for path, fault in entries("faults", scenario.faults, Fault):
         for name in ("at", "until"):
             value = getattr(fault, name)
-            if isinstance(value, int) and value > scenario.duration:
+            if isinstance(value, int) and value > last_planned_us(scenario):
                 yield ScenarioError(
                     f"{path}.{name}", "this time is after the end of the run; raise duration"
                 )

@@ -59,6 +59,13 @@ class Context(msgspec.Struct, frozen=True):
     """What the scenario's schema means."""
     stated_parties: tuple[PartySpec, ...] = ()
     """The parties as the scenario lists them, so that messages can use its words."""
+    run_us: int = 0
+    """The duration of the run; under ``plan_until`` it differs from the plan's, ``duration_us``."""
+
+    @property
+    def end_us(self) -> int:
+        """The latest time that a step may have."""
+        return max(self.duration_us, self.run_us)
 
     def stream(self, purpose: str) -> Stream:
         """The random stream of this workload for one purpose."""

@@ -174,7 +174,7 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
                 yield from unknown(path, "party", party, known)
                 if whole(step) and party in newcomers and party not in parties:
                     yield from _newcomer_problems(path, party, step, newcomers[party])
-            if whole(step.at) and step.at > context.duration_us:
+            if whole(step.at) and step.at > context.end_us:
                 yield ScenarioError(
                     f"{base}.at", "this time is after the end of the run; raise duration"
                 )

@@ -194,7 +194,7 @@ def reseeded(scenario: Scenario, at_us: int, number: int, check: str = "") -> Ou
     def begin(simulation: Simulation) -> None:
         world = simulation.world
         if at_us:
-            world.run(at_us, stop=simulation.settled)
+            world.run(at_us, stop=simulation.may_stop)
         world.reseed(f"{at_us}/{number}")
 
     further = judges_of(scenario, check)

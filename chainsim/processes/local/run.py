@@ -108,7 +108,7 @@ class RealRun:
         simulation, world = self.simulation, self.world
         duration_us = simulation.scenario.duration
         yield from self._connect()
-        yield from self._until(lambda: self.simulation.settled() or world.now_us >= duration_us)
+        yield from self._until(lambda: self.simulation.may_stop() or world.now_us >= duration_us)
         ended: Ending = "settled" if self.simulation.settled() else "duration"
         closing = None
         world.close()

@@ -29,7 +29,7 @@ from consensus.types import NodeId
 from nodes.touched import Deeds
 from scenarios.faults import Fault
 from scenarios.faults.base import SENT, STAGE_ENDED
-from scenarios.faults.primitives import EVERYBODY, Gate, Hold, Miscalculate
+from scenarios.faults.primitives import EVERYBODY, Gate, Hold, Miscalculate, Slow, SlowDisk
 from scenarios.validation.fault_budget import is_foreseen
 
 _BEGIN_BIT: Final = 1 << 34
@@ -310,10 +310,27 @@ class FaultScheduler:
             self.miscalculations.begin(nodes, window.touched)
         self.standbys.review(now_us)
 
-    def end(self, index: int, at_us: int) -> None:
-        """Schedule a future end for the active, open-ended fault ``index``, as ``until`` would."""
-        (window,) = (each for each in self.active if each.planned.index == index)
-        self._schedule_end(window, at_us)
+    def end(self, index: int, ended: Fault) -> bool:
+        """Replace the active fault ``index`` with ``ended``, a copy with an earlier ``until``.
+
+        Returns False, and changes nothing, if the run so far may depend on the fault's end.
+        """
+        assert ended.until is not None
+        planned = self._planned[index]
+        window = planned.latest
+        if window is None or window not in self.active or self._world.closed:
+            return False
+        # Slowed work is timed when it begins, and a stage can move its own end.
+        if any(isinstance(action, Slow | SlowDisk | Gate) for action in planned.primitives):
+            return False
+        if ended.primitives() != planned.primitives:
+            return False
+        if window.ends_us is not None:  # the old event would interrupt the skipping of idle time
+            self._world.scheduler.cancel(self._on_end, window)
+            self.ahead -= 1
+        planned.fault = ended
+        self._schedule_end(window, ended.until)
+        return True
 
     def _schedule_end(self, window: Window, at_us: int) -> None:
         self.ahead += 1

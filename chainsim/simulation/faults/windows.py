@@ -45,7 +45,7 @@ class Planned:
 
     def __init__(self, index: int, fault: Fault, name: str) -> None:
         self.index: Final = index
-        self.fault: Final = fault
+        self.fault = fault
         self.kind = fault.kind
         self.primitives: Final = fault.primitives()
         self.name: Final = name

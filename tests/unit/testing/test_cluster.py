@@ -273,15 +273,14 @@ def test_saved_scenario_reproduces_the_digest_of_the_cluster(tmp_path: Path) -> 
     assert build(load(str(tmp_path / "kept.toml"))).run().exit_code == 0
 
 
-def test_partly_run_workload_is_saved_as_a_script_that_reproduces_the_run() -> None:
+def test_partly_run_workload_is_saved_whole_and_reproduces_the_run() -> None:
     c = cluster(scenario="quick", settings=["consensus.signatures=fast"], seed=4)
     c.run_for("2500ms")
     c.crash("mof")
     c.submit("a")
     c.run_for("1s")
     assert "#1" in c.final[0]
-    (script,) = c.scenario.workload
-    assert len(script.steps) == 101 + 1  # type: ignore[attr-defined]
+    assert c.scenario.workload[:-1] == cluster(scenario="quick").scenario.workload
     assert c.reproduces()
 
 

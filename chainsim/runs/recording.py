@@ -9,13 +9,14 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any, Final
 
-import msgspec
+from msgspec.structs import replace
 
 from scenarios.faults import Fault, When
 from scenarios.market.implied import with_workloads
-from scenarios.schema import Scenario
+from scenarios.schema import Scenario, last_planned_us
+from scenarios.validation.fault_budget import budget_problems
 from scenarios.workload import Submission
-from scenarios.workload.script import Script, Step, step_of
+from scenarios.workload.script import Script, Step
 
 NEVER: Final = When(event="height", sequence=10**9)
 """A trigger that never fires; keeps the index of a fault that would begin after the end."""
@@ -36,26 +37,27 @@ class Recording:
     def whole(self) -> Scenario:
         """The initial scenario plus the faults and transactions that the test added."""
         script = (Script(steps=tuple(self.steps)),) if self.steps else ()
-        return msgspec.structs.replace(
+        return replace(
             with_workloads(self.base, (*self.base.workload, *script)), faults=tuple(self.faults)
         )
 
-    def up_to(self, end_us: int, planned: Iterable[Submission]) -> Scenario:
-        """A scenario that repeats the test up to ``end_us``; ``planned`` is its base workload."""
-        end_us = max(1, end_us)
-        base = self.base.workload
-        steps = list(self.steps)
-        if base and end_us < self.base.duration:
-            # A shortened workload would draw other values, so its submissions become a script.
-            sent = [step_of(each) for each in planned if each.at_us <= end_us]
-            steps = sorted((*sent, *steps), key=lambda step: step.at)
-            base = ()
-        script = (Script(steps=tuple(steps)),) if steps else ()
-        return msgspec.structs.replace(
-            with_workloads(self.base, (*base, *script)),
-            duration=end_us,
-            faults=tuple(_cut(fault, end_us) for fault in self.faults),
-        )
+    def up_to(self, end_us: int) -> Scenario:
+        """A scenario that repeats the run, and ends at ``end_us``."""
+        base = self.base
+        scenario = replace(self.whole(), duration=max(1, end_us), stop_early=False)
+        if base.plan_until is None and (base.workload or base.faults):
+            # For another duration, workloads would draw other values, or not fit into it.
+            scenario = replace(scenario, plan_until=base.duration)
+        last_us = last_planned_us(scenario)
+        scenario = replace(scenario, faults=tuple(_cut(fault, last_us) for fault in self.faults))
+        return within_fault_budget(scenario)
+
+
+def within_fault_budget(scenario: Scenario) -> Scenario:
+    """Stop expecting safety if too many validators are Byzantine, as the loader requires."""
+    if any(budget_problems(scenario)):
+        return replace(scenario, expect=replace(scenario.expect, safety="ignore"))
+    return scenario
 
 
 def _cut(fault: Fault, end_us: int) -> Fault:
@@ -65,4 +67,4 @@ def _cut(fault: Fault, end_us: int) -> Fault:
         changes = {"at": None, "until": None, "every": None, "when": NEVER}
     elif fault.until is not None and fault.until > end_us:
         changes = {"until": None}
-    return msgspec.structs.replace(fault, **changes)
+    return replace(fault, **changes)
