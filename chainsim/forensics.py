@@ -32,6 +32,7 @@ from chainsim.simulation.status import Progress
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Reached
 from consensus.forensics import Decision, forks_of
+from consensus.protocol import DEFAULT, is_withheld
 from consensus.types import NodeId
 from scenarios.schema import Scenario
 
@@ -55,20 +56,34 @@ def _judged(archive: Logs, result: RunResult) -> Investigation:
 
 
 def investigate_run(
-    scenario: Scenario, folder: Path, progress: Callable[[Progress], None] | None = None
+    scenario: Scenario,
+    folder: Path,
+    progress: Callable[[Progress], None] | None = None,
+    lost_code: str = "",
 ) -> Investigation:
     """Investigates the forks of the run in ``folder``; replays it unless it stores its findings.
+    ``lost_code`` says why the user's code allows no replay.
 
     Writes nothing. Raises ``NotReproducible`` if the run can't be repeated and has no trace.
     """
+    lacks_protocol = is_withheld(scenario.consensus.protocol)
+    if lacks_protocol:  # the stored proofs of a variant count if they hold by the default's rules
+        settings = msgspec.structs.replace(scenario.consensus, protocol=DEFAULT)
+        scenario = msgspec.structs.replace(scenario, consensus=settings)
     if stored := stored_forks(folder, scenario):
         return stored
+    if lacks_protocol:
+        raise NotReproducible(lost_code)
     recorded = recorded_of(folder)
+    # The user's checks never affect the validators' logs.
+    expect = msgspec.structs.replace(scenario.expect, checks=None)
+    scenario = msgspec.structs.replace(scenario, expect=expect)
     simulation = build(scenario, Recorder(), legacy=legacy_of(recorded), baseline="unread")
-    if recorded is not None and recorded.real:
+    obstacle = REAL if recorded is not None and recorded.real else lost_code
+    if obstacle:
         if not (folder / run_folder.TRACE).exists():
-            raise NotReproducible(REAL)
-        return _completed(archive_of(simulation).investigate(), folder, REAL)
+            raise NotReproducible(obstacle)
+        return _completed(archive_of(simulation).investigate(), folder, obstacle)
     comparison = comparison_with(folder, recorded, simulation.recorder)
     archive = archive_of(simulation)
     result, _ = play(simulation, progress)

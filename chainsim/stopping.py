@@ -15,7 +15,7 @@ import sys
 import threading
 import traceback
 from collections.abc import Callable, Iterator
-from contextlib import AbstractContextManager, contextmanager
+from contextlib import AbstractContextManager, ExitStack, contextmanager
 from contextvars import ContextVar
 from functools import partial
 from math import inf
@@ -136,13 +136,6 @@ def raise_if_terminated() -> None:
         raise SystemExit(128 + number)
 
 
-def raise_if_exit_signal(error: BaseException) -> None:
-    """Raise ``error`` if it is the exit of a signal handler, such as that of a program that embeds
-    chainsim. The code that the signal interrupted is not to blame for it."""
-    if isinstance(error, SystemExit) and is_from_signal_handler(error):
-        raise error
-
-
 def is_from_signal_handler(error: BaseException) -> bool:
     """Whether a signal handler raised ``error``, as pytest-timeout's does with ``pytest.fail``."""
     codes = []
@@ -209,9 +202,23 @@ def sigint_blocked() -> AbstractContextManager[None]:
     return _blocked(signal.SIGINT)
 
 
-def signals_postponed() -> AbstractContextManager[None]:
-    """Postpone Ctrl-C, SIGTERM and SIGHUP in this thread, for a short step that must not be cut."""
-    return _blocked(signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+@contextmanager
+def signals_postponed() -> Iterator[None]:
+    """Postpone Ctrl-C, SIGTERM and SIGHUP, for a short step that must not be cut."""
+    numbers = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+    # These end from right to left: the handlers return, the signals are repeated, and then arrive.
+    with _blocked(*numbers), ExitStack() as repeats, ExitStack() as handlers:
+
+        def postpone(number: int, _frame: FrameType | None) -> None:
+            repeats.callback(signal.raise_signal, number)
+
+        # The kernel gives a blocked signal to another thread, but Python handles it in this one.
+        if threading.current_thread() is threading.main_thread():
+            for number in numbers:
+                if (before := signal.getsignal(number)) not in (signal.SIG_IGN, None):
+                    handlers.callback(signal.signal, number, before)
+                    signal.signal(number, postpone)
+        yield
 
 
 @contextmanager

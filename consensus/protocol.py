@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+import operator
+import sys
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import cache
@@ -39,6 +41,7 @@ __all__ = [
     "completed",
     "declaration_of",
     "find_protocol",
+    "guard_imports",
     "is_external",
     "is_withheld",
     "known",
@@ -320,14 +323,24 @@ DEFAULT: Final = "pbft"
 """The default protocol; its messages also apply to protocols without a declaration."""
 
 
-_WITHHOLDS: Final = ContextVar("withholds", default=False)
+_WITHHOLDS: Final = ContextVar[Container[str] | None]("withholds", default=())
+"""The names that must not be imported; None stands for all."""
+_import_guard: Callable[..., Any] = operator.call
+
+
+def guard_imports(guard: Callable[..., Any]) -> None:
+    """Import users' modules by ``guard(function, name, kind)``. A guard needs signals and streams,
+    which this package must not use."""
+    global _import_guard  # noqa: PLW0603
+    _import_guard = guard
 
 
 @contextmanager
-def without_users_code() -> Iterator[None]:
+def without_users_code(only: Container[str] | None = None) -> Iterator[None]:
     """Treat every user's ``module:Name`` as one that can't be imported, in a block or decorated
-    function. Readers of a stored run use this, because its folder may name any module."""
-    token = _WITHHOLDS.set(True)
+    function. Readers of a stored run use this, because its folder may name any module.
+    ``only`` limits it to some names."""
+    token = _WITHHOLDS.set(only)
     try:
         yield
     finally:
@@ -336,7 +349,8 @@ def without_users_code() -> Iterator[None]:
 
 def is_withheld(name: str) -> bool:
     """Whether ``without_users_code`` keeps ``name`` from being imported."""
-    return _WITHHOLDS.get() and ":" in name and command_of(name) is None
+    names = _WITHHOLDS.get()
+    return (names is None or name in names) and ":" in name and command_of(name) is None
 
 
 def declaration_of(name: str) -> Declaration:
@@ -410,7 +424,9 @@ def import_named(name: str, kind: str) -> Any:
     """
     if is_withheld(name):
         raise ConfigurationError(f"the {kind} {name} is not imported while a stored run is read")
-    return _resolved(name, kind)
+    if name.partition(":")[0] in sys.modules:
+        return _resolved(name, kind)
+    return _import_guard(_resolved, name, kind)
 
 
 def _imported(name: str) -> Callable[[Environment], ConsensusProtocol]:

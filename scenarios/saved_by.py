@@ -25,8 +25,12 @@ def is_saved(text: str) -> bool:
         return True
     if _BRIEF_START.match(body) and re.search(r"(?m)^rules_version = \d+$", body):
         return True
-    has_defaults = "\ntags = " in body and "\nreorder = " in body
-    return has_defaults and all(f"\n[{table}]\n" in body for table in _RESOLVED_TABLES)
+    return states_defaults(body) and all(f"\n[{table}]\n" in body for table in _RESOLVED_TABLES)
+
+
+def states_defaults(text: str) -> bool:
+    """Whether a text has settings that users seldom write, but ``resolved_toml`` always does."""
+    return "\ntags = " in text and "\nreorder = " in text
 
 
 def predates_order(text: str, path: Path) -> bool:

@@ -16,15 +16,15 @@ from scenarios.errors import ScenarioError, ScenarioErrors, did_you_mean
 from scenarios.extension import Extension
 from scenarios.files.references import data_file_advice, move_files
 from scenarios.meanings import Meanings
-from scenarios.saved_by import is_saved, predates_order
+from scenarios.saved_by import is_saved, predates_order, states_defaults
 from scenarios.syntax import shorthands
 from scenarios.syntax.line_numbers import key_lines, line_of
 from scenarios.syntax.toml_remedies import explained
 
 MAX_BYTES: Final = 25_000_000
 """The maximum size of a scenario file; enough to inline the largest transaction table."""
-MAX_LOG_BYTES: Final = 400_000_000
-"""The maximum size of the stored scenario of a run that replays a log."""
+MAX_SAVED_BYTES: Final = 400_000_000
+"""The maximum size of a scenario that chainsim saved, which includes its data files."""
 
 MAX_DEPTH: Final = 64
 _TOO_DEEP: Final = f"tables and arrays are nested too deeply (at most {MAX_DEPTH} levels)"
@@ -153,13 +153,18 @@ def read_text(argument: str) -> str:
         file = "; a file's name has a / or ends in .toml"
         _fail(argument, f'no shipped scenario is called "{argument}"{hint}{file}')
     try:
-        data = Path(argument).read_bytes()
+        # A pipe or a device has no size, so the reading itself must stop at the limit.
+        with Path(argument).open("rb") as file:
+            limit = MAX_BYTES
+            data = file.read(limit + 1)
+            if len(data) > limit and _may_be_saved(data):
+                limit = MAX_SAVED_BYTES
+                data += file.read(limit + 1 - len(data))
     except (OSError, ValueError) as error:
         reason = getattr(error, "strerror", None) or str(error)
         _fail(argument, f"can't read the file: {reason}")
-    limit = MAX_LOG_BYTES if b"\n[[workload.rows]]\n" in data[:MAX_BYTES] else MAX_BYTES
     if len(data) > limit:
-        size = f"{len(data):,} bytes is too large for a scenario (at most {limit:,})"
+        size = f"the file is too large for a scenario (at most {limit:,} bytes)"
         _fail(argument, f"{size}; move its long lists into data files")
     from scenarios.files.sheets import FileError, unicode_text
 
@@ -167,6 +172,12 @@ def read_text(argument: str) -> str:
         return unicode_text(data)
     except FileError as error:
         _fail(argument, f"{error.message}; save the scenario as UTF-8", error.line)
+
+
+def _may_be_saved(start: bytes) -> bool:
+    """Whether a file begins like a saved one. The tables at its end have not been read yet."""
+    text = start.decode(errors="replace")
+    return "\n[[workload.rows]]\n" in text or states_defaults(text) or is_saved(text)
 
 
 def _fail(source: str, message: str, line: int | None = None) -> NoReturn:

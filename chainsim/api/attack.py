@@ -28,6 +28,8 @@ from scenarios.market.genesis import has_assets
 from scenarios.schema import Scenario
 
 PAGE: Final = "attack.html"
+PARTIAL_PAGE: Final = "attack-interrupted.html"
+"""The sheet of an interrupted test, if an earlier test has left a ``PAGE``."""
 
 
 class AttackJob:
@@ -48,6 +50,8 @@ class AttackJob:
         question = " ".join((brief_toml(scenario), *sorted(self.market.members.nodes)))
         digest = sha256(question.encode()).hexdigest()
         self.folder: Final = out / f"{scenario.name}-attack-{digest[:8]}"
+        self.page = self.folder / PAGE
+        self._is_complete = False
         self.rows: Final = {
             aim: untried(self._planner.by_seats(aim), Untried.INTERRUPTED) for aim in Aim
         }
@@ -71,6 +75,7 @@ class AttackJob:
             saved = replace(row.demonstration, file=str(file))
             self.rows[row.goal] = self._planner.with_powers(replace(row, demonstration=saved))
             progress(done, len(plans))
+        self._is_complete = True
 
     def _demonstrate(self, plans: list[AttackPlan], jobs: int) -> Iterator[tuple[GoalResult, str]]:
         market = self.market
@@ -94,7 +99,12 @@ class AttackJob:
         templates = environment("chainsim.attack_testing", "chainsim.stress_testing.page")
         named = AttackWording(findings, self.market.scenario, self.market.names)
         sheet = templates.get_template(PAGE).render(wording=named, version=__version__)
-        write_or_refuse(self.folder / PAGE, sheet)
+        if self._is_complete:
+            with writing(self.folder):
+                (self.folder / PARTIAL_PAGE).unlink(missing_ok=True)
+        elif self.page.exists():
+            self.page = self.folder / PARTIAL_PAGE
+        write_or_refuse(self.page, sheet)
         return wording
 
 

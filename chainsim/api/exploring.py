@@ -20,12 +20,12 @@ from chainsim.explore.generate.budget import explorable
 from chainsim.explore.sweep.failures import Group
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.journal import Journal, folder_of, namesakes
-from chainsim.explore.sweep.protocol_code import UNKNOWN
 from chainsim.explore.sweep.report import SweepReport, report
 from chainsim.explore.sweep.runner import Sweep, sweep
 from chainsim.explore.sweep.search import Search
 from chainsim.explore.sweep.strategies import scenario_of
 from chainsim.explore.sweep.workers import require_importable, workers
+from chainsim.external.protocol_code import UNKNOWN
 from chainsim.results.run_folder import require_room
 from chainsim.runs.baseline import SHARED
 from chainsim.stopping import Abandoned, is_interrupted, left_s, shorten_limit, time_limit

@@ -12,6 +12,7 @@ from chainsim.checks.base import AtHeight, CheckResult, Text
 from chainsim.checks.context import CheckContext
 from chainsim.checks.money.audit import Audit
 from chainsim.checks.results import ChainProperty, all_receipts
+from chainsim.guard import Guard
 from chainsim.text.quantities import plural
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Reached, Signed
@@ -33,6 +34,7 @@ class UsersCheck(ChainProperty):
         super().__init__(context)
         self.name = name  # type: ignore[misc]
         self._hooks: Final = hooks_of(find_check(name))
+        self._guard: Final = Guard()
         self._has_raised = False
         self._steps: Final[list[Signed | Reached]] = []
         """All votes and view changes, if the check also follows blocks and so may be restarted."""
@@ -40,7 +42,7 @@ class UsersCheck(ChainProperty):
 
     def _begin(self) -> None:
         assert self.context.genesis is not None
-        self._check = find_check(self.name)()
+        self._check = self._guard.call(find_check(self.name))
         self._calls = Counter[str]()
         # The suite's audit may book several blocks at once, and is idle in a run without assets.
         self._audit = Audit(self.context, self.context.genesis, (), trusts_queue=True)
@@ -140,7 +142,7 @@ class UsersCheck(ChainProperty):
         self._calls[hook] += 1
         self._check._on_failure = partial(self._fail, record)  # noqa: SLF001  (hidden from users)
         self._has_raised = True
-        if getattr(self._check, hook)(event) is not None:
+        if self._guard.call(getattr(self._check, hook), event) is not None:
             raise ReturnedValue(
                 f"{hook} of the check {self.name} must not return or yield a value; "
                 "call self.fail(message) to report a violation"

@@ -63,10 +63,10 @@ def command(
     wording = job.save()
     test = AttackTest(wording, job.folder)
     if as_json:
-        head = {"interrupted": bool(stop_code), "page": str(test.page), "verdict": test.verdict}
+        head = {"interrupted": bool(stop_code), "page": str(job.page), "verdict": test.verdict}
         output.write_json(head | {"notes": test.notes, "findings": test.findings})
     else:
-        _show(wording, test.page)
+        _show(wording, job.page)
     if strict or test.exit_code == ExitCode.INTERNAL:
         return stop_code or test.exit_code
     return stop_code

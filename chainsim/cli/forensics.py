@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 import rich_click as click
 
 from chainsim.cli import options, output
-from chainsim.cli.scenario_argument import load_recorded
+from chainsim.cli.scenario_argument import reading_recorded
 from chainsim.exit_codes import ExitCode, Refused
 from chainsim.external.commands import require_internal
 from chainsim.results import run_folder
@@ -36,23 +36,27 @@ def command(run: str, as_json: bool) -> int:
     Exits with 0 whatever the logs show. If the replay differs from the recording, the recorded
     milestones and proofs are used instead; if there are none, exits with 5.
     """
+    folder = run_folder.find(run)
+    with reading_recorded(folder) as (scenario, lost_code):
+        return _investigate(folder, scenario, lost_code, as_json=as_json)
+
+
+def _investigate(folder: Path, scenario: Scenario, lost_code: str, *, as_json: bool) -> int:
     from chainsim.cli.progress import watching
     from chainsim.forensics import NotReproducible, investigate_run
     from chainsim.results.misbehaviour.evidence import write_found
-    from consensus.protocol import declaration_of
+    from consensus.protocol import known
 
-    folder = run_folder.find(run)
-    scenario = load_recorded(folder)
     require_internal(scenario.consensus.protocol, "forensics")
 
-    protocol = declaration_of(scenario.consensus.protocol)
+    protocol = known(scenario.consensus.protocol)
     if protocol.forensics is None:
         name = scenario.consensus.protocol
         raise Refused(f'can\'t analyse the logs: the protocol "{name}" declares no forensics')
 
     try:
         with watching(scenario) as progress:
-            found = investigate_run(scenario, folder, progress)
+            found = investigate_run(scenario, folder, progress, lost_code)
     except NotReproducible as error:
         output.note(f"{folder}: {error}")
         return _show_recorded(folder, scenario, as_json=as_json)
@@ -71,11 +75,13 @@ def _show_recorded(folder: Path, scenario: Scenario, *, as_json: bool) -> ExitCo
     """Verifies and prints the run folder's evidence, for a run whose logs can't be reproduced."""
     from chainsim.cli.evidence import judged, source_of_keys
     from chainsim.results.misbehaviour.evidence import Malformed, read_evidence
+    from consensus.protocol import DEFAULT, is_withheld
 
+    protocol = scenario.consensus.protocol
     proofs: list[dict[str, str]] = []
     for path in sorted((folder / run_folder.EVIDENCE).glob("*.json")):
         try:
-            content = read_evidence(path, scenario.consensus.protocol)
+            content = read_evidence(path, DEFAULT if is_withheld(protocol) else protocol)
         except Malformed as error:
             output.note(str(error))
             continue

@@ -91,6 +91,8 @@ def command(
         show(replayed.summary, scenario, as_json=as_json)
         if not replayed.equal:
             output.note(str(replayed))
+        elif replayed.code_notes:
+            output.note("\n".join(replayed.code_notes))
     elif as_json:
         output.write_json(replayed.verdict(str(folder)))
     else:

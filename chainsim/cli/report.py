@@ -12,13 +12,14 @@ import rich_click as click
 from click.exceptions import Exit
 
 from chainsim.cli import options, output
-from chainsim.cli.scenario_argument import load_recorded
+from chainsim.cli.scenario_argument import reading_recorded
 from chainsim.exit_codes import ExitCode, Refused
 from chainsim.output_files import write_or_refuse
 from chainsim.results import run_folder
 
 if TYPE_CHECKING:
     from chainsim.report.observed import Observed
+    from scenarios.schema import Scenario
 
 SLIDES = {"pdf": "charts.pdf", "png": "charts.png", "svg": "charts.svg"}
 FORMATS = {"html": run_folder.REPORT, "perfetto": run_folder.PERFETTO, **SLIDES}
@@ -69,8 +70,9 @@ def command(run: str, target: Path | None, format_: str | None) -> None:
     if format_ in SLIDES:
         _slides(folder, target)
         return
-    observed = _observed(folder, slices=format_ == "perfetto")
-    text = _render(observed, format_)
+    with reading_recorded(folder) as (scenario, lost_code):
+        observed = _observed(scenario, folder, lost_code, slices=format_ == "perfetto")
+        text = _render(observed, format_)
     write_or_refuse(target, text)
     recording = observed.recording
     if recording is None:
@@ -123,14 +125,13 @@ def _slides(folder: Path, target: Path) -> None:
     output.write("".join(f"{path}\n" for path in found))
 
 
-def _observed(folder: Path, *, slices: bool) -> Observed:
-    scenario = load_recorded(folder)
+def _observed(scenario: Scenario, folder: Path, lost_code: str, *, slices: bool) -> Observed:
     from chainsim.cli.progress import watching
     from chainsim.report.observed import Diverged, Stopped, observe
 
     try:
         with watching(scenario) as progress:
-            return observe(scenario, folder, progress, slices=slices)
+            return observe(scenario, folder, progress, slices=slices, lost_code=lost_code)
     except Stopped:
         output.note("Interrupted: no report was written.")
         raise Exit(ExitCode.INTERRUPTED) from None

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -86,6 +87,27 @@ def load_recorded(folder: Path, *, to_run: bool = False) -> Scenario:
 
     own_protocol.allow_local_imports()
     return _noted(loading.load_recorded(folder, command=own_protocol.COMMAND.get(), to_run=to_run))
+
+
+@contextmanager
+def reading_recorded(folder: Path) -> Iterator[tuple[Scenario, str]]:
+    """Yields a run's scenario, and the reason against a replay if the user's code is missing or
+    has changed. Such code is withheld in the block."""
+    from chainsim.runs.recorded_code import compare_code
+    from chainsim.runs.replay import recorded_of
+    from consensus.protocol import without_users_code
+
+    with without_users_code():
+        scenario = load_recorded(folder)
+    recorded = recorded_of(folder)
+    compared = compare_code(scenario, recorded.code if recorded else {})
+    lost = [code for code in compared if code.state in ("changed", "missing")]
+    # A changed protocol still describes its messages and leaders better than the default does.
+    withheld = [code.name for code in lost if (code.kind, code.state) != ("protocol", "changed")]
+    with without_users_code(withheld):
+        if compared and not lost:
+            scenario = load_recorded(folder)  # a replay needs the validation of the classes too
+        yield scenario, "; ".join(map(str, lost))
 
 
 def _noted(scenario: Scenario) -> Scenario:

@@ -21,13 +21,12 @@ import msgspec
 from chainsim import wall_clock
 from chainsim.exit_codes import Refused, keep_exit_codes_of_children
 from chainsim.external import wire
+from chainsim.guard import TIMEOUT_VARIABLE, timeout_s
 from chainsim.stopping import checkpoint
 from chainsim.text.foreign import harmless
 
 T = TypeVar("T")
 
-TIMEOUT_VARIABLE: Final = "CHAINSIM_EXEC_TIMEOUT"
-TIMEOUT_S: Final = 10.0
 POLL_MS: Final = 100
 CHECKPOINT_EVERY: Final = 8
 """The number of exchanges, of up to ``POLL_MS`` each, between two checks whether to stop."""
@@ -260,15 +259,6 @@ class Child:
         except subprocess.TimeoutExpired:
             self.fail("exit", "closed its standard input or output")
         self.fail("exit", f"exited with code {code}" if code >= 0 else f"died of signal {-code}")
-
-
-def timeout_s() -> float:
-    """The time that a protocol may take for one event. Raises ``Refused``."""
-    text = os.environ.get(TIMEOUT_VARIABLE, str(TIMEOUT_S))
-    with suppress(ValueError):
-        if float(text) > 0:
-            return float(text)
-    raise Refused(f'{TIMEOUT_VARIABLE}: expected a positive number of seconds, got "{text}"')
 
 
 def _start(command: str) -> tuple[subprocess.Popen[bytes], subprocess.Popen[bytes]]:

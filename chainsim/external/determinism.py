@@ -14,9 +14,10 @@ from contextlib import contextmanager, redirect_stderr, redirect_stdout
 from typing import Final
 
 from chainsim import stopping
-from chainsim.external.child import difference, timeout_s
+from chainsim.external.child import difference
 from chainsim.external.host import EVENT, Host
 from chainsim.external.wire import without_notes
+from chainsim.guard import timeout_s
 
 Transcript = Sequence[tuple[bytes, bytes]]
 

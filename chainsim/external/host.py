@@ -6,7 +6,6 @@ It answers the pipe's lines with a call, so the replica, the attacker and the ti
 from __future__ import annotations
 
 import traceback
-from bdb import BdbQuit
 from collections.abc import Callable, Container, Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -18,12 +17,13 @@ import msgspec
 from chainsim import stopping
 from chainsim.external import wire
 from chainsim.external.child import ChildFailure, shown
-from chainsim.external.guards import ClassState, CpuLimit, EndlessHandler, Prints
+from chainsim.external.class_state import ClassState
 from chainsim.external.limits import Oversized
 from chainsim.external.node import Node
 from chainsim.external.node_class import greeting_of
 from chainsim.external.port import Port
 from chainsim.external.values import Codec
+from chainsim.guard import EndlessHandler, Guard, raise_if_stop
 from chainsim.text.foreign import harmless
 from consensus.protocol import find_protocol
 
@@ -31,8 +31,6 @@ T = TypeVar("T")
 
 EVENT: Final = msgspec.json.Decoder(wire.AnyEvent)
 FRAMES_SHOWN: Final = 20
-HANDLER_ERRORS: Final = (Exception, SystemExit, Oversized, EndlessHandler)
-"""The exceptions of a handler that go to ``Host.keep_error``."""
 
 
 class Host:
@@ -50,8 +48,7 @@ class Host:
         self.has_invariant: Final = any(
             "invariant" in vars(owner) for owner in self.node_class.__mro__ if owner is not Node
         )
-        self._limit: Final = CpuLimit()
-        self._prints: Final = Prints()
+        self._guard: Final = Guard()
         self._class_state: Final = ClassState(self.node_class)
         self.line = b""
         """The event that a failure shows, if it came as a line."""
@@ -81,9 +78,9 @@ class Host:
         port.is_handling = True
         port.deferred = 0
         try:
-            with self._prints.diverted(), self._limit:
+            with self._guard:
                 self._dispatch(event, port)
-        except HANDLER_ERRORS as error:
+        except BaseException as error:
             self.keep_error(error, port.boot.id)
             # The replica decides what follows, since a Byzantine validator only falls silent.
             port.emit(wire.Panic(type(error).__name__))
@@ -97,7 +94,7 @@ class Host:
         """Guard many handlers at once, which is far cheaper than guarding each. ``progress`` must
         change with each of them."""
         try:
-            with self._prints.diverted(), CpuLimit(progress):
+            with Guard(progress):
                 yield
         except EndlessHandler as error:  # the signal came between two handlers
             self.keep_error(error, "")
@@ -107,10 +104,7 @@ class Host:
 
     def keep_error(self, error: BaseException, node: str) -> None:
         """Keep the exception that ended a handler, unless it must end the run at once."""
-        if isinstance(error, BdbQuit):  # the author has left the debugger
-            raise KeyboardInterrupt from None
-        stopping.raise_if_exit_signal(error)
-        stopping.raise_if_terminated()
+        raise_if_stop(error)
         self.error = error
         if isinstance(error, EndlessHandler):
             self.fail("hang", f"at node {node} {error} in one handler. Look for a loop")
@@ -128,22 +122,20 @@ class Host:
         running = self.running()
         peers = next(iter(self._ports.values())).boot.peers
         honest = [running[peer] for peer in peers if peer in running and peer not in byzantine]
-        with self._prints.diverted(), self._limit:
+        with self._guard:
             return self.violation_among(honest)
 
     def violation_among(self, honest: list[Node]) -> str:
         """Test the class's invariant, and return the author's message; empty if it holds."""
         try:
             result: object = self.node_class.invariant(honest)
-        except BdbQuit:
-            raise KeyboardInterrupt from None
         except AssertionError as error:
             return _assertion_message(error)
         except EndlessHandler as error:
             self.error = error
             self.fail("hang", f"{error} in its invariant. Look for a loop")
-        except (Exception, SystemExit, Oversized) as error:
-            stopping.raise_if_exit_signal(error)
+        except BaseException as error:
+            raise_if_stop(error)
             # A broken invariant says nothing about safety, so this is no violation.
             self.error = error
             self.fail("misuse", f"raised {type(error).__name__} in its invariant")
@@ -232,7 +224,7 @@ def _authors_traceback(error: BaseException) -> str:
     """Format an exception without the frames that host the node."""
     report = traceback.TracebackException.from_exception(error)
     here = Path(__file__).parent
-    ours = (here, here.with_name("protocol_run"))
+    ours = (here, here.parent, here.with_name("protocol_run"))
     theirs = [frame for frame in report.stack if Path(frame.filename).parent not in ours]
     report.stack[:] = theirs[-FRAMES_SHOWN:]
     return "".join(report.format())

@@ -14,9 +14,9 @@ from msgspec import Raw
 
 from chainsim.external import limits, wire
 from chainsim.external.forging import Fields, Mutable, kind_of
-from chainsim.external.guards import EndlessHandler
 from chainsim.external.limits import Oversized
 from chainsim.external.values import Codec, too_large
+from chainsim.guard import EndlessHandler
 from consensus.claims import Rule, Scope
 from consensus.effects import Claim
 from consensus.types import FaultBound

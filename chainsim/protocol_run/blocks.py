@@ -16,8 +16,8 @@ from typing import Any, Final
 from msgspec.json import encode
 
 from chainsim.external import wire
-from chainsim.external.guards import CpuLimit, EndlessHandler, Prints
 from chainsim.external.values import MARK, Codec
+from chainsim.guard import EndlessHandler, Guard
 from chainsim.protocol_run import journal
 from chainsim.protocol_run.kernel import Kernel
 from chainsim.protocol_run.messages import Message
@@ -52,7 +52,7 @@ class Blocks:
         # The smallest object with an id owns it. A message may pass on the id of its block.
         self._objects: Final = dict(sorted(objects.items(), key=lambda item: len(item[0])))
         if isinstance(kernel.program, NodeProgram):
-            with suppress(EndlessHandler), Prints().diverted(), CpuLimit():
+            with suppress(EndlessHandler), Guard():
                 self._add_computed(kernel.program.codec.scratch())
         self._add_stated(kernel.tokens)
 

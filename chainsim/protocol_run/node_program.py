@@ -12,14 +12,13 @@ from typing import Any, Final, NamedTuple, NoReturn
 
 import msgspec
 
-from chainsim import stopping
 from chainsim.external import wire
 from chainsim.external.forging import Fields, Grammar
-from chainsim.external.guards import EndlessHandler
-from chainsim.external.host import HANDLER_ERRORS, Host
+from chainsim.external.host import Host
 from chainsim.external.limits import Oversized
 from chainsim.external.node import Node
 from chainsim.external.values import Codec
+from chainsim.guard import EndlessHandler, raise_if_stop
 from chainsim.protocol_run.messages import Message
 from chainsim.protocol_run.object_port import ObjectPort
 from chainsim.protocol_run.program import Effects
@@ -110,7 +109,7 @@ class NodeInstance:
         try:
             value = port.codec.decode(payload.value) if payload.is_document else payload.value
             self.node.on_message(message.id, value)
-        except HANDLER_ERRORS as error:
+        except BaseException as error:
             return self._panic(error)
         return port.take_effects()
 
@@ -160,7 +159,7 @@ class NodeInstance:
         port.is_handling = True
         try:
             handler(*arguments)
-        except HANDLER_ERRORS as error:
+        except BaseException as error:
             return self._panic(error)
         return port.take_effects()
 
@@ -199,6 +198,6 @@ class NodeCopy(NodeInstance):
         vars(self.node)["_chainsim"] = self._port
 
     def _panic(self, error: BaseException) -> Effects:
-        stopping.raise_if_exit_signal(error)
+        raise_if_stop(error)
         self.has_hung |= isinstance(error, EndlessHandler)
         return [wire.Panic(type(error).__name__)]

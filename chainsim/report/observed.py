@@ -155,8 +155,10 @@ def observe(
     progress: Callable[[Progress], None] | None = None,
     *,
     slices: bool = False,
+    lost_code: str = "",
 ) -> Observed:
     """Replays the run in ``folder`` to collect report data; ``slices`` keeps each CPU task.
+    ``lost_code`` says why the user's code allows no replay.
 
     Raises ``NoSummary``, ``Stopped`` and ``Diverged``.
     """
@@ -167,6 +169,8 @@ def observe(
         return _from_recording(observed, Recording(trace, REAL))
     if summary.ended == "failed":
         return _from_recording(observed, Recording(trace, "an error has ended the run"))
+    if lost_code:
+        return _from_recording(observed, Recording(trace, lost_code))
     if not may_run(scenario.consensus.protocol):
         why = f"a replay needs the option{flag(scenario.consensus.protocol)}"
         return _from_recording(observed, Recording(trace, why))

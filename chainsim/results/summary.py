@@ -184,6 +184,8 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
     fork: Fork | msgspec.UnsetType | None = msgspec.UNSET
     """None unless honest validators executed conflicting blocks; unset up to release 0.9.0, and in
     a run of the protocol alone."""
+    code: dict[str, str] | msgspec.UnsetType = msgspec.UNSET
+    """The fingerprint of each user's class; unset without any, and up to release 0.11.0."""
 
     @property
     def has_unrecorded_fork(self) -> bool:

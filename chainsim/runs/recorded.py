@@ -32,6 +32,7 @@ from chainsim.runs.check_lines import check_line, first_violation
 from chainsim.runs.digest_guard import ForeignDigest
 from chainsim.runs.investigation import origin_of
 from chainsim.runs.memory import require_memory
+from chainsim.runs.recorded_code import fingerprints
 from chainsim.runs.run_database import write_database
 from chainsim.runs.schedule_run import ScheduledRun
 from chainsim.runs.stored_forks import store_forks
@@ -89,6 +90,7 @@ def run_recorded(
 
 def record_steps(scenario: Scenario, runs: Path, level: Level) -> tuple[RunSummary, RunResult]:
     """Like ``record``, for a scenario with a schedule. The run is traced once it is over."""
+    code = fingerprints(scenario)
     run = ScheduledRun(scenario)
     with run_folder.unfinished(runs, scenario.name, scenario.seed) as folder:
         try:
@@ -104,7 +106,7 @@ def record_steps(scenario: Scenario, runs: Path, level: Level) -> tuple[RunSumma
             name = run_folder.run_name(scenario.name, scenario.seed, result.digest)
             final = run_folder.finish(folder, name)
             with run_folder.removed_if_cut(final):
-                summary = summarise(scenario, result, run.wall_s, os.fspath(final))
+                summary = summarise(scenario, result, run.wall_s, os.fspath(final), code=code)
                 _write_summary(final, summary)
         except OSError as error:
             raise run_folder.Unwritable(f"can't write to {runs}: {error.strerror}") from error
@@ -134,6 +136,7 @@ def record(
     ``Abandoned``, or that a signal cuts off without a result, leaves no folder.
     """
     require_memory(scenario)
+    code = fingerprints(scenario)  # now, because a file may be edited during the run
     with run_folder.unfinished(runs, scenario.name, scenario.seed) as folder:
         recorder, collector = Recorder(), Collector()
 
@@ -171,7 +174,7 @@ def record(
                 text = resolved_toml(played.scenario)
                 write_file(folder / run_folder.SCENARIO, text)
             with gc_disabled():
-                summary = _save(folder, played, wall_s)
+                summary = _save(folder, played, wall_s, code)
         except RunFailed:
             raise  # the folder already has its final name
         except BaseException as error:
@@ -211,7 +214,7 @@ def play(
     return result, wall_clock.seconds_since(start_ns)
 
 
-def _save(folder: Path, played: Played, wall_s: float) -> RunSummary:
+def _save(folder: Path, played: Played, wall_s: float, code: dict[str, str]) -> RunSummary:
     """Writes evidence, chain and summary, and gives the run folder its final name."""
     scenario, simulation, result = played
     misbehaviour = write_evidence(folder, result.measures.evidence, origin_of(simulation))
@@ -221,7 +224,7 @@ def _save(folder: Path, played: Played, wall_s: float) -> RunSummary:
     final = run_folder.finish(folder, name)
     try:
         with run_folder.removed_if_cut(final):
-            summary = summarise(scenario, result, wall_s, os.fspath(final), misbehaviour)
+            summary = summarise(scenario, result, wall_s, os.fspath(final), misbehaviour, code=code)
             summary = msgspec.structs.replace(summary, fork=fork)
             _write_summary(final, summary)
     except Exception as error:
@@ -240,6 +243,8 @@ def summarise(
     wall_s: float,
     run_dir: str = "",
     misbehaviour: tuple[MisbehaviourLine, ...] = (),
+    *,
+    code: dict[str, str] | None = None,
 ) -> RunSummary:
     """Converts a run's result into the summary that is printed and saved."""
     measures, messages = result.measures, result.messages
@@ -308,4 +313,5 @@ def summarise(
         highlights=highlights_of(result),
         schedule=result.schedule,
         fork=msgspec.UNSET if result.schedule else result.fork,
+        code=code or msgspec.UNSET,
     )

@@ -26,6 +26,7 @@ from chainsim.runs.baseline import BaselineUse
 from chainsim.runs.build import build
 from chainsim.runs.legacy import CURRENT, RELEASES, Legacy
 from chainsim.runs.recorded import play, summarise
+from chainsim.runs.recorded_code import ComparedCode, compare_code, fingerprints
 from chainsim.runs.run_database import write_database
 from chainsim.runs.schedule_run import ScheduledRun
 from chainsim.simulation.status import Progress, WorldKind
@@ -91,6 +92,7 @@ class Recorded(msgspec.Struct, frozen=True):
     height: int = 0
     schedule: dict[str, object] | None = None
     """Set if the protocol ran alone."""
+    code: dict[str, str] = {}
 
     @property
     def real(self) -> bool:
@@ -128,6 +130,7 @@ class Replayed(msgspec.Struct, frozen=True, kw_only=True):
     """The last block that was compared, if the rest of the stored chain could not be."""
     plan: Sequence[tuple[Submission, NodeId]] = ()
     """The planned transactions of the replay, each with its client."""
+    code: tuple[ComparedCode, ...] = ()
 
     @property
     def interrupted(self) -> bool:
@@ -162,7 +165,15 @@ class Replayed(msgspec.Struct, frozen=True, kw_only=True):
         recorded = self.recorded
         return None if recorded is None or recorded.ended == "interrupted" else recorded
 
+    @property
+    def code_notes(self) -> list[str]:
+        """A line for each of the user's classes that may differ from the recorded one."""
+        return [str(code) for code in self.code if code.state != "same"]
+
     def __str__(self) -> str:
+        return "\n".join((self._comparison_text(), *self.code_notes))
+
+    def _comparison_text(self) -> str:
         milestones = "" if self.compared is None else f"{self.compared:,} milestones, "
         if self.equal:
             if self._complete is None:
@@ -198,6 +209,7 @@ class Replayed(msgspec.Struct, frozen=True, kw_only=True):
             "difference": self.difference,
             "by_another_version": bool(self.by_another),
             "damage": self.damage or None,
+            "code": {code.name: code.state for code in self.code},
         }
 
 
@@ -235,6 +247,7 @@ def replay(
     chain, tables and verdicts.
     """
     scenario, recorded = as_recorded(scenario, folder), recorded_of(folder)
+    code = compare_code(scenario, recorded.code if recorded else {})
     recorder = Recorder()
     if listen is not None:
         listen(recorder)
@@ -261,7 +274,8 @@ def replay(
     if comparison is not None and (until_us is not None or result.ended != "interrupted"):
         difference = comparison.finish()
     replayed = Replayed(
-        summary=summarise(scenario, result, wall_s),
+        summary=summarise(scenario, result, wall_s, code=fingerprints(scenario)),
+        code=code,
         recorded=recorded,
         compared=None if comparison is None else comparison.compared,
         difference=difference,
@@ -282,7 +296,7 @@ def _with_results_compared(
     is_same_release = recorded is not None and not recorded.by_another
     is_complete = recorded is not None and recorded.ended != "interrupted"
     damage = ""
-    if recorded is not None and is_same_release and is_complete:
+    if recorded is not None and is_complete:
         damage = _verdict_difference(recorded, summary)
     if damage or not path.exists():  # a run that crashed has no chain
         return msgspec.structs.replace(replayed, damage=damage, lacks_chain=not path.exists())
@@ -306,14 +320,17 @@ def _with_results_compared(
 
 
 def _verdict_difference(recorded: Recorded, summary: RunSummary) -> str:
-    """Names a built-in check whose recorded verdict is not the replay's; empty if there is none."""
+    """Names a check whose recorded verdict is not the replay's; empty if there is none."""
     stored = {check.name: (check.ok, check.judged) for check in recorded.checks}
     own = {check.name: (check.ok, check.judged) for check in summary.checks}
-    for name in (check.name for check in RANKS):
+    # Another release may have other built-in checks, but the user's are those of the scenario.
+    built_in = [] if recorded.by_another else [check.name for check in RANKS]
+    for name in (*built_in, *(name for name in stored | own if ":" in name)):
         if stored.get(name) != own.get(name):
             return f"{run_folder.SUMMARY} has another verdict of the check {name} than the replay"
-    # A user's check may have been edited since, and would then change the overall verdict too.
-    if stored == own and (recorded.ok, recorded.exit_code) != (summary.ok, summary.exit_code):
+    if recorded.by_another:
+        return ""
+    if (recorded.ok, recorded.exit_code) != (summary.ok, summary.exit_code):
         return f"{run_folder.SUMMARY} has another overall verdict than the replay"
     return ""
 

@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from chainsim.exit_codes import Refused
 from chainsim.external.replica import ExternalReplica
 from chainsim.external.session import Session
+from chainsim.guard import Guard
 from chainsim.runs.legacy import CURRENT, Legacy
 from chainsim.runs.memory import require_memory
 from chainsim.runs.nodes import NodeFactories
@@ -181,7 +182,7 @@ class Setup:
         )
         second = partial(self.nodes.validator, id_, is_twin=True)
         if is_users(behaviour):
-            return disguise(UsersBehaviour(attacker, find_attack(behaviour)), second)
+            return disguise(UsersBehaviour(attacker, find_attack(behaviour), Guard().call), second)
         return disguise(kind(attacker), second)
 
     def _keys_of(self, id_: NodeId) -> tuple[Signer, ...]:

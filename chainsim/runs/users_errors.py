@@ -8,6 +8,7 @@ from contextlib import contextmanager
 from typing import Final, NamedTuple
 
 from chainsim._packages import PACKAGES
+from chainsim.guard import make_portable
 from scenarios.schema import Scenario
 from scenarios.users_code import UsersCode, users_code
 
@@ -48,11 +49,11 @@ def origin_of(error: Exception, code: UsersCode) -> Origin | None:
 
 @contextmanager
 def keeping_origin(scenario: Scenario) -> Iterator[None]:
-    """Store the origin in an exception, which loses its traceback when it leaves a worker."""
+    """Prepare an exception to leave a worker. It loses its traceback, so it gets its origin."""
     try:
         yield
     except Exception as error:
-        vars(error)[_KEPT] = origin_of(error, users_code(scenario))
+        make_portable(error, {_KEPT: origin_of(error, users_code(scenario))})
         raise
 
 

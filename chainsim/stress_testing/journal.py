@@ -13,7 +13,7 @@ import msgspec
 from chainsim import __version__
 from chainsim.exit_codes import writing
 from chainsim.explore.sweep.journal_file import NAME, JournalFile
-from chainsim.explore.sweep.protocol_code import UNKNOWN, running_digest
+from chainsim.external.protocol_code import UNKNOWN, running_digest
 from chainsim.planning.variation import Point, Row
 from chainsim.stress_testing.outages.planned import Target
 from chainsim.stress_testing.outages.variants import Variants

@@ -6,8 +6,8 @@
 from __future__ import annotations
 
 from bisect import insort
-from collections.abc import Iterable
-from operator import itemgetter
+from collections.abc import Callable, Iterable
+from operator import call, itemgetter
 from typing import Any, ClassVar, Final
 
 import msgspec
@@ -91,16 +91,20 @@ class UsersBehaviour(Behaviour):
     OPTIONS = ("receivers", "types")
     READS_MESSAGES = False
 
-    def __init__(self, attacker: Attacker, kind: type[Attack]) -> None:
+    def __init__(
+        self, attacker: Attacker, kind: type[Attack], guard: Callable[..., Any] = call
+    ) -> None:
+        """Each call of the user's code goes through ``guard(function, *arguments)``."""
         super().__init__(attacker)
+        self._guard: Final = guard
         self.now_us = 0
         self._contacts: Final[set[NodeId]] = set()
         """The nodes that the validator has written to or heard of, such as clients."""
         self._queue: Final[list[tuple[int, Send]]] = []
         """The unsent messages with their due times, earliest first."""
-        self._attack: Final = kind.__new__(kind)
+        self._attack: Final = guard(kind.__new__, kind)
         self._attack._behaviour = self  # noqa: SLF001  (set first, so that __init__ can use it)
-        kind.__init__(self._attack)
+        guard(kind.__init__, self._attack)
 
     def queue(self, to: object, message: object, delay_us: int) -> None:
         """Accept a message from the attack. Errors arise here, where they show the user's line."""
@@ -163,7 +167,7 @@ class UsersBehaviour(Behaviour):
         return due
 
     def _call(self, hook: str, *arguments: object) -> None:
-        if getattr(self._attack, hook)(*arguments) is not None:
+        if self._guard(getattr(self._attack, hook), *arguments) is not None:
             raise ReturnedValue(
                 f"{hook} of the attack {type(self._attack).__name__} must not return or yield a "
                 "value; call self.send(to, message) to send a message"

@@ -7,6 +7,7 @@ from typing import Annotated, Any, Final
 import msgspec
 
 from consensus.declaration import Declaration
+from consensus.protocol import is_withheld
 from nodes.byzantine import BEHAVIOURS, Behaviour, is_users, traits_of
 from nodes.byzantine.behaviours.alter_messages import AlterMessages
 from nodes.byzantine.behaviours.mutate_round import MUTABLE
@@ -142,7 +143,7 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
 
     def is_steady(self) -> bool:
         if is_users(self.behaviour):
-            return find_attack(self.behaviour).STEADY
+            return not is_withheld(self.behaviour) and find_attack(self.behaviour).STEADY
         return self.traits.STEADY
 
     def inability(self) -> str:

@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple
 
 from chainsim.exit_codes import Interrupted
 from chainsim.explore.sweep.cluster_process import in_new_process, in_process_for
-from chainsim.explore.sweep.protocol_code import UNKNOWN, Fingerprint, fingerprint_of
+from chainsim.external.protocol_code import UNKNOWN, Fingerprint, fingerprint_of
 from chainsim.stopping import Abandoned, cancellable
 from consensus.errors import ConfigurationError
 

@@ -17,8 +17,8 @@ from chainsim.explore.generate.model import FaultModel, former_sizes
 from chainsim.explore.sweep.chunks import CHUNK, Chunk
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.journal_file import NAME, JournalFile
-from chainsim.explore.sweep.protocol_code import UNKNOWN, joint_digest, program_digest
 from chainsim.explore.sweep.strategies import STRATEGIES
+from chainsim.external.protocol_code import UNKNOWN, joint_digest, program_digest
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario, is_long
 from scenarios.users_code import users_code

@@ -8,10 +8,10 @@ from functools import lru_cache
 from inspect import getmodule
 from typing import Any
 
-from chainsim.explore.sweep.imports import EXAMPLES
 from chainsim.explore.sweep.probes import FLAGS, ProbedFile, probing
-from chainsim.explore.sweep.protocol_code import files_of_class
+from chainsim.external.imports import EXAMPLES
 from chainsim.external.node import Node
+from chainsim.external.protocol_code import files_of_class
 from consensus.external import command_of
 from consensus.protocol import find_protocol, is_external
 

@@ -17,8 +17,9 @@ from chainsim.explore.generate.strategies.censorship import plans_authority_orde
 from chainsim.explore.sweep.coverage import Coverage, own_verdicts
 from chainsim.explore.sweep.effect import Effect, effect_of
 from chainsim.explore.sweep.reach import Reach
-from chainsim.explore.sweep.watchdog import EndlessLoop, watchdog
+from chainsim.explore.sweep.watchdog import watchdog
 from chainsim.external import ChildFailure
+from chainsim.guard import EndlessLoop
 from chainsim.protocol_run.run import Finished, run_steps
 from chainsim.results.expectations import tolerated
 from chainsim.results.outcome import is_undecided
@@ -296,7 +297,9 @@ def broken(error: Exception, scenario: Scenario) -> Found:
     if isinstance(error, ForeignDigest | ReturnedValue):
         return Found(BROKEN, "error", str(error), category="interface")
     if isinstance(error, EndlessLoop):
-        return Found(BROKEN, "error", str(error)[:DETAIL], category=ENDLESS)
+        # The watchdog's own message has the place, but the guard's, which has a cause, doesn't.
+        detail = f"{_where(error, scenario)}: {error}" if error.__cause__ else str(error)
+        return Found(BROKEN, "error", detail[:DETAIL], category=ENDLESS)
     place = _where(error, scenario)
     return Found(BROKEN, "error", f"{place}: {error}"[:DETAIL], category=place)
 

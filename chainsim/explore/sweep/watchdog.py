@@ -10,14 +10,11 @@ from types import FrameType
 from typing import Final
 
 from chainsim import stopping
+from chainsim.guard import EndlessLoop
 
 IDLE_TICKS: Final = 100
 """The ticks without progress that end a run, beyond as many as it took until its last progress."""
 FRAMES_SHOWN: Final = 4
-
-
-class EndlessLoop(Exception):
-    """Raised inside code that has used CPU time for long while virtual time stood still."""
 
 
 def watchdog(progress: Callable[[], object]) -> AbstractContextManager[None]:

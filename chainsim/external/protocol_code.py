@@ -21,9 +21,9 @@ from typing import Final, NamedTuple
 
 import msgspec
 
-from chainsim.explore.sweep.imports import Module, is_users, locate, users_files
 from chainsim.external import ChildFailure, commands
 from chainsim.external.imported_files import is_edited
+from chainsim.external.imports import Module, is_users, locate, users_files
 from consensus.external import command_of
 from consensus.protocol import PROTOCOLS, find_protocol, import_named
 

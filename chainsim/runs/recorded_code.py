@@ -1,0 +1,62 @@
+"""Compares a user's classes with the fingerprints that a run has recorded."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Final, Literal, NamedTuple
+
+from chainsim.exit_codes import Refused
+from chainsim.external.protocol_code import UNKNOWN, running_digest
+from consensus.errors import ConfigurationError
+from consensus.external import command_of
+from scenarios.schema import Scenario
+from scenarios.users_code import users_code
+
+CodeState = Literal["same", "changed", "missing", "unknown"]
+
+_PHRASES: Final[dict[CodeState, str]] = {
+    "same": "the code of the {} is unchanged",
+    "changed": "the code of the {} has changed since the run",
+    "missing": "the {} can't be imported",
+    "unknown": "it is unknown whether the code of the {} has changed since the run",
+}
+
+
+class ComparedCode(NamedTuple):
+    """One of the user's classes, and how its code relates to that of the recorded run."""
+
+    name: str
+    kind: str
+    state: CodeState
+
+    def __str__(self) -> str:
+        return _PHRASES[self.state].format(f"{self.kind} {self.name}")
+
+
+def fingerprints(scenario: Scenario) -> dict[str, str]:
+    """The digest of each of the user's classes in a scenario; empty if it can't be imported."""
+    digests = {}
+    for name in users_code(scenario):
+        if command_of(name) is None:
+            try:
+                digests[name] = running_digest(name)
+            except (ConfigurationError, Refused):
+                digests[name] = ""
+    return digests
+
+
+def compare_code(scenario: Scenario, recorded: Mapping[str, str]) -> tuple[ComparedCode, ...]:
+    """Import the user's classes, and compare them with the ``recorded`` fingerprints."""
+    kinds = users_code(scenario)
+    return tuple(
+        ComparedCode(name, kinds[name], _state(recorded.get(name) or UNKNOWN, digest))
+        for name, digest in fingerprints(scenario).items()
+    )
+
+
+def _state(recorded: str, now: str) -> CodeState:
+    if not now:
+        return "missing"
+    if UNKNOWN in (recorded, now):
+        return "unknown"
+    return "same" if recorded == now else "changed"

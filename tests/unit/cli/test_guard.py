@@ -1,0 +1,151 @@
+"""Mistakes in a user's node, check or attack, and stored runs whose code has changed since."""
+
+from __future__ import annotations
+
+import json
+import pickle
+import sys
+from pathlib import Path
+
+import pytest
+
+import chainsim as api
+from chainsim.guard import TIMEOUT_VARIABLE
+from chainsim.planning.variation import measure
+from chainsim.runs.users_errors import origin_of
+from tests.unit.cli.conftest import Chainsim
+
+MODULE = """import asyncio, dataclasses, sys, chainsim
+from chainsim.examples.paxos import Paxos
+from consensus.pbft.replica import Replica
+def mistake(self):
+    {statement}
+class Breach(Exception):
+    def __init__(self, who, amount=0):
+        super().__init__(f"{{who}} owes {{amount}}")
+@dataclasses.dataclass(frozen=True)
+class Frozen(Exception): ...
+class Own({base}):
+    def {hook}(self, *arguments):
+        mistake(self)
+"""
+SCENARIO = """schema = 5
+name = "own"
+duration = "2s"
+validators = 4
+consensus.signatures = "fast"
+workload = [{ kind = "transfers", rate = "4/s", stop = "1500ms" }]
+"""
+KINDS = {
+    "check": ("chainsim.Check", "on_block", 'expect.checks = ["u_own:Own"]'),
+    "attack": (
+        "chainsim.Attack",
+        "on_receive",
+        'faults = [{ kind = "byzantine", node = "v1", behaviour = "u_own:Own" }]',
+    ),
+    "node": ("Paxos", "on_submit", 'consensus.protocol = "u_own:Own"'),
+    "variant": ("Replica", "unused", 'consensus.protocol = "u_own:Own"'),
+}
+GUARDED = ("check", "attack", "node")
+
+
+@pytest.fixture(autouse=True)
+def _own_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.syspath_prepend(tmp_path)
+    monkeypatch.setattr(sys, "dont_write_bytecode", True)
+    monkeypatch.setattr("chainsim.external.protocol_code._seen", {})
+    yield
+    sys.modules.pop("u_own", None)
+
+
+def write(kind: str, statement: str, ending: str = "") -> None:
+    base, hook, setting = KINDS[kind]
+    Path("u_own.py").write_text(MODULE.format(base=base, hook=hook, statement=statement) + ending)
+    Path("own.toml").write_text(SCENARIO + setting)
+    sys.modules.pop("u_own", None)
+
+
+@pytest.mark.parametrize("kind", GUARDED)
+@pytest.mark.parametrize(
+    ("statement", "words"),
+    [
+        ("sys.exit()", "raised SystemExit"),
+        ("raise asyncio.CancelledError", "raised CancelledError"),
+        ("raise Frozen", "raised Frozen"),
+        ("while self: pass", "Look for a loop"),
+    ],
+)
+def test_a_mistake_ends_the_run_with_its_line(chainsim, monkeypatch, kind, statement, words):
+    monkeypatch.setenv(TIMEOUT_VARIABLE, "0.3")
+    write(kind, statement)
+    done = chainsim("run", "own.toml")
+    assert done.returncode == 70
+    assert all(part in done.stderr for part in (words, "u_own:Own", "line 5")), done.stderr
+
+
+@pytest.mark.parametrize("kind", GUARDED)
+def test_an_exit_in_the_constructor_or_the_import_is_an_error(chainsim: Chainsim, kind) -> None:
+    write(kind, "sys.exit()", "    __init__ = mistake")
+    assert chainsim("run", "own.toml").returncode == 70
+    write(kind, "sys.exit()", "mistake(None)")
+    done = chainsim("run", "own.toml")
+    assert (done.returncode, "u_own.py, line 5" in done.stderr) == (2, True)
+
+
+@pytest.mark.parametrize("kind", GUARDED)
+def test_prints_go_to_standard_error(chainsim: Chainsim, kind: str) -> None:
+    write(kind, "print('called')", "print('imported')")
+    done = chainsim("run", "own.toml", "--json")
+    assert list(json.loads(done.stdout)["code"]) == ["u_own:Own"]
+    assert {"called", "imported"} <= set(done.stderr.split())
+
+
+@pytest.mark.parametrize("error", ["Breach('a', 5)", "ValueError(lambda: 5)", "SystemExit(5)"])
+def test_any_exception_leaves_a_worker_with_its_name_text_and_line(error: str) -> None:
+    write("check", f"raise {error}")
+    with pytest.raises(Exception, match=r"5|lambda") as raised:
+        measure(api.load("own.toml"), ())
+    arrived = pickle.loads(pickle.dumps(raised.value))
+    assert (type(arrived).__name__, str(arrived)) == (error.partition("(")[0], str(raised.value))
+    origin = origin_of(arrived, {})
+    assert origin is not None
+    assert origin.line == 5
+
+
+def test_a_replay_compares_the_verdict_and_the_code_of_a_check(chainsim: Chainsim) -> None:
+    def verified() -> tuple[int, str]:
+        done = chainsim("replay", "@last", "--verify", "--json")
+        return done.returncode, json.loads(done.stdout)["code"]["u_own:Own"]
+
+    write("check", "self.fail('no')")
+    chainsim("run", "own.toml")
+    assert verified() == (0, "same")
+    write("check", "self.fail('never')")
+    assert verified() == (0, "changed")
+    write("check", "pass")
+    assert verified() == (5, "changed")
+    (file,) = Path("runs").glob("*/summary.json")
+    summary = json.loads(file.read_text())
+    del summary["code"]
+    file.write_text(json.dumps(summary))
+    assert verified() == (5, "unknown")
+
+
+@pytest.mark.parametrize(
+    ("kind", "forensics"),
+    [("check", (0, 0)), ("attack", (0, 0)), ("node", (2, 5)), ("variant", (0, 5))],
+)
+def test_readers_use_the_recording_if_the_code_is_changed_or_missing(chainsim, kind, forensics):
+    def read(reason: str) -> int:
+        done = chainsim("report", "@last", "--format", "perfetto")
+        assert (done.returncode, reason in done.stderr) == (0, True), done.stderr
+        return chainsim("forensics", "@last").returncode
+
+    write(kind, "pass")
+    chainsim("run", "own.toml")
+    write(kind, "sys.exit()")
+    changed = read("has changed")
+    Path("u_own.py").unlink()
+    del sys.modules["u_own"]
+    assert (changed, read("can't be imported")) == forensics
