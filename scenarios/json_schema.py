@@ -64,6 +64,11 @@ def _allow_extension(definitions: dict[str, Any]) -> None:
     scenario["anyOf"] = [alone, {"required": ["extends"]}]
     scenario["properties"] = partial
     scenario["properties"] |= {
+        "steps": {
+            "type": "array",
+            "items": {"anyOf": [{"$ref": "#/$defs/Verb"}, {"$ref": "#/$defs/Step"}]},
+            "description": "Verbs and scripted transactions, without a workload around them.",
+        },
         "extends": {"type": "string", "description": "A scenario file or name to start from."},
         "replace": {
             "type": "array",

@@ -52,6 +52,7 @@ from scenarios.programmes.first_week import first_week_warnings
 from scenarios.programmes.rollover import rollover_warnings
 from scenarios.qbft_spec import expand_preset
 from scenarios.schema import Calendar, Network, Scenario, declared, is_long
+from scenarios.short_forms import ShortForms
 from scenarios.sources import Source, check_depth, read_text
 from scenarios.syntax import overrides as setting
 from scenarios.syntax import shorthands
@@ -100,7 +101,12 @@ MAX_USUAL_LOSS_PPM: Final = 200_000
 
 FAMILIES: Final[Families] = {Fault: FAULTS, Workload: WORKLOADS}
 
-_HOMES: Final[Homes] = {**homes_of(struct_type(Scenario)), "extends": [""], "replace": [""]}
+_HOMES: Final[Homes] = {
+    **homes_of(struct_type(Scenario)),
+    "extends": [""],
+    "replace": [""],
+    "steps": ["", "schedule"],
+}
 
 
 def load(
@@ -156,6 +162,10 @@ def load_text(
         errors += setting.apply(document, [override])
         shorthands.expand_validator_count(document)
     errors += expand_preset(document)
+    short = ShortForms(document)
+    short.move_steps()
+    if not stored:
+        short.note_origins(parsed)
     shorthands.default_to_clients(document)
     if settings:
         check_depth(document, source)
@@ -190,6 +200,8 @@ def load_text(
     errors += [e for e in converter.errors if not any(t.startswith(f"{e.path}.") for t in paths)]
     conflicts: list[ScenarioError] = []
     if isinstance(scenario, Scenario):
+        scenario = short.with_long_genesis(scenario)
+        errors += short.errors
         scenario = programmes.expand(scenario, is_sound=not errors)
         errors += (*programmes.errors, *notation.problems(scenario))
         scenario = scenario if errors else with_owners_resolved(scenario)
@@ -206,6 +218,7 @@ def load_text(
     errors = located(programmes.located(errors))
     errors = [placement.located(it) for it in errors if not (stored and it.only_new_runs)]
     if errors:
+        errors = [msgspec.structs.replace(it, path=short.written_path(it.path)) for it in errors]
         errors = [*_likely_causes(errors, read), *errors]
         raise ScenarioErrors(source, _with_lines(errors, parsed, settings, set(conflicts)))
     assert isinstance(scenario, Scenario)

@@ -60,7 +60,7 @@ def refused_steps(
     found: dict[tuple[int, str, str], tuple[Submission, list[Receipt]]] = {}
     for index, submission, number in planned:
         receipt = refused.get((submission.party, number))
-        if receipt is None or submission.expect_code:
+        if receipt is None or submission.expect_code or submission.verb:
             continue
         if submission.task in (begun if receipt.code == E_DUP else completed):
             continue

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Final
 
@@ -26,6 +27,7 @@ from chainsim.text.moments import Clock
 from chainsim.text.names import fit_names
 from chainsim.text.quantities import plural
 from consensus.protocol import known
+from nodes.ledger.codes import OK
 
 MAX_LINES: Final = 3
 """Entries shown under one label; the others are counted."""
@@ -45,6 +47,7 @@ def overview(summary: RunSummary, dot: str, width: int) -> Table:
     settlement, money = summary.settlement, summary.money
     figures = figure_rows(summary, gap, without=_repeated_figures(summary))
     rows: dict[str, Sequence[str | Text]] = {
+        "steps": list(_verbs(summary, gap)),
         "money": list(_money(summary, gap)) if summary.has_assets else [],
         **_overdue(money.details),
         "log delays": delay_lines(settlement.log, MAX_LINES - 1) if settlement.log else [],
@@ -71,6 +74,20 @@ def overview(summary: RunSummary, dot: str, width: int) -> Table:
         for number, line in enumerate(() if label in needless else lines):
             table.add_row("" if number else label, Text(line) if isinstance(line, str) else line)
     return table
+
+
+def _verbs(summary: RunSummary, gap: str) -> Iterator[str]:
+    """Counts the scenario's verbs by what became of them."""
+    counts = Counter[str]()
+    for line in summary.expectations:
+        if line.subject != "verb" or not line.applicable:
+            continue
+        if line.got == OK:
+            counts["done"] += 1
+        else:
+            counts["refused as expected" if line.ok and line.asked else "not done"] += 1
+    if counts:
+        yield gap.join(f"{count:,} {state}" for state, count in sorted(counts.items()))
 
 
 def _needless_rows(summary: RunSummary) -> Iterator[str]:

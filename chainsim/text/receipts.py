@@ -22,6 +22,7 @@ from scenarios.market.genesis import (
     make_genesis,
     rules_version,
 )
+from scenarios.market.genesis_spec import LEDGER_ROLES, plain_role
 from scenarios.schema import Scenario
 from scenarios.workload import Submission
 
@@ -65,8 +66,23 @@ class Refusals:
     def readable(self, detail: str, submission: Submission) -> str:
         """The ``detail`` with which the ledger refused ``submission``, in major units, and any
         change of terms or upgrade of the rules that it needs."""
-        text = explained(detail, _body(submission), self._subjects)
+        text = self.of_roles(detail, submission) or explained(
+            detail, _body(submission), self._subjects
+        )
         return "; ".join(filter(None, (text, self.upgrade(detail, submission))))
+
+    def of_roles(self, detail: str, submission: Submission) -> str:
+        """A ``detail`` about a ledger role, in terms of the scenario's parties; else empty."""
+        for role in LEDGER_ROLES:
+            if detail == f"{role} must co-sign":
+                ids = [party.id for party in self._genesis.parties if party.role == role]
+                who = " or ".join(ids) or f"a party with the role {plain_role(role)}"
+                return (
+                    f"{who} must co-sign; name it in `{'by' if submission.verb else 'cosigners'}`"
+                )
+            if submission.verb and detail == f"{role} may not send {submission.type}":
+                return f"the role {plain_role(role)} may not send {submission.type}"
+        return ""
 
     def upgrade(self, detail: str, submission: Submission) -> str:
         """The upgrade that ``submission`` needs, if old rules caused its refusal; else empty."""

@@ -62,18 +62,18 @@ def record(block: BlockScope, transaction: Transaction, receipt: Receipt) -> Non
 
 def shown_code(code: str, detail: str) -> str:
     """The result code to display: ``REPEAT`` for a resubmitted transaction, otherwise ``code``."""
-    return REPEAT if code == E_DUP and _first_result(detail) else code
+    return REPEAT if code == E_DUP and first_result(detail) else code
 
 
 def repeated(transaction: Transaction, code: str, detail: str) -> Referenced | None:
     """The original result if the receipt says that ``transaction`` was resubmitted, else None."""
-    first = _first_result(detail)
+    first = first_result(detail)
     if first is None or code != E_DUP or transaction.reference is msgspec.UNSET:
         return None
     return replace(first, content=content_of(transaction))
 
 
-def _first_result(detail: str) -> Referenced | None:
+def first_result(detail: str) -> Referenced | None:
     """Parse the original result from the detail of a resubmission's receipt; else None."""
     if not (fields := details.split(_REPETITION, detail)):
         return None

@@ -238,6 +238,7 @@ def _parties(scenario: Scenario, spec: GenesisSpec, keys: Keys) -> Iterator[Part
         fields = defaults | stated_fields(
             replace(party, role=PARTY_ROLES[party.role or ""], city=None, via=None, standby=None)
         )
+        fields.pop("balance", None)  # left only in a scenario with other errors
         yield Party(public_key=keys.party(party.id).public_key, **fields)
     for crowd in spec.crowds:
         fields = {"role": "investor", "custodian": crowd.custodian or ""}

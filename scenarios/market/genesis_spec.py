@@ -95,6 +95,8 @@ class PartySpec(Table, frozen=True, kw_only=True):
     answers it trusts. If empty, it talks to all validators. Left out: ``clients.via``."""
     standby: Standby | Literal["none"] | None = None
     """A second site for the party's client, or ``none``. Left out: that of its validator."""
+    balance: tuple[Money, ...] | None = None
+    """Short for an account ID/cash with these opening balances."""
 
 
 class AccountSpec(Table, frozen=True, kw_only=True):
@@ -263,13 +265,14 @@ class SeriesSpec(Table, frozen=True, kw_only=True):
     instrument: InstrumentName | None = None
     """bond, bill, or a Pakistani preset: mtb (treasury bill), pib (bond), sukuk, commodity."""
     issue_date: datetime.date | None = None
-    """The issue date, from which interest accrues."""
+    """The issue date, from which interest accrues. Left out: the first business day."""
     maturity_date: datetime.date | None = None
     """The redemption date; a commodity has none."""
     denomination: Money | None = None
-    """The unit of which all quantities must be multiples."""
+    """The unit of which all quantities must be multiples. Left out: one unit of the currency of a
+    bond or bill, or a thousandth of a commodity's unit."""
     issuer_account: AccountId | None = None
-    """The account that pays coupons and redemptions."""
+    """The account that pays coupons and redemptions. Left out: the ministry's only account."""
     currency: str | None = None
     """The currency of coupons and redemption. Left out: that of the denomination."""
     coupon: Percent | None = None

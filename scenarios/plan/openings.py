@@ -32,6 +32,13 @@ def real_weeks_of(scenario: Scenario) -> RealWeeks | None:
     return RealWeeks(first, closed, CLOCK_DAY_US, openings_us)
 
 
+def planned_timetable(scenario: Scenario) -> Timetable:
+    """The timetable of a scenario, without the holidays that a ``market`` workload draws."""
+    first, closed, openings_us = planned_days(scenario)
+    kind = RealWeeks if has_real_weeks(scenario) else Timetable
+    return kind(first, closed, scenario.calendar.day, openings_us)
+
+
 def hours_of(scenario: Scenario) -> OpeningHours | None:
     """The opening hours of a scenario's business days; None without ``calendar.hours``."""
     calendar = scenario.calendar

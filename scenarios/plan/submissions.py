@@ -20,7 +20,7 @@ from scenarios.keys import Keys
 from scenarios.market.genesis import make_genesis
 from scenarios.market.genesis_spec import plain_role
 from scenarios.plan.membership import membership_changes
-from scenarios.plan.openings import hours_of, real_weeks_of
+from scenarios.plan.openings import hours_of, planned_timetable, real_weeks_of
 from scenarios.plan.opposition import as_signed
 from scenarios.plan.order import phase_of
 from scenarios.plan.unordered import earlier_ordering
@@ -98,6 +98,7 @@ def context_of(scenario: Scenario, genesis: Genesis, keys: Keys, index: int = 0)
         meanings=scenario.meanings,
         run_us=scenario.duration,
         stated_parties=scenario.genesis.parties,
+        planned_days=planned_timetable(valid),
     )
 
 

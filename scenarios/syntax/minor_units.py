@@ -94,6 +94,8 @@ def _rewrite(
         return errors
     for key, value in parent.items() if isinstance(parent, dict) else enumerate(parent):
         place = f"{path}[{key}]" if isinstance(key, int) else f"{path}.{key}".lstrip(".")
+        if isinstance(value, dict) and value.get("kind") == "verbs":
+            continue  # Verbs keep their amounts as they were typed.
         if not isinstance(value, str):
             errors += _rewrite(value, codes, convert, place)
         elif _asset(value) in codes:

@@ -11,6 +11,7 @@ from scenarios.calendar.business_days import Timetable
 from scenarios.calendar.real_weeks import RealWeeks
 from scenarios.schema import Scenario
 from scenarios.workload.script import Script
+from scenarios.workload.verbs import Verbs
 
 SENDING_TIMES: Final = {
     "auction": ("opens", "first_bid", "closes", "allots", "settles"),
@@ -42,10 +43,10 @@ def _steps_on_closed_days(scenario: Scenario, days: RealWeeks) -> Iterator[str]:
     for index, workload in enumerate(scenario.workload):
         fields = SENDING_TIMES.get(str(workload.__struct_config__.tag), ())
         times_us = {it: getattr(workload, it) for it in fields}
-        if isinstance(workload, Script):
+        if isinstance(workload, Script | Verbs):
             times_us = {f"steps[{n}].at": step.at for n, step in enumerate(workload.steps)}
         for field, at_us in times_us.items():
-            if at_us not in days:
+            if at_us is not None and at_us not in days:
                 yield (
                     f"workload[{index}].{field} falls on {days.date_at(at_us)}, when the market is "
                     "closed; the clock runs through closed days, so write a date and time instead"

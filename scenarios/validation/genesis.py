@@ -227,9 +227,9 @@ def _merged_problems(scenario: Scenario) -> Iterator[ScenarioError]:
                 place = places["crowds", crowd.id]
                 yield ScenarioError(f"{place}.{name}", f'missing for the new crowd "{crowd.id}"')
     for series in spec.series:
-        for name in ("instrument", "issue_date", "maturity_date", "denomination", "issuer_account"):
-            if name == "maturity_date" and series.metal:
-                continue
+        is_commodity = series.metal or series.instrument == "commodity"
+        own_term = "metal" if is_commodity else "maturity_date"
+        for name in ("instrument", "issue_date", own_term, "denomination", "issuer_account"):
             if getattr(series, name) is None:
                 place = places["series", series.id]
                 yield ScenarioError(f"{place}.{name}", f'missing for the new series "{series.id}"')

@@ -22,12 +22,13 @@ from scenarios.workload.commodity import Commodity
 from scenarios.workload.market import Market
 from scenarios.workload.offer import Offer
 from scenarios.workload.script import Script
+from scenarios.workload.verbs import Verbs
 
 
 def rate_warnings(scenario: Scenario) -> Iterator[str]:
     """Yield a warning for the first issue that lacks a recent fixing of each currency or metal."""
     kinds = set(map(type, scenario.workload))
-    if Market in kinds or kinds.isdisjoint((Auction, Offer, Commodity, Script)):
+    if Market in kinds or kinds.isdisjoint((Auction, Offer, Commodity, Script, Verbs)):
         return  # a market draws its own days and fixings
     if any(it.code == E_FX_STALE for it in scenario.expect.receipts):
         return

@@ -17,6 +17,7 @@ from scenarios.workload.coupons import Coupons
 from scenarios.workload.days import Days
 from scenarios.workload.offer import Offer
 from scenarios.workload.script import Script
+from scenarios.workload.verbs import Verbs
 
 FOLLOWED: Final = (
     "DAY_OPEN",
@@ -101,5 +102,5 @@ def _steps(workload: Workload, context: Context, types: tuple[str, ...]) -> Iter
     elif isinstance(workload, Script):
         followed = tuple(it for it in workload.steps if it.tx.startswith(types))
         yield from replace(workload, steps=followed).submissions(context)
-    elif isinstance(workload, Days | Auction | Commodity | Coupons):
+    elif isinstance(workload, Days | Auction | Commodity | Coupons | Verbs):
         yield from workload.submissions(context)

@@ -23,11 +23,13 @@ from scenarios.workload.onboarding import Onboarding
 from scenarios.workload.requests import Requests
 from scenarios.workload.script import Script
 from scenarios.workload.transfers import Transfers
+from scenarios.workload.verbs import Verbs
 
 __all__ = ["WORKLOADS", "Submission", "Workload"]
 
 WORKLOADS: Final[dict[str, type[Workload]]] = {
     "script": Script,
+    "verbs": Verbs,
     "log": Log,
     "transfers": Transfers,
     "days": Days,

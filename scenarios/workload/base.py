@@ -25,6 +25,7 @@ from scenarios.market.genesis_spec import PartySpec, plain_role
 from scenarios.meanings import Meanings
 from scenarios.rng import Stream
 from scenarios.units import show_duration
+from scenarios.verbs.spec import PlannedVerb
 from scenarios.workload.auction_book import Book, Decision
 
 
@@ -61,6 +62,8 @@ class Context(msgspec.Struct, frozen=True):
     """The parties as the scenario lists them, so that messages can use its words."""
     run_us: int = 0
     """The duration of the run; under ``plan_until`` it differs from the plan's, ``duration_us``."""
+    planned_days: Timetable | None = None
+    """The business days that the workloads open."""
 
     @property
     def end_us(self) -> int:
@@ -227,6 +230,8 @@ class Submission(msgspec.Struct, frozen=True):
     """Until this time, the step also waits for absent parties and for steps without an order."""
     opposition: Opposition | None = None
     """Set if members of a coalition were meant to sign the submission, and don't."""
+    verb: PlannedVerb | None = None
+    """The verb that the submission is part of. ``expect_code`` then applies to the whole verb."""
 
     @classmethod
     def of(
@@ -278,6 +283,10 @@ class Workload(
 
     def serviced(self) -> Iterable[object]:
         """The ids of the series whose coupons or redemption the workload sends explicitly."""
+        return ()
+
+    def attested(self) -> Iterable[object]:
+        """The ids of the series for which the workload states what the vault attests."""
         return ()
 
     def buyers(self, context: Context, series: str) -> Iterable[str]:

@@ -56,6 +56,9 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
     def submissions(self, context: Context) -> Iterator[Submission]:
         return (step for step in self._steps(context) if step.at_us < context.duration_us)
 
+    def attested(self) -> Iterator[object]:
+        yield self.series
+
     def _steps(self, context: Context) -> Iterator[Submission]:
         genesis, hours = context.genesis, context.hours
         sbp, mof, vault = (context.sender(role) for role in ROLES)

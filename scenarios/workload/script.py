@@ -36,7 +36,7 @@ from scenarios.workload.bodies import (
 )
 from scenarios.workload.envelope import Approving, approved, approving_of
 
-_ORDERINGS: Final[dict[bool | None, Ordering]] = {None: "usual", True: "round", False: "none"}
+ORDERINGS: Final[dict[bool | None, Ordering]] = {None: "usual", True: "round", False: "none"}
 """The ordering rule for each value of a step's ``wait``."""
 
 
@@ -107,7 +107,7 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
                 step.cosigners,
                 step.expect_code or "",
                 f"steps[{index}]",
-                ordering=_ORDERINGS[step.wait],
+                ordering=ORDERINGS[step.wait],
             )
 
     def holidays(self, first: datetime.date) -> Iterator[datetime.date]:
@@ -130,6 +130,10 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
 
     def serviced(self) -> Iterator[object]:
         for step in self._accepted("COUPON_DECLARE", "COUPON_PAY", "REDEEM"):
+            yield step.body.get("series")
+
+    def attested(self) -> Iterator[object]:
+        for step in self._accepted("VAULT_ATTEST"):
             yield step.body.get("series")
 
     def registrations(self) -> Iterator[tuple[str, Step]]:
@@ -244,7 +248,7 @@ def step_of(submission: Submission, keys: Keys | None = None) -> Step:
         usual = [("new_public_key", keys.successor(found.from_).public_key.hex())]
         usual += [("public_key", keys.party(owner).public_key.hex())] if owner else []
         body = dict(item for item in body.items() if item not in usual)
-    wait = next((key for key, it in _ORDERINGS.items() if it == submission.ordering), None)
+    wait = next((key for key, it in ORDERINGS.items() if it == submission.ordering), None)
     return msgspec.structs.replace(found, body=body, expect_code=code, wait=wait)
 
 

@@ -13,7 +13,7 @@ import warnings
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
 from functools import cached_property
-from itertools import pairwise
+from itertools import pairwise, product
 from pathlib import Path
 
 import chainsim
@@ -35,6 +35,7 @@ from chainsim.runs.recorded import summarise
 from chainsim.trace import records
 from chainsim.trace.recorder import Recorder
 from consensus.common.catch_up import SILENCE
+from nodes.block import Block
 from nodes.client_retries import SILENCE_SHARE, max_retry_us
 from scenarios.loader import resolved_toml
 from scenarios.rng import Stream
@@ -42,7 +43,7 @@ from scenarios.units import parse_duration
 from tests.properties.browsing import browsing_cases
 from tests.properties.proofs import proof_cases
 from tests.properties.settlement_markets import Table
-from tests.properties.sites import site_market
+from tests.properties.sites import BANKS, site_market
 from tests.unit.dashboard.support import finish, live, until
 
 SECOND = 1_000_000
@@ -65,6 +66,8 @@ class Facts:
         for kind in (records.Submitted, records.Final, records.NodeChanged, records.FaultChanged):
             recorder.subscribe(kind, self._follow)
         recorder.subscribe(records.Moved, self.moves.append)
+        self.blocks: dict[str, dict[int, Block]] = defaultdict(dict)
+        recorder.subscribe(records.Executed, self._follow)
         self.divergences: list[records.Reached] = []
         """The wrong blocks of validators, and their halts."""
         recorder.subscribe(records.Reached, self.divergences.append, ("diverged", "halted"))
@@ -73,6 +76,8 @@ class Facts:
         match record:
             case records.Submitted():
                 self.sent_us.setdefault((record.node, record.number), record.at_us)
+            case records.Executed(block=block) if block:
+                self.blocks[record.node][record.sequence] = block
             case records.Final():
                 self.answered_us.setdefault((record.node, record.number), record.at_us)
             case records.FaultChanged(active=True):
@@ -445,7 +450,32 @@ def browsing_agrees(trial: Trial) -> Iterator[str]:
         yield from proof_cases(run)
 
 
+def done_verbs_explain_the_holdings(trial: Trial) -> Iterator[str]:
+    """The verbs that are reported as done, and no others, add up to the ledger's postings."""
+    counted, posted = Counter(), Counter()
+    for line in trial.summary.expectations:
+        if line.subject != "verb" or line.got != "OK":
+            continue
+        verb = trial.market["steps"][int(line.name.rpartition("#")[2].rstrip(")"))]
+        if amount := next(filter(None, map(verb.get, ("issue", "pay", "sell", "redeem"))), ""):
+            number, unit, asset = amount.split()
+            minor = int(number) * (1000 if unit == "oz" else 100)
+            counted[verb.get("from"), asset] -= minor
+            counted[verb.get("to"), asset] += minor
+    diverged = {record.node for record in trial.facts.divergences}
+    chain = {}
+    for node in trial.facts.blocks.keys() - diverged:
+        chain |= trial.facts.blocks[node]
+    for receipt in (receipt for block in chain.values() for receipt in block.receipts):
+        for posting in receipt.postings:
+            posted[posting.account.partition("/")[0], posting.asset] += posting.delta
+    if "steps" in trial.market:
+        for key in product(BANKS, ("BILL", "GOLD")):
+            yield _unless(counted[key] == posted[key], f"{key}: {counted[key]}, not {posted[key]}")
+
+
 OF_ONE_RUN = (
+    done_verbs_explain_the_holdings,
     checks_pass,
     divergence_is_told,
     long_waits_are_told,
@@ -471,7 +501,7 @@ def survey(seeds: Iterable[int]) -> tuple[Counter[str], list[str]]:
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")  # such as those on cities that have only a standby site
         for seed in seeds:
-            trial = Trial(site_market(seed))
+            trial = Trial(site_market(seed, has_verbs=seed % 5 == 4))
             relations = [*OF_ONE_RUN, OF_OUTPUTS[seed % len(OF_OUTPUTS)]]
             if seed % 4 == 1:  # it runs the market again, to store it
                 relations.append(browsing_agrees)

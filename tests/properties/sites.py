@@ -7,7 +7,7 @@ independently, so that every feature meets every other. A new feature joins this
 from __future__ import annotations
 
 from collections.abc import Iterator
-from datetime import date
+from datetime import date, timedelta
 
 from scenarios.rng import Stream
 from tests.properties.settlement_markets import HOUR, START, Table
@@ -20,7 +20,7 @@ OPENS, CLOSES = 9 * HOUR, 12 * HOUR
 STOPPING = ("crash", "crash", "isolate", "partition")
 
 
-def site_market(seed: int) -> Table:
+def site_market(seed: int, *, has_verbs: bool = False) -> Table:
     """The scenario file of a seed, as tables. The protocols take turns by seed."""
     draw = Stream(seed, "sites")
     # Faults that act on single messages keep idle time from being skipped, so they are cheap only
@@ -65,7 +65,37 @@ def site_market(seed: int) -> Table:
         market["genesis"]["rules_version"] = 8
     if seed % 8 == 5:
         market["workload"].append(_admission(Stream(seed, "sites/admission")))
+    if has_verbs:
+        _add_verbs(Stream(seed, "sites/verbs"), market)
     return market
+
+
+def _add_verbs(draw: Stream, market: Table) -> None:
+    """Verbs in a bill and in gold, which no other workload touches. Some can't succeed."""
+    genesis = market["genesis"]
+    genesis["parties"].append({"id": "vault", "role": "vault", "city": _cities(market)[0]})
+    treasury = next(party for party in genesis["parties"] if party["id"] == "treasury")
+    treasury["city"] = _cities(market)[0]
+    genesis["series"] += [
+        {"id": "BILL", "instrument": "bill", "maturity_date": START + timedelta(weeks=13)},
+        {"id": "GOLD", "instrument": "commodity", "metal": "gold"},
+    ]
+    market["steps"] = []
+    for number, minute in enumerate(sorted(draw.between(OPENS, CLOSES - 10) for _ in range(12))):
+        giver, taker = draw.sample(BANKS, 2)
+        size = draw.between(3, 9) if number < 5 else draw.between(1, 3)
+        amount = draw.pick((f"{size}000 EUR BILL", f"{size} oz GOLD"))
+        choices = (
+            [{"issue": amount, "to": taker}],
+            [{"pay": amount, "from": giver, "to": taker}],
+            [{"sell": amount, "from": giver, "to": taker, "for": f"{size}100 EUR"}],
+            [{"redeem": f"{size} oz GOLD", "from": giver}],
+            [{"freeze": giver}, {"unfreeze": giver}],
+        )
+        common = {"expect_code": "any"} | draw.pick(({}, {}, {"wait": False}))
+        for delay, verb in enumerate(choices[0] if number < 5 else draw.pick(choices)):
+            own = {"at": f"{minute + 5 * delay}m", "origin": f"#{len(market['steps'])}"}
+            market["steps"].append(verb | common | own)
 
 
 def _admission(draw: Stream) -> Table:

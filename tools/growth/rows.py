@@ -69,6 +69,13 @@ def steps(n: int) -> Files:
     return _scripted([step("bank-a", "TRANSFER", _PAYMENT)] * n)
 
 
+def verbs(n: int) -> Files:
+    """a verb"""
+    payment = '[[workload.steps]]\nat = "{}"\npay = "1 PKR"\nfrom = "bank-a"\nto = "bank-b"\n'
+    steps = "".join(payment.format(ms(2 + i / RATE)) for i in range(n))
+    return scenario(n / RATE, workload("verbs") + steps)
+
+
 def backlog(n: int) -> Files:
     """a step that is held in an outage, and then is a round of its own"""
     outage = table("faults", kind="crash", nodes=["v0", "v1"], at="1s", for_=ms(2 + n / RATE))
@@ -402,6 +409,7 @@ _SIZES: Final[dict[Callable[[int], Files], int]] = {
     transfers: 200,
     requests: 200,
     steps: 150,
+    verbs: 200,
     backlog: 40,
     log: 120,
     days: 50,

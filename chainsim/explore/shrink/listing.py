@@ -19,6 +19,7 @@ from scenarios.syntax.toml_writer import inline, to_document
 from scenarios.units import Amount, parse_amount, show_duration
 from scenarios.workload.bodies import convert_fields, unit_of
 from scenarios.workload.script import Script, Step
+from scenarios.workload.verbs import Verbs
 
 MAX_LINES: Final = 20
 """The number of faults, and of steps, that are listed."""
@@ -81,7 +82,10 @@ def step_lines(scenario: Scenario) -> list[str]:
     ]
     at, by, tx = (max((len(row[column]) for row in rows), default=0) for column in range(3))
     lines = [f"{r[0]:>{at}}  {r[1]:<{by}}  {r[2]:<{tx}}  {r[3]}".rstrip() for r in rows]
-    return lines + _rest(len(steps))
+    verbs = [verb for each in scenario.workload if isinstance(each, Verbs) for verb in each.steps]
+    for verb in verbs[: MAX_LINES - len(lines)]:
+        lines.append(f"{'next' if verb.at is None else show_duration(verb.at):>{at}}  {verb}")
+    return lines + _rest(len(steps) + len(verbs))
 
 
 def _rest(count: int) -> list[str]:

@@ -28,6 +28,7 @@ from scenarios.workload.market import Market
 from scenarios.workload.requests import Requests
 from scenarios.workload.script import Script, step_of
 from scenarios.workload.transfers import Transfers
+from scenarios.workload.verbs import Verbs
 
 T = TypeVar("T")
 
@@ -77,10 +78,10 @@ def drop_workload(scenario: Scenario) -> Iterator[Scenario]:
     for workload in without_parts(scenario.workload):
         yield msgspec.structs.replace(scenario, workload=workload)
     for index, script in enumerate(scenario.workload):
-        if isinstance(script, Script):
+        if isinstance(script, Script | Verbs):
             for steps in without_parts(script.steps):
                 changed = list(scenario.workload)
-                changed[index] = Script(steps=steps)
+                changed[index] = msgspec.structs.replace(script, steps=steps)
                 yield msgspec.structs.replace(scenario, workload=tuple(changed))
         elif isinstance(script, Log):
             for rows in without_parts(script.rows):

@@ -12,7 +12,7 @@ import msgspec
 
 from chainsim.checks import CheckResult
 from chainsim.exit_codes import ExitCode, decisive
-from chainsim.results.expectations import bounds, ledger, properties
+from chainsim.results.expectations import bounds, ledger, properties, verbs
 from chainsim.results.expectations.bounds import metric_wanted
 from chainsim.results.expectations.facts import Facts, unjudged
 from chainsim.results.expectations.ledger import receipts_wanted
@@ -90,6 +90,7 @@ _RULES: Final[dict[Subject, Callable[[Scenario, Facts], Iterator[ExpectationLine
     "receipts": ledger.receipts,
     "balance": ledger.balances,
     "metric": bounds.metrics,
+    "verb": verbs.outcomes,
     "step": ledger.steps,
     "refusals": ledger.refusals,
 }

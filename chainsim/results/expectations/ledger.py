@@ -118,7 +118,9 @@ def balances(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
 
 def steps(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     """Compares each submission's ``expect_code`` with its receipt."""
-    asked = {(s.party, number): s for s, number in facts.submissions if s.expect_code}
+    asked = {
+        (s.party, number): s for s, number in facts.submissions if s.expect_code and not s.verb
+    }
     if not asked:
         return
     receipt_of = {
@@ -134,7 +136,9 @@ def steps(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         if receipt and got == E_CALENDAR != submission.expect_code:
             got += f" ({receipt.detail})"  # the scenario is incomplete: say what to add
         elif receipt and receipt.detail and got != submission.expect_code:
-            got += f" ({it})" if (it := details.upgrade(receipt.detail, submission)) else ""
+            remedy = details.upgrade(receipt.detail, submission)
+            if remedy := remedy or details.of_roles(receipt.detail, submission):
+                got += f" ({remedy})"
         if got != submission.expect_code and submission.path in held:
             got += f" (the step {_HELD})"
         name = f"{submission.path} {submission.type} of {submission.party}"

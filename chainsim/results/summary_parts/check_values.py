@@ -23,9 +23,11 @@ Subject = Literal[
     "metric",
     "step",
     "refusals",
+    "verb",
 ]
-"""The key of ``[expect]`` from which an expectation comes; ``step`` for an ``expect_code``."""
-OF_WORKLOAD: Final[tuple[Subject, ...]] = ("step", "refusals")
+"""The key of ``[expect]`` from which an expectation comes; ``step`` for an ``expect_code``, and
+``verb`` for the outcome of a verb."""
+OF_WORKLOAD: Final[tuple[Subject, ...]] = ("step", "refusals", "verb")
 
 IGNORED: Final = "ignore"
 """The value of ``expect.safety`` or ``expect.liveness`` that accepts either outcome."""

@@ -23,6 +23,7 @@ the step until then, and ``attempts`` follows it to its result.
 ``resending`` finds the refused steps that get another attempt.
 One that lacked funds is held until no earlier step is under way, and is sent again if ``timeline``
 shows that the steps planned before it have brought them.
+``sequences`` keeps the order within a verb that waits for no other step.
 ``censored`` finds the clients whose requests a coalition keeps out.
 ``newcomers`` keeps the steps whose signer is not registered yet.
 ``closing`` decides when an auction or offer closes, and ``auctions`` on what terms an auction does.

@@ -18,7 +18,6 @@ from chainsim.simulation.dispatch.interface import (
     Alarm,
     Answer,
     Appended,
-    Conditions,
     Due,
     Effect,
     Event,
@@ -29,6 +28,7 @@ from chainsim.simulation.dispatch.interface import (
 from chainsim.simulation.dispatch.newcomers import Newcomers
 from chainsim.simulation.dispatch.patience import Patience
 from chainsim.simulation.dispatch.resending import Resending
+from chainsim.simulation.dispatch.sequences import Sequences
 from chainsim.simulation.dispatch.steps import Probe, Queues, Sender, Step
 from chainsim.simulation.dispatch.waiting import Waiting
 from chainsim.simulation.settings import WorldSettings
@@ -63,6 +63,7 @@ class Dispatcher:
         self._senders: Final = {client: Sender(settings.client_queue) for client in senders}
         self._tickets: Final[Counter[NodeId]] = Counter()
         self._queues: Final = Queues()
+        self._sequences: Final = Sequences()
         self._funds: Final = Funds(genesis.balances if genesis else ())
         self._day_end: Final = DayEnd()
         self._newcomers: Final = Newcomers(genesis)
@@ -94,17 +95,22 @@ class Dispatcher:
     @property
     def held(self) -> int:
         """The number of steps that are due, and wait to be sent."""
-        return self._waiting.held
+        return self._waiting.held + self._sequences.held
 
     def handle(self, event: Event) -> list[Effect]:
         """Apply an event, and return the effects in the order in which to carry them out."""
         now_us = event.at_us
         if isinstance(event, Due):
             self._on_due(now_us, event.step)
-        elif not self._senders:
-            return []
         elif isinstance(event, Alarm):
             self._on_alarm(now_us, event)
+        elif isinstance(event, Answer):
+            if ended := self._sequences.on_answer(event):
+                self._effects.append(Alarm(now_us, "verb", ended))
+            if self._senders:
+                self._on_answer(now_us, event)
+        elif not self._senders:
+            return []
         elif isinstance(event, (Appended, Netted)):
             if event.is_full:
                 self._congested_until_us = now_us + self._settings.patience_us
@@ -113,13 +119,11 @@ class Dispatcher:
                 self._waiting.unexamined.extend(self._newcomers.on_block(event.block))
             else:
                 self._attempts.on_netted(now_us, event)
-        elif isinstance(event, Conditions):
+        else:
             self._waiting.is_disturbed |= bool(now_us and (event.offline or event.impaired))
             self._attempts.doubts_receipts = event.doubts_receipts
             for client in self._patience.on_conditions(event):
                 self._on_return(now_us, client)
-        else:
-            self._on_answer(now_us, event)
         if self._attempts.unfunded:
             self._attempts.decide_unfunded(now_us, self._queues)
         if self._day_end.waiting:
@@ -160,6 +164,9 @@ class Dispatcher:
             self._waiting.review_closings()
         elif alarm.timer == "resume":
             self._review_withheld()
+        elif alarm.timer == "verb" and alarm.step is not None:
+            if following := self._sequences.after(alarm.step):
+                self._send(now_us, following)
         elif alarm.step is not None:
             self._attempts.on_result(now_us, alarm.step, OK)
 
@@ -171,7 +178,12 @@ class Dispatcher:
         if step.place is None:
             if step.client in self._senders:
                 self._day_end.unordered[step] = None
-            self._send(now_us, step)
+            earlier = self._sequences.enter(step)
+            if earlier is None:
+                self._send(now_us, step)
+            elif step.index >= 0:
+                step.waited_for = earlier.index
+                self._effects.append(Held(now_us, step.client, step.index, step.waited_for))
             return
         if step.place.order_groups and step.plan.type == "FORCED_TRANSFER":
             self._waiting.is_disturbed = True  # A step that needs the seized money may overtake it.
@@ -276,6 +288,7 @@ class Dispatcher:
         client, plan = step.client, step.plan
         ticket = self._tickets[client] = self._tickets[client] + 1
         self._attempts.begin(now_us, step)
+        self._sequences.on_offered(ticket, step)
         if sender := self._senders.get(client):
             sender.offered(ticket, step)
             for closing in self._waiting.closings.values():

@@ -72,6 +72,8 @@ class DispatchDriver:
         self._block_limit: Callable[[Batch], str] = lambda _batch: ""
         self._on_withheld: Callable[[int, NodeId], None] = lambda _now_us, _client: None
         self._planned = self._height = 0
+        self.on_verb_answer: Callable[[Step], None] = lambda _step: None
+        """Called with each answered step of a verb that has ``wait = false``."""
 
     @property
     def unsent(self) -> int:
@@ -139,6 +141,8 @@ class DispatchDriver:
     def _on_alarm(self, now_us: int, event_id: int, alarm: Alarm) -> None:
         self._world.scheduler.bring_near(event_id)
         self.handle(alarm, event_id)
+        if alarm.timer == "verb" and alarm.step is not None:
+            self.on_verb_answer(alarm.step)
 
     def _on_record(self, record: Record) -> None:
         availability = self._availability

@@ -13,10 +13,11 @@ from consensus.types import Digest, NodeId
 from nodes.block import Block
 from nodes.ledger.plain_payments import PlainPayment
 
-Timer = Literal["examine", "patience", "extension", "resume", "reply", "cut-off"]
+Timer = Literal["examine", "patience", "extension", "resume", "reply", "cut-off", "verb"]
 """``examine`` sends the next free step, and ``patience`` looks for absent clients. ``extension``
 reviews the held closes, ``resume`` the steps that wait for others to come back, and ``reply`` the
-wait for the reply to a step that has succeeded. ``cut-off`` ends the wait for late payments."""
+wait for the reply to a step that has succeeded. ``cut-off`` ends the wait for late payments.
+``verb`` goes on with a verb whose step has been answered."""
 
 
 class Due(msgspec.Struct, frozen=True, gc=False):

@@ -22,6 +22,7 @@ class Step:
 
     __slots__ = (
         "absent",
+        "answer",
         "client",
         "code",
         "deal",
@@ -67,6 +68,8 @@ class Step:
         """Until when the step waits for absent clients to come back, as its own client has."""
         self.code = ""
         """The receipt code of the step's latest result; empty if it has none."""
+        self.answer: records.Final | records.Refused | None = None
+        """The client's result; kept only for a verb's step without an order."""
         self.operation = b""
         """The transaction as it was last sent."""
         self.waited_for: int | UnsetType = UNSET

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Mapping
 from decimal import Context, Decimal
 from typing import Final
 
-from nodes.ledger.currencies import COMMODITY_UNITS
+from nodes.ledger.currencies import COMMODITY_UNITS, OUNCES
 from scenarios.files.formats import (
     Numbers,
     Unclear,
@@ -70,8 +70,9 @@ class TypedAmounts:
         number = written(plain_sign(rest.removesuffix(" of") if own else text))
         if number is None:
             return ""
-        is_weight = own in COMMODITY_UNITS and number.unit.endswith(own)
-        unit = number.unit.removesuffix(own) if is_weight else number.unit
+        weight = "oz" if own == OUNCES and number.unit.split()[-1:] == ["oz"] else own
+        is_weight = own in COMMODITY_UNITS and number.unit.endswith(weight)
+        unit = number.unit.removesuffix(weight) if is_weight else number.unit
         scale, currency = self._unit(unit, text, own)
         if not (currency or own):
             return ""

@@ -1,0 +1,191 @@
+"""Expands the short forms of a hand-written market: ``steps``, and a brief genesis.
+
+A loaded scenario has only the long forms. Errors are traced back to what the file contains.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any, Final
+
+from msgspec.structs import replace
+
+from nodes.ledger.currencies import places_of
+from scenarios.errors import ScenarioError
+from scenarios.market.genesis import first_business_day
+from scenarios.market.genesis_merge import merged
+from scenarios.market.genesis_spec import PARTY_ROLES, AccountSpec, PartySpec, SeriesSpec
+from scenarios.market.raw_genesis import Raw, RawGenesis, tables
+from scenarios.schema import Scenario
+from scenarios.sources import Source
+from scenarios.syntax.conversion import entries, whole
+from scenarios.syntax.minor_units import token_decimals
+from scenarios.units import Amount, show_amount
+from scenarios.verbs.spec import FIELDS
+
+_HOLDERS: Final = ("mof", "dealer", "vasp", "investor")
+"""The ledger roles that get an account in a brief genesis, even without a ``balance``."""
+_ENTRY: Final = re.compile(r"workload\[\d+\](\.steps\[\d+\])?|genesis\.accounts\[\d+\]")
+
+
+class ShortForms:
+    """Rewrites one document, and remembers where each moved entry was written."""
+
+    def __init__(self, document: Raw) -> None:
+        self._document: Final = document
+        self._written: Final[dict[str, str]] = {}
+        self._has_verbs = False
+        self.errors: Final[list[ScenarioError]] = []
+
+    def written_path(self, path: str) -> str:
+        """The path in the file of the value that is now at ``path``."""
+        return _ENTRY.sub(lambda entry: self._written.get(entry[0], entry[0]), path, count=1)
+
+    def move_steps(self) -> None:
+        """Make a script of the top-level ``steps``, and move all scripts' verbs into a workload.
+        New workloads come last, so that the others keep their random numbers."""
+        document = self._document
+        workloads = document.get("workload", [])
+        if not isinstance(workloads, list):
+            return
+        verbs: dict[str, Any] = {}
+        for path, script in entries("workload", tuple(workloads), dict):
+            steps = script.get("steps")
+            is_listed = script.get("kind") == "script" and isinstance(steps, list)
+            if is_listed and any(map(_has_verb, script["steps"])):
+                rest = self._split(script["steps"], f"{path}.steps", verbs, _has_verb)
+                script["steps"] = self._moved(rest, path)
+        steps = document.pop("steps", [])
+        if not isinstance(steps, list):
+            self.errors.append(ScenarioError("steps", "expected an array of tables"))
+        elif rest := self._split(steps, "steps", verbs, _lacks_type):
+            self._append({"kind": "script"}, rest)
+        if verbs:
+            self._has_verbs = True
+            self._append({"kind": "verbs"}, verbs)
+            if self._lacks_days(verbs):
+                self._append({"kind": "days"}, {})
+
+    def _split(
+        self, steps: list[Any], path: str, verbs: Raw, is_verb: Callable[[Any], bool]
+    ) -> Raw:
+        """Add the verbs among ``steps`` to ``verbs``, and return the others; both are by path."""
+        others = {}
+        for index, step in enumerate(steps):
+            place = f"{path}[{index}]"
+            if not is_verb(step):
+                others[place] = step
+                continue
+            verbs[place] = step
+            if "at" not in step and f"{path}[{index - 1}]" in others:
+                problem = "missing; a verb that follows a plain transaction needs a time"
+                self.errors.append(ScenarioError(f"{place}.at", problem))
+        return others
+
+    def _moved(self, steps: Raw, workload: str) -> list[Any]:
+        for index, path in enumerate(steps):
+            self._written[f"{workload}.steps[{index}]"] = path
+        return list(steps.values())
+
+    def _append(self, workload: Raw, steps: Raw) -> None:
+        workloads = self._document.setdefault("workload", [])
+        path = f"workload[{len(workloads)}]"
+        self._written[path] = "steps"
+        if steps:
+            workload["steps"] = self._moved(steps, path)
+        workloads.append(workload)
+
+    def _lacks_days(self, verbs: Raw) -> bool:
+        """Whether a verb issues a series, but no workload opens the business day for that."""
+        for workload in tables(self._document, "workload"):
+            is_scripted = any(step.get("tx") == "DAY_OPEN" for step in tables(workload, "steps"))
+            if is_scripted or workload.get("kind") in ("days", "market"):
+                return False
+        series = RawGenesis(self._document).series_units()
+        return any(str(verb.get("issue")).rpartition(" ")[2] in series for verb in verbs.values())
+
+    def note_origins(self, source: Source) -> None:
+        """Give each verb its file and line, so that the results of a stored run can name them."""
+        workloads = self._document.get("workload")
+        if not isinstance(workloads, list):
+            return
+        for place, workload in entries("workload", tuple(workloads), dict):
+            if workload.get("kind") != "verbs" or not isinstance(workload.get("steps"), list):
+                continue
+            for path, verb in entries(f"{place}.steps", tuple(workload["steps"]), dict):
+                found = source.located(ScenarioError(self.written_path(path), ""))
+                if found.line is not None:
+                    name = Path(found.file or source.name).name
+                    verb.setdefault("origin", f"{name}, line {found.line}")
+
+    def with_long_genesis(self, scenario: Scenario) -> Scenario:
+        """Turn the parties' balances into accounts, and complete the terms of series."""
+        own = scenario.genesis
+        if not whole((own.parties, own.accounts, own.series)):
+            return scenario
+        if self._has_verbs or any(party.balance is not None for party in own.parties):
+            scenario = self._with_accounts(scenario)
+        if not own.series:
+            return scenario
+        return replace(scenario, genesis=replace(scenario.genesis, series=self._series(scenario)))
+
+    def _with_accounts(self, scenario: Scenario) -> Scenario:
+        own, market = scenario.genesis, merged(scenario)
+        known = {party.id: party for party in market.parties}
+        owners = {account.owner for account in market.accounts}
+        existing = {account.id for account in market.accounts}
+        listed = {account.id for account in own.accounts}
+        accounts, parties = list(own.accounts), []
+        for path, stated in entries("genesis.parties", own.parties, PartySpec):
+            party, id_ = known[stated.id], f"{stated.id}/cash"
+            role = PARTY_ROLES.get(party.role or "")
+            parties.append(replace(stated, balance=None))
+            if stated.balance is None and (party.id in owners or role not in _HOLDERS):
+                continue
+            if id_ in listed:
+                problem = f"genesis.accounts lists {id_} too; state the balance there"
+                self.errors.append(ScenarioError(f"{path}.balance", problem))
+                continue
+            account = AccountSpec(id=id_, owner=party.id, balance=stated.balance)
+            if id_ not in existing:
+                # An exchange can subscribe only for an account that it keeps as a custodian.
+                account = replace(
+                    account, custodian=party.id if role == "vasp" else party.custodian
+                )
+            self._written[f"genesis.accounts[{len(accounts)}]"] = path
+            accounts.append(account)
+        genesis = replace(own, parties=tuple(parties), accounts=tuple(accounts))
+        return replace(scenario, genesis=genesis)
+
+    def _series(self, scenario: Scenario) -> tuple[SeriesSpec, ...]:
+        """The scenario's series, with defaults for the terms that no included genesis gives."""
+        market = merged(scenario)
+        known = {series.id: series for series in market.series}
+        issuers = [party.id for party in market.parties if party.role in ("mof", "ministry")]
+        accounts = [account.id for account in market.accounts if account.owner in issuers]
+        tokens = token_decimals(self._document.get("genesis"))
+        completed = []
+        for stated in scenario.genesis.series:
+            series = known[stated.id]
+            defaults: Raw = {}
+            if series.issue_date is None:
+                defaults["issue_date"] = first_business_day(scenario, market)
+            if series.issuer_account is None and len(accounts) == 1:
+                defaults["issuer_account"] = accounts[0]
+            if series.denomination is None and series.instrument == "commodity":
+                defaults["denomination"] = show_amount(Amount(1, series.id))
+            elif series.denomination is None and series.instrument in ("bond", "bill"):
+                code = series.currency or RawGenesis(self._document).home
+                defaults["denomination"] = show_amount(Amount(10 ** places_of(code, tokens), code))
+            completed.append(replace(stated, **defaults))
+        return tuple(completed)
+
+
+def _lacks_type(step: Any) -> bool:
+    return isinstance(step, dict) and "tx" not in step and "body" not in step
+
+
+def _has_verb(step: Any) -> bool:
+    return _lacks_type(step) and not FIELDS.keys().isdisjoint(step)

@@ -1,0 +1,115 @@
+"""Resolves the amounts, parties and accounts that a verb names."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Final
+
+from nodes.ledger.currencies import CURRENCIES, commodity_unit, places_of
+from nodes.ledger.genesis import Genesis
+from nodes.ledger.records import MAX_AMOUNT, Account, Series
+from nodes.ledger.transactions import Money, Transfer
+from scenarios.errors import did_you_mean, quoted
+from scenarios.files.quantities.typed import TypedAmounts
+from scenarios.market.genesis_spec import plain_role
+from scenarios.units import Amount, UnitError, parse_amount, parse_face, parse_major, with_point
+from scenarios.verbs.spec import VerbError
+
+
+class Names:
+    """The names of a genesis. Methods raise ``VerbError`` for the given ``field`` of the verb."""
+
+    def __init__(self, genesis: Genesis, later_series: Iterable[Series] = ()) -> None:
+        self.series: Final = {series.id: series for series in (*genesis.series, *later_series)}
+        self.roles: Final = {party.id: party.role for party in genesis.parties}
+        self._currencies: Final = genesis.currencies
+        self._accounts: Final = {account.id: account for account in genesis.accounts}
+        self._funded: Final = {(balance.account, balance.asset) for balance in genesis.balances}
+        self._owned: Final[dict[str, list[str]]] = {party: [] for party in self.roles}
+        for account in genesis.accounts:
+            self._owned[account.owner].append(account.id)
+        tokens = (code for code in genesis.currencies if code not in CURRENCIES)
+        self._tokens: Final = dict.fromkeys(tokens, 0) | dict(genesis.decimals)
+        self._units: Final = {
+            id_: commodity_unit(series.metal) or series.currency
+            for id_, series in self.series.items()
+        }
+        self._typed: Final = TypedAmounts(genesis.currencies, self._tokens, self._units)
+
+    def money(self, text: str, field: str) -> Money:
+        """An amount as schema 5 reads it, whatever the scenario's schema is."""
+        try:
+            amount = self._amount(text)
+        except UnitError as error:
+            raise VerbError(field, f"{error}, got {quoted(text)}") from None
+        if amount.asset not in self._currencies and amount.asset not in self.series:
+            hint = did_you_mean(amount.asset, [*self._currencies, *self.series])
+            raise VerbError(field, f"unknown currency or series {quoted(amount.asset)}{hint}")
+        if not 0 < amount.minor <= MAX_AMOUNT:
+            raise VerbError(field, "expected an amount above zero, of at most 10^17 minor units")
+        return Money(amount.asset, amount.minor)
+
+    def _amount(self, typed: str) -> Amount:
+        text = self._typed.plain(typed)
+        if text == typed and (doubt := self._typed.doubt(text)):
+            raise UnitError(doubt)
+        if face := parse_face(text, self._tokens):
+            amount, currency = face
+            if self._units.get(amount.asset, currency) != currency:
+                raise UnitError(f"expected {amount.asset} in {self._units[amount.asset]}")
+            return amount
+        asset = text.split()[-1] if text.strip() else ""
+        if asset not in self._units:
+            return parse_amount(text, self._tokens)
+        if asset in CURRENCIES and not with_point(text):
+            raise UnitError(f"expected a decimal point, because {asset} is a series here")
+        places = {asset: places_of(self._units[asset], self._tokens)}
+        return parse_major(text, places) or parse_amount(text)
+
+    def owner(self, name: str, field: str) -> str:
+        """The party with this id, or the owner of the account with this id."""
+        if name in self.roles:
+            return name
+        if name not in self._accounts:
+            hint = did_you_mean(name, self._accounts if "/" in name else self.roles)
+            raise VerbError(field, f"genesis has no party or account {quoted(name)}{hint}")
+        return self._accounts[name].owner
+
+    def account(self, name: str, asset: str, field: str) -> Account:
+        """The account with this id, or the one in which the party with this id keeps an asset."""
+        if self.owner(name, field) != name:
+            return self._accounts[name]
+        owned = self._owned[name]
+        if not owned:
+            raise VerbError(field, f'"{name}" has no account; give the party `balance = []`')
+        funded = [id_ for id_ in owned if (id_, asset) in self._funded]
+        # An exchange may hold its clients' assets in its own name, so a usual name goes first.
+        candidates = [f"{name}/bonds"] if asset in self.series else []
+        if len(funded) == 1:
+            candidates += funded
+        for id_ in (*candidates, f"{name}/cash"):
+            if id_ in owned:
+                return self._accounts[id_]
+        if len(owned) > 1:
+            raise VerbError(field, f'"{name}" has several accounts; name one, like "{owned[0]}"')
+        return self._accounts[owned[0]]
+
+    def cash_account(self, name: str, currency: str, field: str) -> Account:
+        """The account for the cash side of a deal in which ``name`` trades another asset."""
+        is_funded = (name, currency) in self._funded
+        return self.account(name if is_funded else self.owner(name, field), currency, field)
+
+    def with_role(self, role: str) -> str:
+        """The first party with a ledger role."""
+        for party, own in self.roles.items():
+            if own == role:
+                return party
+        needed = f'a party with role = "{plain_role(role)}"'
+        raise VerbError("", f"this verb needs {needed}; add one to genesis.parties")
+
+    def transfer(self, amount: str, payer: str, payee: str) -> tuple[str, Transfer]:
+        """The sender and the transaction of a payment. It settles at once, and never queues."""
+        money = self.money(amount, "pay")
+        source = self.account(payer, money.asset, "from")
+        target = self.account(payee, money.asset, "to")
+        return source.owner, Transfer(source=source.id, target=target.id, amount=money)

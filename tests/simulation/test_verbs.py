@@ -1,0 +1,187 @@
+"""Verbs do their business, or say at their own line why they have not."""
+
+from __future__ import annotations
+
+import pytest
+from msgspec.structs import replace
+
+from chainsim.runs.build import build
+from chainsim.runs.live_verbs import LiveVerbs
+from chainsim.runs.recorded import summarise
+from chainsim.trace.recorder import Recorder
+from scenarios.loader import ScenarioErrors, brief_toml, load_text, resolved_toml
+from scenarios.verbs.spec import Verb
+from scenarios.workload.verbs import Verbs
+
+MARKET = """
+schema = 4
+name = "short"
+validators = 4
+duration = "80s"
+consensus.signatures = "fast"
+calendar = { start = 2027-03-01, day = "20s" }
+[genesis]
+include = "none"
+currencies = ["USD"]
+parties = [
+  { id = "ministry", role = "ministry", balance = ["1000.00 USD"] },
+  { id = "cb", role = "central-bank" },
+  { id = "vault", role = "vault" },
+  { id = "alice", role = "bank", balance = ["100000.00 USD"] },
+  { id = "bob", role = "bank", balance = ["500.00 USD"] },
+  { id = "carol", role = "investor", custodian = "bob" }]
+series = [
+  { id = "BOND", instrument = "bond", coupon = "5%", maturity_date = 2027-03-04 },
+  { id = "GOLD", instrument = "commodity", metal = "gold" }]
+"""
+STORY = """
+workload = [{ kind = "days" }]
+faults = [{ kind = "partition", groups = [["v0", "v1"], ["v2", "v3"]], at = "29s", for = "5s" }]
+steps = [
+  { at = "2s", issue = "1000.00 USD BOND", to = "alice" },
+  { at = "3s", issue = "5 oz GOLD", to = "alice" },
+  { at = "30s", sell = "100.00 USD BOND", from = "alice", to = "bob", for = "99.00 USD" },
+  { at = "31s", pay = "3 oz GOLD", from = "alice", to = "bob" },
+  { at = "32s", redeem = "1 oz GOLD", from = "bob" }]
+expect.balance = [
+  { account = "alice/cash", amount = "900.00 USD BOND" },
+  { account = "bob/cash", amount = "401.00 USD" },
+  { account = "bob/cash", amount = "2 oz GOLD" }]
+"""
+
+
+def with_steps(*steps: str) -> str:
+    """The market with a step on each line, from line 1."""
+    return "steps = [" + ",\n".join(f"{{ {step} }}" for step in steps) + "]" + MARKET
+
+
+def expectations(text: str, *settings: str) -> list:
+    scenario = load_text(text, "short.toml", settings)
+    return list(summarise(scenario, build(scenario, Recorder()).run(), 0).expectations)
+
+
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [
+        ("", ""),
+        ("schema = 4", "schema = 5"),
+        ("schema = 4", 'schema = 5\nconsensus.protocol = "qbft"'),
+        ("schema = 4", 'schema = 5\nconsensus.protocol = "raft"'),
+        ('"bond", coupon = "5%"', '"bill"'),
+        ('"alice", role = "bank"', '"alice", role = "exchange"'),
+        ('"alice", role = "bank"', '"alice", role = "investor", custodian = "bob"'),
+        ('day = "20s"', 'day = "24h"'),
+        ('s", issue', 's", wait = false, issue'),
+    ],
+)
+def test_verbs_leave_the_balances_that_they_state(old, new):
+    lines = expectations((STORY + MARKET).replace(old, new), 'duration="45s"')
+    assert [line for line in lines if not line.ok] == []
+    assert [line.got for line in lines if line.subject == "verb"] == ["OK"] * 5
+
+
+def test_verbs_without_times_days_or_calendar_run_in_their_order():
+    text = with_steps(
+        'issue = "50 USD", to = "carol"',
+        'issue = "20 USD BOND", to = "carol"',
+        'pay = "20 USD BOND", from = "carol/cash", to = "bob"',
+        *['issue = "100 USD BOND", to = "alice", price = 99.5'] * 2,
+        *['issue = "1 oz GOLD", to = "bob"'] * 2,
+        'freeze = "bob"',
+        'pay = "1 USD", from = "bob", to = "alice", expect_code = "E_FROZEN"',
+        'unfreeze = "bob"',
+        *['pay = "400 USD", from = "bob", to = "alice", reference = "once"'] * 2,
+        'redeem = "100 USD", from = "bob"',
+        *['pay = "1 USD", from = "bob", to = "alice", reference = "x", expect_code = "E_FREE_BAL"']
+        * 2,
+    )
+    lines = expectations(text.replace("calendar =", "#"), "schema=5")
+    assert [line for line in lines if not line.ok] == []
+    assert sum(line.subject == "verb" for line in lines) == 15
+
+
+@pytest.mark.parametrize("wait", ["true", "false"])
+@pytest.mark.parametrize(
+    ("step", "code"),
+    [
+        ('issue = "1000 USD BOND", to = "bob"', "E_FUNDS"),
+        ('issue = "1000 USD BOND", to = "carol"', "E_FUNDS"),
+        ('pay = "501 USD", from = "bob", to = "alice"', "E_FREE_BAL"),
+        ('sell = "1 oz GOLD", from = "alice", to = "bob", for = "501 USD"', "E_FUNDS"),
+    ],
+)
+def test_verb_whose_business_fails_is_one_failure_with_line_and_reason(step, code, wait):
+    text = with_steps('issue = "1 oz GOLD", to = "alice"', f'at = "5s", wait = {wait}, {step}')
+    (failure,) = [line for line in expectations(text, 'duration="25s"') if not line.ok]
+    assert failure.name.endswith("(short.toml, line 2)")
+    assert failure.got.startswith(f"{code} (")
+
+
+@pytest.mark.parametrize(
+    ("step", "path", "remedy"),
+    [
+        ('issue = "100 BOND", to = "bob"', ".issue", '"100.00 USD BOND"'),
+        ('issue = "100 EUR BOND", to = "bob"', ".issue", "in USD"),
+        ('issue = "1 USD", to = "bobb"', ".to", '"bob"'),
+        ('issue = "1 USD", to = "vault"', ".to", "balance = []"),
+        ('issue = "1 USD BOND", to = "bob", rate = 4', ".price", "no `rate`"),
+        ('at = "70s", issue = "1 USD BOND", to = "carol"', "", "raise duration"),
+        ('sell = "1 USD BOND", from = "bob", to = "alice"', ".for", "the buyer pays"),
+        ('redeem = "1 USD BOND", from = "bob"', ".redeem", "coupons"),
+        ('freeze = "bob", to = "alice"', ".to", "takes no"),
+        ('freeze = "bob", unfreeze = "bob"', "", "exactly one"),
+    ],
+)
+def test_wrong_verb_is_refused_at_its_line_with_a_remedy(step, path, remedy):
+    with pytest.raises(ScenarioErrors) as caught:
+        load_text(with_steps('freeze = "bob"', step))
+    (error,) = caught.value.errors
+    assert (error.path, error.line) == (f"steps[1]{path}", 2)
+    assert remedy in error.message
+
+
+def test_series_that_is_bid_in_yields_needs_a_rate():
+    text = with_steps('issue = "100 USD BOND", to = "bob"')
+    text = text.replace('coupon = "5%"', 'coupon = "5%", terms.bids = "yield"')
+    with pytest.raises(ScenarioErrors, match="give `rate`"):
+        load_text(text)
+    assert all(line.ok for line in expectations(text, "steps[0].rate=4", 'duration="9s"'))
+
+
+def test_commodity_without_a_metal_is_not_asked_for_a_maturity():
+    with pytest.raises(ScenarioErrors) as caught:
+        load_text(MARKET.replace(', metal = "gold"', ""))
+    assert [error.path for error in caught.value.errors] == ["genesis.series[1].metal"]
+
+
+def test_missing_cosigner_of_a_transaction_among_verbs_is_named_by_its_id():
+    body = '{ series = "GOLD", account = "bob/cash", amount = 1 }'
+    mint = f'at = "5s", from = "ministry", tx = "COMMODITY_MINT", body = {body}'
+    lines = expectations(with_steps('freeze = "alice"', mint))
+    assert lines[-1].got == "E_ROLE (cb must co-sign; name it in `cosigners`)"
+
+
+@pytest.mark.parametrize("schema", [4, 5])
+def test_saved_scenario_keeps_its_verbs_and_their_lines(schema):
+    scenario = load_text(STORY + MARKET, overrides=[f"schema={schema}"])
+    assert load_text(resolved_toml(scenario), stored=True) == scenario
+    assert load_text(brief_toml(scenario)).workload == scenario.workload
+
+
+def test_verbs_added_to_a_running_simulation_overlap_and_repeat_from_a_file():
+    base = load_text(STORY + MARKET)
+    common = {"at": 10_000_001, "wait": False, "to": "bob"}
+    verbs = (
+        Verb(issue="1000 USD BOND", **common),
+        Verb(sell="1 oz GOLD", from_="alice", for_="5 USD", **common),
+        Verb(pay="1 USD", from_="alice", **common),
+    )
+    running, codes = build(base, Recorder()), []
+    running.run_before(10_000_000)
+    live = LiveVerbs(running)
+    added = [live.add(verb, lambda outcome: codes.append(outcome.code)) for verb in verbs]
+    saved = build(replace(base, workload=(*base.workload, Verbs(steps=verbs))), Recorder())
+    followed = LiveVerbs(saved).follow(len(base.workload))
+    assert running.run().digest == saved.run().digest
+    assert codes == ["OK", "OK", "E_FUNDS"]  # the shortest verb ends first
+    assert [verb.outcome for verb in added] == [verb.outcome for verb in followed]
