@@ -134,7 +134,6 @@ class ShortForms:
     def _with_accounts(self, scenario: Scenario) -> Scenario:
         own, market = scenario.genesis, merged(scenario)
         known = {party.id: party for party in market.parties}
-        owners = {account.owner for account in market.accounts}
         existing = {account.id for account in market.accounts}
         listed = {account.id for account in own.accounts}
         accounts, parties = list(own.accounts), []
@@ -142,7 +141,8 @@ class ShortForms:
             party, id_ = known[stated.id], f"{stated.id}/cash"
             role = PARTY_ROLES.get(party.role or "")
             parties.append(replace(stated, balance=None))
-            if stated.balance is None and (party.id in owners or role not in _HOLDERS):
+            # Where a genesis lists accounts, a party may lack one on purpose.
+            if stated.balance is None and (existing or market.crowds or role not in _HOLDERS):
                 continue
             if id_ in listed:
                 problem = f"genesis.accounts lists {id_} too; state the balance there"
@@ -154,6 +154,8 @@ class ShortForms:
                 account = replace(
                     account, custodian=party.id if role == "vasp" else party.custodian
                 )
+                if role == "vasp" and party.licence is None:
+                    parties[-1] = replace(parties[-1], licence="LICENSED")
             self._written[f"genesis.accounts[{len(accounts)}]"] = path
             accounts.append(account)
         genesis = replace(own, parties=tuple(parties), accounts=tuple(accounts))
@@ -169,6 +171,9 @@ class ShortForms:
         completed = []
         for stated in scenario.genesis.series:
             series = known[stated.id]
+            if series.instrument not in ("bond", "bill", "commodity"):
+                completed.append(stated)  # A national preset has rules for its dates and units.
+                continue
             defaults: Raw = {}
             if series.issue_date is None:
                 defaults["issue_date"] = first_business_day(scenario, market)
@@ -176,7 +181,7 @@ class ShortForms:
                 defaults["issuer_account"] = accounts[0]
             if series.denomination is None and series.instrument == "commodity":
                 defaults["denomination"] = show_amount(Amount(1, series.id))
-            elif series.denomination is None and series.instrument in ("bond", "bill"):
+            elif series.denomination is None:
                 code = series.currency or RawGenesis(self._document).home
                 defaults["denomination"] = show_amount(Amount(10 ** places_of(code, tokens), code))
             completed.append(replace(stated, **defaults))

@@ -56,6 +56,9 @@ MIN_SHOWN_WAIT_US: Final = 1_000
 SCREEN_LINES: Final = 23
 """The lines that a terminal of 80x24 shows above its prompt."""
 
+MAX_VERBS = 20
+"""Later verbs that end as expected are counted among the scripted steps, and not listed."""
+
 
 def print_summary(
     console: Console,
@@ -409,8 +412,11 @@ def _expectations(lines: Iterable[ExpectationLine], marks: Marks) -> Table:
     """A table of expectations, with all passed script steps collapsed into one row."""
     table = grid("", "", header=False)
     smooth = 0
+    verbs = 0
     for line in lines:
-        if line.ok and line.subject == "step":
+        verbs += line.subject == "verb"
+        is_surplus = line.subject == "verb" and line.asked and verbs > MAX_VERBS
+        if line.ok and (line.subject == "step" or is_surplus):
             smooth += 1
             continue
         if not line.applicable:

@@ -96,7 +96,8 @@ class PartySpec(Table, frozen=True, kw_only=True):
     standby: Standby | Literal["none"] | None = None
     """A second site for the party's client, or ``none``. Left out: that of its validator."""
     balance: tuple[Money, ...] | None = None
-    """Short for an account ID/cash with these opening balances."""
+    """Short for an account ID/cash with these opening balances. A new exchange with it is licensed
+    by default."""
 
 
 class AccountSpec(Table, frozen=True, kw_only=True):
@@ -265,7 +266,8 @@ class SeriesSpec(Table, frozen=True, kw_only=True):
     instrument: InstrumentName | None = None
     """bond, bill, or a Pakistani preset: mtb (treasury bill), pib (bond), sukuk, commodity."""
     issue_date: datetime.date | None = None
-    """The issue date, from which interest accrues. Left out: the first business day."""
+    """The issue date, from which interest accrues. Left out, for a bond, bill or commodity: the
+    first business day."""
     maturity_date: datetime.date | None = None
     """The redemption date; a commodity has none."""
     denomination: Money | None = None
