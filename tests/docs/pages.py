@@ -6,8 +6,8 @@
 - A ``toml`` block that begins with ``schema`` is a whole scenario: it is saved as NAME.toml in that
   folder before the first command. One that begins with ``# Add to NAME.toml`` is appended to that
   file, for the commands below it. So is a ``python`` block with that or ``# Save as NAME.py``.
-- An ``sh`` block holds commands that are only parsed: names, arguments and options must exist. An
-  indented line continues the one above it.
+- An ``sh`` block holds commands that are only parsed: names, arguments and options must exist.
+- In both kinds of block, a command ends where a shell would end it.
 - Between ``<!-- generated: NAME -->`` and ``<!-- end -->`` stands what ``GENERATED`` makes.
 
 Wall-clock times are all that may differ.
@@ -45,6 +45,21 @@ WALL = re.compile(r"^ *(.* simulated in )\d+\.\d s", re.MULTILINE)
 """Matches the wall time, and the indentation of its centred line, which depends on it."""
 ADDITION = re.compile(r"# (?:Save as|Add to) (\S+\.(?:toml|py))\n")
 GAP = "...\n"
+COMMAND = re.compile(
+    r"""
+    (?P<words>(?:
+        \\.                   # an escaped character, which may be a line break
+      | '[^']*'
+      | "(?:\\.|[^"\\])*"
+      | (?:&&|\|)[ ]*\n       # an operator that still needs its right side
+      | (?<=\S)\#             # inside a word, this sign begins no comment
+      | [^\\'"\#\n]
+    )*)
+    (?:(?<!\S)\#[^\n]*)?\n
+    """,
+    re.VERBOSE | re.DOTALL,
+)
+OPTION = re.compile(r" *--?[a-z]")
 
 
 class Block(NamedTuple):
@@ -75,17 +90,37 @@ def blocks(page: str) -> Iterator[Block]:
         yield Block(match[1], match[2], match.start(2), match.end(2))
 
 
+def first_command(text: str) -> re.Match[str]:
+    """Matches the lines that a shell would read as the first command of ``text``."""
+    command = COMMAND.match(text)
+    assert command, f"a quote is not closed, or the last line is continued: {text}"
+    rest = text[command.end() :]
+    assert not OPTION.match(rest), f"a backslash is missing at the end of: {command[0]}"
+    return command
+
+
 def steps(block: str) -> list[Step]:
-    """The commands of a ``console`` block."""
-    parts = re.split(r"^\$ (.*)\n", block, flags=re.MULTILINE)
-    assert not parts[0].strip(), "a console block begins with $ and a command"
-    return [Step(*pair) for pair in zip(parts[1::2], parts[2::2], strict=True)]
+    """The commands of a ``console`` block, as they are typed."""
+    before, *parts = re.split(r"^\$ ", block, flags=re.MULTILINE)
+    assert not before.strip(), "a console block begins with $ and a command"
+    result = []
+    for part in parts:
+        command = first_command(part)
+        result.append(Step(command[0].removesuffix("\n"), part[command.end() :]))
+    return result
 
 
 def listed(block: str) -> list[str]:
-    """The commands of an ``sh`` block, without their comments."""
-    lines = re.sub(r"\n +", " ", block).splitlines()
-    return [line.split("  #")[0].strip() for line in lines]
+    """The commands of an ``sh`` block, without comments and escaped line breaks."""
+    commands = []
+    while block:
+        assert not block.startswith(" "), f"a backslash is missing before: {block}"
+        command = first_command(block)
+        # Between single quotes, a shell keeps the backslash and the line break.
+        joined = re.sub(r"('[^']*')|\\\n", r"\1", command["words"])
+        commands.append(joined.strip())
+        block = block[command.end() :]
+    return commands
 
 
 def comparable(output: str) -> str:
@@ -199,8 +234,9 @@ def shell_lines(page: Path) -> list[str]:
         if block.language == "sh":
             lines += listed(block.text)
         elif block.language == "console":
-            lines += [step.command for step in steps(block.text)]
-    return [line for line in lines if line and not line.startswith("#")]
+            for step in steps(block.text):
+                lines += listed(f"{step.command}\n")
+    return [line for line in lines if line]
 
 
 def rows(page: str, heading: str) -> list[str]:

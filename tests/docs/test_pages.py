@@ -29,9 +29,11 @@ from tests.docs.pages import (
     blocks,
     comparable,
     excerpt,
+    listed,
     replayed,
     rows,
     shell_lines,
+    steps,
 )
 
 IDS = [str(page.relative_to(ROOT)) for page in PAGES]
@@ -251,6 +253,39 @@ def test_transcript_comparison_ignores_wall_time_but_not_virtual_time() -> None:
 )
 def test_excerpt_matches_only_passages_in_their_true_places(shown: str, is_current: bool) -> None:
     assert (excerpt("a 1\nb 2\nc 3\nd 4\n", shown) == shown) is is_current
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "echo a \\\n  --b",
+        "echo 'a\n  b'",
+        "echo 'a\\\nb'",
+        'echo "a\\"\nb"',
+        "echo a#1 'b  # c' # it's a comment \\",
+    ],
+)
+def test_commands_are_read_as_a_shell_reads_them(command: str, tmp_path: Path) -> None:
+    printed = Session(tmp_path).run(command)
+    first, second = listed(f"{command}\ntrue\n")
+    assert " ".join(shlex.split(first)[1:]) + "\n" == printed
+    assert second == "true"
+    assert steps(f"$ {command}\n{printed}") == [(command, printed)]
+
+
+@pytest.mark.parametrize(
+    "text", ["ls\n  --all\n", "ls\n-a\n", "ls \\ \n  --all\n", "ls # \\\n  --all\n", "ls 'a\n"]
+)
+def test_a_broken_continuation_fails_in_both_kinds_of_block(text: str) -> None:
+    with pytest.raises(AssertionError, match=r"backslash|quote"):
+        listed(text)
+    with pytest.raises(AssertionError, match=r"backslash|quote"):
+        steps(f"$ {text}")
+
+
+def test_an_indented_argument_does_not_continue_a_command() -> None:
+    with pytest.raises(AssertionError, match="backslash"):
+        listed("chainsim run\n  quick\n")
 
 
 def test_examples_run_on_a_terminal(tmp_path: Path) -> None:
