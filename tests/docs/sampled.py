@@ -61,6 +61,6 @@ def source() -> str:
     return (
         f"{saved_figures.origin('sampled')} It had {saved['population']:,} possible mutants.\n"
         f"The total's 95 % interval is {100 * low:.0f} to {100 * high:.0f} %. "
-        f"Errors or exceptions account for {errors} of the finds. "
+        f"Errors or exceptions account for {errors} of the detections. "
         f"Alarms on unmodified code: {len(saved['alarms']) or 'none'}."
     )

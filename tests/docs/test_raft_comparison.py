@@ -41,26 +41,23 @@ def expect_table(page: Path, measured: str, request: pytest.FixtureRequest) -> N
 
 
 @pytest.mark.acceptance
-def test_table_of_three_protocols_matches_the_output_of_its_command(
+def test_table_for_raft_matches_the_output_of_its_command(
     tmp_path: Path, request: pytest.FixtureRequest
 ) -> None:
     page, session = PAGE.read_text("utf-8"), Session(tmp_path)
     session.save_scenarios(page)
     lines = (line for it in blocks(page) if it.language == "sh" for line in listed(it.text))
-    command = next(line for line in lines if "pbft,qbft,raft" in line)
+    command = next(line for line in lines if "protocol=raft" in line)
     runs = list(csv.DictReader(session.run(f"{command} --csv").splitlines()))
     assert {run["exit_code"] for run in runs} == {"0"}
-    quiet, crashed = runs[::2], runs[1::2]
+    quiet, crashed = runs
     rows = [
-        [label, *(seconds(int(run[figure])) for run in chosen)]
-        for label, figure, chosen in (
-            ("median finality", "finality_p50", quiet),
-            ("longest finality if v0 crashes", "finality_max", crashed),
-        )
+        ["median finality", seconds(int(quiet["finality_p50"]))],
+        ["longest finality if v0 crashes", seconds(int(crashed["finality_max"]))],
     ]
     for label, (total, unit) in TOTALS.items():
-        rows.append([label, *(f"{int(it[total]) / unit / int(it['height']):.0f}" for it in quiet)])
-    expect_table(GUIDE, table(("", "PBFT", "QBFT", "Raft"), rows), request)
+        rows.append([label, f"{int(quiet[total]) / unit / int(quiet['height']):.0f}"])
+    expect_table(GUIDE, table(("", "Raft"), rows), request)
 
 
 def leaders_and_median(scenario: Scenario) -> tuple[list[str], int]:

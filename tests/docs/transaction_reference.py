@@ -14,6 +14,7 @@ from nodes.ledger import access
 from nodes.ledger.records import OPEN_ENDED
 from nodes.ledger.terms import Terms
 from nodes.ledger.transactions import BODIES, Money
+from scenarios.market.genesis_spec import plain_role
 from scenarios.syntax.descriptions import as_text, descriptions
 from scenarios.workload.bodies import KEY_OWNERS, _core, _fields_of, _is_amount
 
@@ -42,8 +43,7 @@ def sections() -> Iterator[tuple[str, str, list[tuple[str, ...]]]]:
     for name, body in BODIES.items():
         summary = _remark(as_text((body.__doc__ or "").split("\n\n")[0]))
         since = f" Needs rules version {body.SINCE}." if body.SINCE > 1 else ""
-        senders = ", or by ".join(_senders(row) for row in access.ROWS if row.transaction == name)
-        description = f"{summary}{since} Sent by {senders}."
+        description = f"{summary}{since} Sent by {_senders(name)}."
         rows = list(_rows(name, body, ""))
         first = first_with.setdefault(tuple(rows), name)
         if not rows:
@@ -57,8 +57,19 @@ def sections() -> Iterator[tuple[str, str, list[tuple[str, ...]]]]:
             yield name, description, rows
 
 
-def _senders(row: access.Row) -> str:
-    return ", ".join(row.initiators) + (f" + {row.co_signers}" if row.co_signers else "")
+def _senders(transaction: str) -> str:
+    """The roles that may send a transaction, grouped by the co-signers that they need."""
+    groups: dict[str, list[str]] = {}
+    for row in access.ROWS:
+        if row.transaction == transaction:
+            co_signers = f" + {_role(row.co_signers)}" if row.co_signers else ""
+            groups.setdefault(co_signers, []).extend(map(_role, row.initiators))
+    return ", or by ".join(", ".join(roles) + co_signers for co_signers, roles in groups.items())
+
+
+def _role(role: str) -> str:
+    """A role as scenarios write it. As a sender, "validator" means a member of the set."""
+    return role if role == "validator" else plain_role(role)
 
 
 def _rows(transaction: str, cls: type, prefix: str) -> Iterator[tuple[str, ...]]:

@@ -177,7 +177,7 @@ def test_shrink_verdict_fails_when_the_result_is_too_large_or_too_slow(
         good = small if step.name.startswith("shrink/") else _good(step, scale)
         journal.add(step.name, good)
     short = [v.figure for v in explore.verdicts(journal, scale) if not v.ok]
-    assert short == ([] if ok else ["shrinking a find of 2"])
+    assert short == ([] if ok else ["shrinking a counterexample of 2"])
 
 
 def test_speed_verdict_weights_each_sweep_by_its_cpu_time(tmp_path: Path) -> None:

@@ -73,7 +73,7 @@ def verdicts(journal: Journal, scale: Scale) -> list[Verdict]:
     for name, small in journal.matching("shrink/").items():
         found.append(
             Verdict(
-                f"shrinking a find of {name.partition('/')[2]}",
+                f"shrinking a counterexample of {name.partition('/')[2]}",
                 f"at most {FAULTS} faults in under {SHRINK_S} s",
                 f"{small['faults']} faults in {small['wall_s']} s",
                 0 <= small["faults"] <= FAULTS and small["wall_s"] < SHRINK_S,

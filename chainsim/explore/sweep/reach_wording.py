@@ -11,7 +11,7 @@ from chainsim.text.quantities import plural
 PLACES_SHOWN: Final = 20
 NO_ROUNDS: Final = (
     "no message had a round, so the search could not treat rounds differently. Name the field "
-    "round, view, term or ballot, or pass term= to send (in the pipe: the field term)"
+    "round, view, term or ballot, or pass term= to send (in an external process: the field term)"
 )
 _NO_CLAIMS: Final = (
     "the protocol made no claim, so a double vote shows only if it ends in a fork. Add "
