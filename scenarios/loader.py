@@ -247,7 +247,7 @@ def load_text(
             if isinstance(item, FileSummary):
                 last = timetable.date_at(scenario.duration)
                 item.run_warnings = item.warnings_between(timetable.first, last)
-            report(item)
+            report(short.written_path(item) if isinstance(item, str) else item)
     first = first_business_day(scenario, merged(scenario))
     calendar = msgspec.structs.replace(scenario.calendar, start=first)
     protocol = declared(scenario)

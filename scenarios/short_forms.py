@@ -40,7 +40,7 @@ class ShortForms:
         self.errors: Final[list[ScenarioError]] = []
 
     def written_path(self, path: str) -> str:
-        """The path in the file of the value that is now at ``path``."""
+        """The path in the file of the value that is now at ``path``; also in a warning."""
         return _ENTRY.sub(lambda entry: self._written.get(entry[0], entry[0]), path, count=1)
 
     def move_steps(self) -> None:

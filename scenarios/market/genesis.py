@@ -54,6 +54,7 @@ from scenarios.schema import Scenario, declared, ledger_nodes, seats
 from scenarios.syntax.conversion import entries, whole
 from scenarios.units import Amount, Decimals, parse_amount, ten_thousandths
 from scenarios.workload.base import Workload
+from scenarios.workload.script import Script
 
 USUAL_START: Final = datetime.date(2026, 1, 5)
 """The default first business date, unless the scenario or its calendar gives another."""
@@ -265,7 +266,7 @@ def _with_zero_coupon(scenario: Scenario, spec: SeriesSpec) -> SeriesSpec:
     if spec.instrument != "sukuk" or spec.coupon != 0 or is_stated:
         return spec
     workloads = scenario.workload if whole(scenario.workload) else ()
-    steps = [step for item in workloads for step in getattr(item, "steps", ())]
+    steps = [step for item in workloads if isinstance(item, Script) for step in item.steps]
     auctions = [step.body.get("id") for step in steps if step.body.get("series") == spec.id]
     bids = [step.body for step in steps if step.body.get("auction", "") in auctions]
     bids_rates = any("rate" in bid or "rate_e4" in bid for bid in bids)

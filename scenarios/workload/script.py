@@ -249,6 +249,8 @@ def step_of(submission: Submission, keys: Keys | None = None) -> Step:
         usual += [("public_key", keys.party(owner).public_key.hex())] if owner else []
         body = dict(item for item in body.items() if item not in usual)
     wait = next((key for key, it in ORDERINGS.items() if it == submission.ordering), None)
+    if submission.verb and wait is False:
+        wait = None  # Outside their verb, only the plan's order keeps its transactions in sequence.
     return msgspec.structs.replace(found, body=body, expect_code=code, wait=wait)
 
 

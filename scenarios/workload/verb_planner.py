@@ -95,6 +95,7 @@ class Planner:
                     verb=planned,
                 )
             )
+            at_us += 1
         return submissions
 
     def _take_instant(self, from_us: int) -> int:

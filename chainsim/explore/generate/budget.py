@@ -31,6 +31,7 @@ from scenarios.plan.selectors import selected
 from scenarios.schema import Scenario, declared, ledger_nodes
 from scenarios.validation.fault_budget import FEWEST, clocks_apart, forgets_votes, is_foreseen
 from scenarios.validation.rules import problems
+from scenarios.workload.script import Script
 
 
 class CantDraw(Exception):
@@ -158,7 +159,9 @@ def _membership_changes(scenario: Scenario) -> Iterator[tuple[str, str, int]]:
         if isinstance(fault, CommitteeChange):
             yield fault.CHANGE, fault.about, fault.at or 0
     for workload in scenario.workload:
-        for step in getattr(workload, "steps", ()):
+        if not isinstance(workload, Script):
+            continue
+        for step in workload.steps:
             if step.tx == "VALIDATOR_UPDATE":
                 yield step.body.get("change"), step.body.get("validator"), step.at
             elif step.tx == "LICENCE_SET" and step.body.get("state") == "REVOKED":

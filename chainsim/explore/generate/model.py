@@ -188,5 +188,5 @@ def _busy_us(scenario: Scenario) -> int:
     ends = [0]
     for workload in scenario.workload:
         ends.append(getattr(workload, "stop", 0))
-        ends += [step.at for step in getattr(workload, "steps", ())]
+        ends += [step.at or 0 for step in getattr(workload, "steps", ())]
     return max(ends) or scenario.duration // 4

@@ -67,7 +67,7 @@ MISSED: Final[dict[Subject | None, str]] = {
     "receipts": "the ledger answered some transactions otherwise than expected",
     "step": "the ledger answered some transactions otherwise than expected",
     "refusals": "the ledger answered some transactions otherwise than expected",
-    "verb": "a step did not end as the scenario expects",
+    "verb": '"{name}" ended with {got}',
     "balance": "an account does not hold what it must",
 }
 """The phrase for an unmet expectation, by subject; the key None is the default."""

@@ -37,6 +37,8 @@ def ledger_reason(money: Settlements, setback: Setback) -> str:
     kinds = {business.kind for business in setback.business}
     if setback.ground == "not-received" and payers and kinds <= {"payment", "transfer"}:
         return f"the instructions of {payers} had not reached the ledger by the deadline"
+    if (setback.ground, setback.code) == ("overruled", "REDEEM"):
+        return "the series was redeemed before the trade could settle"
     if not setback.code.startswith("E_"):
         return GROUNDS.get(setback.ground, "")
     why = refusal(setback.code)
