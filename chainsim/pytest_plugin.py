@@ -1,6 +1,7 @@
 """The pytest plugin of the test kit.
 
 - The fixture ``cluster`` is ``chainsim.testing.cluster`` with the test's seed, if it has one.
+- The fixture ``network`` is its counterpart for async tests under pytest-trio.
 - ``@pytest.mark.seeds(50)`` runs a test for each of 50 seeds; ``--chainsim-seeds N`` (or ``N:M``)
   overrides the range.
 - A failed test's clusters are saved in ``runs/``, and the report shows how to replay them. If the
@@ -19,7 +20,7 @@ from collections.abc import Callable, Generator, Sequence
 from contextlib import nullcontext
 from importlib.machinery import ModuleSpec, PathFinder
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 from weakref import WeakKeyDictionary
 
 import pytest
@@ -30,6 +31,9 @@ if TYPE_CHECKING:
     from pluggy import Result
 
     from chainsim.testing import Cluster
+    from chainsim.testing.clock import NetworkClock
+
+_C = TypeVar("_C", bound="Cluster")
 
 MOST_SAVED: Final = 2
 """Number of a failed test's most recent clusters that are saved."""
@@ -123,18 +127,53 @@ def cluster(request: pytest.FixtureRequest, chainsim_seed: int) -> Callable[...,
     """``chainsim.testing.cluster`` under the test's seed; failures can be replayed."""
     from chainsim import testing
 
+    return _for_test(testing.cluster, request, chainsim_seed)
+
+
+@pytest.fixture
+def network(request: pytest.FixtureRequest, chainsim_seed: int) -> NetworkClock:
+    """``async with network(…) as net`` is a cluster that runs trio tasks in simulated time."""
+    plugins = request.config.pluginmanager.get_plugins()
+    if not any(getattr(plugin, "__name__", "") == "pytest_trio.plugin" for plugin in plugins):
+        pytest.fail("the fixture network needs pytest-trio: pip install pytest-trio", pytrace=False)
+    if request.node.get_closest_marker("trio") is None:
+        remedy = "write `@pytest.mark.trio` and `async def`, or use the fixture cluster"
+        pytest.fail(f"the fixture network needs a trio test: {remedy}", pytrace=False)
+    from chainsim.testing.clock import NetworkClock
+    from chainsim.testing.network import make_network
+
+    return NetworkClock(_for_test(make_network, request, chainsim_seed))
+
+
+def _for_test(
+    create: Callable[..., _C], request: pytest.FixtureRequest, chainsim_seed: int
+) -> Callable[..., _C]:
+    """Gives a factory of clusters the test's seed, and keeps its clusters for the report."""
     _set_current_test(request.config, request.node.nodeid)
     made = _CLUSTERS.setdefault(request.node, [])
 
     # A scenario keeps its own seed, unless the test is marked or overrides ``chainsim_seed``.
     has_seed = request.node.get_closest_marker("seeds") is not None or chainsim_seed != 1
 
-    def make(n: int = 4, **options: Any) -> Cluster:
+    def make(n: int = 4, **options: Any) -> _C:
         options.setdefault("seed", chainsim_seed if has_seed else None)
-        made.append(testing.cluster(n, **options))
-        return made[-1]
+        created = create(n, **options)
+        made.append(created)
+        return created
 
     return make
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_pyfunc_call(pyfuncitem: pytest.Item) -> Generator[None, Result[object], None]:
+    """Takes the failure of a test of the kit out of the exception group of pytest-trio."""
+    outcome = yield
+    if outcome.excinfo is None or pyfuncitem not in _CLUSTERS:
+        return
+    if pyfuncitem.get_closest_marker("trio") and hasattr(outcome, "force_exception"):
+        from chainsim.testing.errors import ungrouped
+
+        outcome.force_exception(ungrouped(outcome.excinfo[1]))
 
 
 @pytest.hookimpl(hookwrapper=True)

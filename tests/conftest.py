@@ -14,10 +14,7 @@ from hypothesis import settings
 from consensus.crypto import Ed25519Scheme, _Ed25519Verifier
 from tests.cases import sized
 
-# The kit's fixtures, and pytest's own for tests of a plugin. An installed chainsim registers the
-# kit by itself, under the same name.
 pytest_plugins = [
-    "chainsim.pytest_plugin",
     "pytester",
     "tests.shared_runs",
     "tests.shipped_runs",

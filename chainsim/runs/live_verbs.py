@@ -23,6 +23,10 @@ from scenarios.workload.base import Submission
 from scenarios.workload.verbs import planner_after
 
 
+class NoClient(VerbError):
+    """A sender has no client. A new simulation that has the verb in its plan gives it one."""
+
+
 class SentVerb(msgspec.Struct):
     """A verb that was added to a simulation."""
 
@@ -37,7 +41,7 @@ class SentVerb(msgspec.Struct):
 
 
 class LiveVerbs:
-    """The verbs that are added to one simulation. Clients need the keys of their co-signers."""
+    """The verbs that are added to one simulation."""
 
     def __init__(self, simulation: Setup) -> None:
         self._simulation: Final = simulation
@@ -57,8 +61,9 @@ class LiveVerbs:
         sent = SentVerb(self._planner.plan(verb), on_done)
         for submission in sent.submissions:
             if client_of(submission.party) not in world.network.hosts:
-                raise VerbError("", f'"{submission.party}" has no client in this run')
+                raise NoClient("", f'"{submission.party}" has no client in this run')
         for submission in sent.submissions:
+            self._simulation.nodes.supply_keys(submission)
             world.dispatch.add(Step(client_of(submission.party), submission))
         self._pending[sent.submissions[0].verb] = sent
         return sent

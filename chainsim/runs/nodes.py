@@ -91,6 +91,7 @@ class NodeFactories:
         self._machines: Final = world_settings(scenario)
         self.observe: Callable[[NodeId, bool, int, Event | None, list[Effect]], None] | None = None
         """An optional callback for each validator event: (node, is twin, time, event, effects)."""
+        self._cosigning_keys: dict[str, dict[str, Signer]] = {}
         terms = later_terms(scenario)
         self.key_rings: Final[dict[NodeId, KeyRing]] = {
             id_: KeyRing(partial(keys.validator, id_), terms[id_]) for id_ in self._ledger_nodes
@@ -112,6 +113,13 @@ class NodeFactories:
         # Added last, so that observers don't shift the other nodes' random draws.
         self._add_observers(world, plan)
         return {self.client_of(party): party for party in cosigners}
+
+    def supply_keys(self, submission: Submission) -> None:
+        """Gives a client the further keys that a submission needs, even while the client runs."""
+        signers = self._cosigning_keys[submission.party]
+        signers |= {party: self._keys.party(party) for party in submission.cosigners}
+        if submission.type == "KEY_ROTATE":  # it also asks for proofs under the new key
+            signers[submission.party] = self._keys.successor(submission.party)
 
     def client_of(self, party: str) -> NodeId:
         return client_id(party, self._ledger_nodes)
@@ -193,7 +201,8 @@ class NodeFactories:
         submit reconfigurations and evidence."""
         scenario = self._scenario
         parties = active_parties(scenario, plan)
-        cosigners: dict[str, dict[str, Signer]] = {party: {} for party in parties}
+        self._cosigning_keys = {party: {} for party in parties}
+        cosigners = self._cosigning_keys
         secretary = council_secretary(scenario, plan)
         if secretary:
             seats = self._genesis.committee.ids
@@ -203,10 +212,7 @@ class NodeFactories:
             if isinstance(workload, EvidenceDesk):
                 world.prosecutors.append(Prosecutor(workload, self.client_of(workload.from_)))
         for submission in plan:
-            signers = cosigners[submission.party]
-            signers |= {party: self._keys.party(party) for party in submission.cosigners}
-            if submission.type == "KEY_ROTATE":  # it also asks for proofs under the new key
-                signers[submission.party] = self._keys.successor(submission.party)
+            self.supply_keys(submission)
         return cosigners
 
     def _add_clients(self, world: World, cosigners: dict[str, dict[str, Signer]]) -> None:

@@ -1,4 +1,4 @@
-"""Records a test's cluster operations as a scenario, so that its run can be replayed.
+"""Adds transactions and verbs to a running simulation, and saves the run as a scenario.
 
 Each operation is a fault or a script step at its own microsecond, so the scenario reproduces the
 run event by event.
@@ -6,40 +6,127 @@ run event by event.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from itertools import chain
 from typing import Any, Final
 
 from msgspec.structs import replace
 
+from chainsim.runs.live_verbs import LiveVerbs, NoClient, SentVerb
+from chainsim.runs.setup import Setup
+from nodes.ledger.transactions import Transaction
 from scenarios.faults import Fault, When
+from scenarios.faults.clock import ClockFault
 from scenarios.market.implied import with_workloads
+from scenarios.plan.attackers import hostile_parties
+from scenarios.plan.submissions import plan_of
 from scenarios.schema import Scenario, last_planned_us
 from scenarios.validation.fault_budget import budget_problems
+from scenarios.verbs.spec import ANY_CODE, Verb
 from scenarios.workload import Submission
-from scenarios.workload.script import Script, Step
+from scenarios.workload.script import Script, Step, step
+from scenarios.workload.verbs import Verbs
 
 NEVER: Final = When(event="height", sequence=10**9)
 """A trigger that never fires; keeps the index of a fault that would begin after the end."""
+PLANNED_AROUND: Final = (
+    "DAY_OPEN",
+    "FX_FIX",
+    "HOLIDAYS_ADD",
+    "SERIES_DEFINE",
+    "VAULT_ATTEST",
+    "COUPON_DECLARE",
+    "COUPON_PAY",
+    "REDEEM",
+)
+"""The steps that workloads and verbs take into account; see the methods of ``Script``."""
 
 
 class Recording:
-    """A cluster's initial scenario, plus the faults and submissions that the test added."""
+    """An initial scenario, plus the faults, transactions and verbs that were added to its run.
+
+    A method returns False if the running simulation can't take its change. The caller must then
+    build ``whole()``, ``attach`` it, and run it to the present time.
+    """
 
     def __init__(self, base: Scenario) -> None:
         self.base: Final = base
         self.faults: Final[list[Fault]] = list(base.faults)
         self.steps: Final[list[Step]] = []
+        self.verbs: Final[list[Verb]] = []
+        self.sent: list[SentVerb] = []
+        """The progress of each of ``verbs`` in the attached simulation."""
 
-    def senders(self, planned: Iterable[Submission]) -> frozenset[str]:
-        """The parties that submit transactions, in the test or in the ``planned`` workload."""
-        return frozenset([*(each.party for each in planned), *(s.from_ for s in self.steps)])
+    def attach(self, simulation: Setup) -> None:
+        """Follow a simulation of ``whole()`` that has not started."""
+        self._simulation = simulation
+        self._live: LiveVerbs | None = None
+        if self.verbs:
+            self._live = LiveVerbs(simulation)
+            self.sent = self._live.follow(len(simulation.scenario.workload) - 1)
+
+    def add_step(
+        self, at_us: int, party: str, transaction: Transaction, cosigners: tuple[str, ...]
+    ) -> bool:
+        """Send a transaction at a future time."""
+        is_replanned = transaction.type in PLANNED_AROUND and not self.changes_past(
+            at_us, party, transaction
+        )
+        self.steps.append(replace(step(at_us, party, transaction, cosigners), wait=False))
+        nodes, operation = self._simulation.nodes, transaction.encode()
+        if is_replanned or nodes.client_of(party) not in self._simulation.clients:
+            return False
+        nodes.supply_keys(Submission(at_us, party, transaction.type, operation, cosigners))
+        self._simulation.world.submit(at_us, nodes.client_of(party), operation, cosigners)
+        return True
+
+    def changes_past(self, at_us: int, party: str, transaction: Transaction) -> bool:
+        """Whether a scenario with this further step would plan other transactions before it."""
+        if transaction.type not in PLANNED_AROUND:
+            return False
+
+        def past(scenario: Scenario) -> list[tuple[int, bytes]]:
+            return [
+                (sent.at_us, sent.operation) for sent in plan_of(scenario) if sent.at_us < at_us
+            ]
+
+        before, script = self.whole(), Script(steps=(step(at_us, party, transaction),))
+        return past(before) != past(with_workloads(before, (*before.workload, script)))
+
+    def add_verb(self, at_us: int, verb: Verb) -> bool:
+        """Begin a verb at a future time, later than the last one. Raises ``VerbError``."""
+        verb = replace(verb, at=at_us, wait=False, expect_code=ANY_CODE)
+        self._live = self._live or LiveVerbs(self._simulation)
+        try:
+            self.sent.append(self._live.add(verb))
+        except NoClient:
+            self.verbs.append(verb)
+            return False
+        self.verbs.append(verb)
+        return True
+
+    def end_fault(self, index: int, ended: Fault) -> bool:
+        """Replace a fault with ``ended``, a copy whose ``until`` is earlier, but in the future."""
+        self.faults[index] = ended
+        # The length of a clock fault decides whether the checks count its node as honest.
+        return not isinstance(ended, ClockFault) and self._simulation.world.faults.end(index, ended)
+
+    def senders(self) -> set[str]:
+        """The parties that submit planned or added transactions."""
+        submissions = chain(self._simulation.plan, *(sent.submissions for sent in self.sent))
+        return {each.party for each in submissions} | {each.from_ for each in self.steps}
+
+    def attackers(self) -> frozenset[str]:
+        """The parties whose clients attack."""
+        return hostile_parties(replace(self.base, faults=tuple(self.faults)))
 
     def whole(self) -> Scenario:
-        """The initial scenario plus the faults and transactions that the test added."""
-        script = (Script(steps=tuple(self.steps)),) if self.steps else ()
-        return replace(
-            with_workloads(self.base, (*self.base.workload, *script)), faults=tuple(self.faults)
-        )
+        """The initial scenario plus all that was added."""
+        workloads = list(self.base.workload)
+        if self.steps:
+            workloads.append(Script(steps=tuple(self.steps)))
+        if self.verbs:
+            workloads.append(Verbs(steps=tuple(self.verbs)))
+        return replace(with_workloads(self.base, workloads), faults=tuple(self.faults))
 
     def up_to(self, end_us: int) -> Scenario:
         """A scenario that repeats the run, and ends at ``end_us``."""

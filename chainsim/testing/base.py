@@ -5,14 +5,13 @@ from __future__ import annotations
 import json
 import warnings
 from collections.abc import Callable, Iterable
-from typing import Final
+from typing import Final, SupportsIndex
 
 from chainsim.api.loading import Source, for_full_runs, load
 from chainsim.api.values import Settings, importable_name, overrides
-from chainsim.exit_codes import Refused
 from chainsim.external import commands
 from chainsim.external.node import Node
-from chainsim.testing.errors import WrongUse
+from chainsim.testing.errors import WrongUse, as_wrong_use
 from consensus.protocol import ConsensusProtocol, Environment
 from scenarios.files.summary import FileSummary
 from scenarios.qbft_spec import usual_spelling
@@ -51,15 +50,15 @@ include = "cash"
 
 
 def make_scenario(
-    n: int,
-    seed: int | None,
-    scenario: Source | None,
-    settings: Settings,
-    protocol: str | ProtocolFactory | None,
+    n: int = 4,
+    seed: int | None = None,
+    scenario: Source | None = None,
+    settings: Settings = (),
+    protocol: str | ProtocolFactory | None = None,
     checks: Iterable[object] = (),
 ) -> Scenario:
     """Load the scenario for the arguments of ``cluster()``. Raises ``WrongUse``."""
-    try:
+    with as_wrong_use():
         changes = list(overrides(settings))
         if protocol is not None:
             name = json.dumps(protocol_name(protocol), ensure_ascii=False)
@@ -75,8 +74,6 @@ def make_scenario(
         if not checks:
             return loaded
         return load(loaded, overrides({"expect.checks": [*(loaded.expect.checks or ()), *checks]}))
-    except Refused as error:
-        raise WrongUse(str(error)) from None
 
 
 def _warn(item: FileSummary | str) -> None:
@@ -85,7 +82,10 @@ def _warn(item: FileSummary | str) -> None:
         warnings.warn(text, stacklevel=2)
 
 
-def _text(n: int) -> str:
+def _text(n: object) -> str:
+    if not isinstance(n, SupportsIndex):
+        raise WrongUse(f"the first argument is the number of validators: write scenario={n!r}")
+    n = int(n)
     if not 1 <= n <= MOST_VALIDATORS:
         raise WrongUse(f"n goes from 1 to {MOST_VALIDATORS}, got {n}")
     return BASE + "".join(f'\n[[validators]]\nid = "r{index}"\n' for index in range(n))
@@ -95,7 +95,5 @@ def protocol_name(protocol: str | ProtocolFactory) -> str:
     """Return a protocol's name for scenario files. Raises ``WrongUse`` if a factory has none."""
     if isinstance(protocol, str):
         return usual_spelling(protocol)
-    try:
+    with as_wrong_use():
         return importable_name(protocol, "protocol")
-    except Refused as error:
-        raise WrongUse(str(error)) from None

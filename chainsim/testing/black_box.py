@@ -13,7 +13,7 @@ import os
 import pickle
 import subprocess
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager, suppress
 from pathlib import Path
 from typing import Any, Final, NamedTuple
@@ -26,6 +26,7 @@ from chainsim.runs.recording import Recording
 from chainsim.testing import kept_runs
 from scenarios.faults import Fault
 from scenarios.schema import Scenario
+from scenarios.verbs.spec import Verb
 from scenarios.workload.script import Step
 
 PREFIX: Final = ".test-run-"
@@ -56,6 +57,7 @@ class _Operation(NamedTuple):
     steps: list[tuple[Any, ...]]
     """New script steps as tuples, which pickle ten times faster than structs."""
     faults: tuple[Fault, ...] | None
+    verbs: Sequence[tuple[Any, ...]] = ()
 
 
 class BlackBox:
@@ -82,7 +84,7 @@ class BlackBox:
         self.cluster: kept_runs.Savable | None = None
         """The cluster that the running test used last."""
         self._recording: Recording | None = None
-        self._steps = 0
+        self._steps = self._verbs = 0
         self._faults: tuple[Fault, ...] = ()
         self._end = 0
         self._known = b"", b""
@@ -91,14 +93,17 @@ class BlackBox:
         """Log the test's new submissions and faults, before the cluster runs to ``until_us``."""
         if recording is not self._recording:
             self.cluster, self._recording = cluster, recording
-            self._steps, self._faults, self._end = 0, (), 0
+            self._steps = self._verbs = self._end = 0
+            self._faults = ()
             base = recording.base
             code = kept_runs.code_of(base.consensus.protocol)
             self._write((self.test, base.seed, self._pickled(base), code))
         faults = tuple(recording.faults)
         changed = faults if faults != self._faults else None
         steps = [astuple(step) for step in recording.steps[self._steps :]]
-        self._write((until_us, steps, changed))
+        verbs = [astuple(verb) for verb in recording.verbs[self._verbs :]]
+        self._write((until_us, steps, changed, verbs))
+        self._verbs = len(recording.verbs)
         self._steps, self._faults = len(recording.steps), faults
 
     def _pickled(self, base: Scenario) -> bytes:
@@ -222,6 +227,8 @@ def _scenario(header: _Header, operations: list[_Operation]) -> Scenario:
     for operation in operations:
         fields = (dict(zip(Step.__struct_fields__, each, strict=True)) for each in operation.steps)
         recording.steps.extend(Step(**each) for each in fields)
+        for values in operation.verbs:
+            recording.verbs.append(Verb(**dict(zip(Verb.__struct_fields__, values, strict=True))))
         if operation.faults is not None:
             recording.faults[:] = operation.faults
     return recording.up_to(operations[-1].until_us)

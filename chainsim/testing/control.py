@@ -20,6 +20,7 @@ from chainsim.external.replica import ExternalReplica
 from chainsim.output_files import write_file
 from chainsim.results.complaints import complaints
 from chainsim.results.run_result import RunResult
+from chainsim.results.transactions.request_log import Ticket
 from chainsim.runs.recording import Recording
 from chainsim.runs.settings import world_settings
 from chainsim.testing import black_box, verdict
@@ -27,23 +28,25 @@ from chainsim.testing.errors import WrongUse
 from chainsim.testing.events import EVENTS, Watch
 from chainsim.testing.faults import check_fault, ended, read_fault
 from chainsim.testing.orders import Labels, Order
+from chainsim.testing.party import Controls, PartySession, SimulatedParty
 from chainsim.testing.predicates import Predicates, name_of
 from chainsim.testing.readings import Readings
 from chainsim.testing.stepper import Stepper
+from chainsim.trace import records
 from chainsim.trace.records import Record
 from nodes.byzantine.users import Attack
+from nodes.ledger.transactions import Transaction
 from scenarios.errors import did_you_mean
 from scenarios.faults import Fault
 from scenarios.faults.client import ClientFault
-from scenarios.faults.clock import ClockFault
 from scenarios.loader import resolved_toml
-from scenarios.plan.attackers import hostile_parties
-from scenarios.schema import Scenario, client_id
+from scenarios.schema import Scenario
 from scenarios.units import UnitError, parse_duration, show_duration
-from scenarios.workload.script import step
+from scenarios.verbs.spec import Verb
 
 Duration = str | int
 """``"5s"``, ``"20ms"``, or whole microseconds."""
+_ANSWERS: Final = (records.Final, records.Refused)
 
 
 class ClusterFailure(AssertionError):
@@ -59,7 +62,7 @@ class CheckFailed(ClusterFailure):
 
 
 class NotReached(ClusterFailure):
-    """``run_until`` or ``settle`` timed out; the message gives the facts of the stall."""
+    """A wait for the network timed out; the message gives the facts of the stall."""
 
 
 class Injected:
@@ -90,6 +93,9 @@ def _types_may_come_first(delay: Callable[..., Injected]) -> Callable[..., Injec
 class Cluster(Readings):
     """A simulated network under a test's control; create one with ``chainsim.testing.cluster``."""
 
+    _MEMOISES = False
+    """Whether validators share the execution of each block, as in ``chainsim run``."""
+
     def __init__(self, scenario: Scenario, *, messages: bool = False) -> None:
         if scenario.skip_idle is None and world_settings(scenario).has_frequent_empty_blocks:
             scenario = replace(scenario, skip_idle=False)  # a test may wait for any round's votes
@@ -100,9 +106,17 @@ class Cluster(Readings):
         """Whether a test time-out or Ctrl-C interrupted an operation."""
         self._invariants: Final[list[Callable[[Cluster], object]]] = []
         self._predicates: Final = Predicates()
-        self._stepper = Stepper(self._recording, messages=messages)
-        self._planned: Final = self._simulation.plan
-        self._labels = Labels(self._simulation.genesis)
+        self._stepper = Stepper(self._recording, messages=messages, memoise=self._MEMOISES)
+        self._labels = Labels(self._stepper)
+        self._controls: Final = Controls(
+            self._stepper,
+            self._send,
+            self._send_verb,
+            self._run_to_answer,
+            self.run_for,
+            self._not_reached,
+        )
+        self._sessions: Final[dict[str, PartySession]] = {}
         black_box.keep(self, self._recording, 0)
 
     # -- work -------------------------------------------------------------------------
@@ -113,17 +127,57 @@ class Cluster(Readings):
         A string is sent as a cash transfer with that label (see ``chainsim.testing.orders``).
         """
         self._predicates.refuse_operation()
-        for order in self._labels.orders(what, client):
-            self._check_not_attackers({order.client})
-            at_us = self._stepper.now_us + 1
-            sent = step(at_us, order.client, order.transaction)
-            self._recording.steps.append(replace(sent, wait=False))
-            node = client_id(order.client, self.nodes)
-            if node in self._simulation.clients:
-                self._simulation.world.submit(at_us, node, order.transaction.encode())
-            else:
-                self._stepper.rebuild()  # the recorded step gives the party a client
-            self._run(at_us)
+        for label, order in self._labels.orders(what, client):
+            self._labels.sent[self._add_step(order.client, order.transaction)] = label, order
+
+    def party(self, id_: str, *, timeout: Duration = "30s") -> SimulatedParty:
+        """A party of genesis, with the interface of ``chainsim.Party`` and the six verbs."""
+        return SimulatedParty(self._session(id_), duration_us(timeout))
+
+    def _session(self, party: str) -> PartySession:
+        self._labels.check(party, "party")
+        return self._sessions.setdefault(party, PartySession(self._controls, party))
+
+    def _send(self, party: str, sent: Transaction, cosigners: tuple[str, ...]) -> Ticket:
+        self._require_running()
+        for cosigner in cosigners:
+            self._labels.check(cosigner, "co-signer")
+        if self._recording.changes_past(self._stepper.now_us + 1, party, sent):
+            raise WrongUse(
+                f"transactions were already sent that are planned without this {sent.type}: "
+                "send it before them, or write it into the scenario"
+            )
+        return self._add_step(party, sent, cosigners)
+
+    def _add_step(self, party: str, sent: Transaction, cosigners: tuple[str, ...] = ()) -> Ticket:
+        self._check_not_attackers({party})
+        at_us = self._stepper.now_us + 1
+        if not self._recording.add_step(at_us, party, sent, cosigners):
+            self._stepper.rebuild()
+        self._run(at_us)
+        return self._stepper.last_ticket(party)
+
+    def _send_verb(self, verb: Verb) -> None:
+        self._require_running()
+        senders = (verb.from_, verb.by, None if verb.pay else verb.to)
+        self._check_not_attackers(set(filter(None, senders)))
+        at_us = self._stepper.now_us + 1
+        if not self._recording.add_verb(at_us, verb):
+            self._stepper.rebuild()
+        self._run(at_us)
+
+    def _require_running(self) -> None:
+        self._predicates.refuse_operation()
+        if self.has_ended:
+            raise WrongUse("run() has ended the scenario: use run_for or settle to go on sending")
+
+    def _run_to_answer(self, until_us: int) -> None:
+        """Run to ``until_us``, or until a client gets a result or gives a request up."""
+        self._stepper.watch = lambda record: isinstance(record, _ANSWERS)
+        try:
+            self._run(until_us)
+        finally:
+            self._stepper.watch = None
 
     # -- faults -----------------------------------------------------------------------
 
@@ -190,13 +244,8 @@ class Cluster(Readings):
         now_us = self._stepper.now_us + 1
         healed = {index: ended(faults[index], now_us) for index in indices}
         changes = {index: fault for index, fault in healed.items() if fault is not None}
-        needs_replay = False
-        for index, fault in changes.items():
-            faults[index] = fault
-            # The length of a clock fault decides whether the checks count its node as honest.
-            if isinstance(fault, ClockFault) or not self._simulation.world.faults.end(index, fault):
-                needs_replay = True
-        if needs_replay:
+        in_place = [self._recording.end_fault(index, fault) for index, fault in changes.items()]
+        if not all(in_place):
             self._stepper.rebuild()
         if changes:
             self._run(now_us)
@@ -207,7 +256,7 @@ class Cluster(Readings):
         known = self._recording.faults
         known.extend(faults)
         try:
-            self._check_not_attackers(self._recording.senders(self._planned))
+            self._check_not_attackers(self._recording.senders())
         except WrongUse:
             del known[-len(faults) :]
             raise
@@ -221,7 +270,7 @@ class Cluster(Readings):
 
     def _check_not_attackers(self, senders: Set[str]) -> None:
         """Raise ``WrongUse`` if one of the honest ``senders`` is also an attacking client."""
-        both = sorted(senders & hostile_parties(self._recording.whole()))
+        both = sorted(senders & self._recording.attackers())
         if both:
             raise WrongUse(
                 f'"{both[0]}" attacks, so it cannot also submit honest requests: use another party'
@@ -231,7 +280,7 @@ class Cluster(Readings):
 
     def run_for(self, duration: Duration) -> None:
         """Advance virtual time by ``duration``."""
-        self._run(self.now_us + _us(duration))
+        self._run(self.now_us + duration_us(duration))
 
     def run_until(
         self,
@@ -249,7 +298,7 @@ class Cluster(Readings):
         Raises ``NotReached`` after ``within``, ``WrongUse`` for unknown names.
         """
         self._predicates.refuse_operation()
-        until_us = self.now_us + _us(within)
+        until_us = self.now_us + duration_us(within)
         watch: Callable[[Record], bool]
         if isinstance(event, str):
             events = (*EVENTS, *self._simulation.context.protocol.milestones)
@@ -284,7 +333,7 @@ class Cluster(Readings):
     def settle(self, within: Duration = "60s") -> None:
         """Runs until the network has no work left. Raises ``NotReached`` after ``within``."""
         world = self._simulation.world
-        self._run(self.now_us + _us(within), stop=world.settled)
+        self._run(self.now_us + duration_us(within), stop=world.settled)
         if not world.settled():
             raise self._not_reached("the network didn't settle", within)
 
@@ -424,7 +473,8 @@ def _require_function(predicate: object) -> None:
         raise WrongUse(f"expected a function such as lambda c: ..., got {predicate!r}")
 
 
-def _us(duration: Duration) -> int:
+def duration_us(duration: Duration) -> int:
+    """Convert a duration to microseconds. Raises ``WrongUse``."""
     if isinstance(duration, int):
         return duration
     try:
@@ -434,4 +484,4 @@ def _us(duration: Duration) -> int:
 
 
 def _text(duration: Duration) -> str:
-    return show_duration(_us(duration))
+    return show_duration(duration_us(duration))

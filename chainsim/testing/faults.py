@@ -4,19 +4,20 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from decimal import Decimal
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 import msgspec
 
 from chainsim.api.values import importable_name
-from chainsim.exit_codes import Refused
-from chainsim.testing.errors import WrongUse
+from chainsim.testing.errors import WrongUse, as_wrong_use
 from scenarios.faults import Fault
 from scenarios.faults.membership import LASTING
 from scenarios.loader import FAMILIES
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import Converter
 from scenarios.validation.rules import problems
+
+T = TypeVar("T", bound=msgspec.Struct)
 
 _FAR_US: Final = 1 << 60
 
@@ -27,18 +28,24 @@ def read_fault(base: Scenario, kind: str, fields: Mapping[str, Any], now_us: int
     A trailing underscore is dropped (``from_``, ``for_``). Raises ``WrongUse`` with the scenario
     loader's message if the fields are invalid.
     """
-    table: dict[str, Any] = {"kind": kind}
-    table |= {name.removesuffix("_"): _plain(value) for name, value in fields.items()}
-    table = {name: value for name, value in table.items() if value not in (None, ())}
-    if "at" not in table and "when" not in table:
+    table = {"kind": kind, **fields}
+    if table.get("at") is None and table.get("when") is None:
         table["at"] = f"{now_us}us"
-    converter = Converter(FAMILIES)
-    fault = converter.struct(Fault, table, kind)
-    if converter.errors:
-        raise WrongUse("; ".join(str(error) for error in converter.errors))
-    assert isinstance(fault, Fault)
+    fault = read_table(Fault, table, kind)
     check_fault(base, fault, now_us)
     return fault
+
+
+def read_table(cls: type[T], fields: Mapping[str, Any], path: str) -> T:
+    """Read keyword arguments as the loader reads the table at ``path``. Raises ``WrongUse``."""
+    table = {name.removesuffix("_"): _plain(value) for name, value in fields.items()}
+    table = {name: value for name, value in table.items() if value is not None}
+    converter = Converter(FAMILIES)
+    struct = converter.struct(cls, table, path)
+    if converter.errors:
+        raise WrongUse("; ".join(str(error) for error in converter.errors))
+    assert isinstance(struct, cls)
+    return struct
 
 
 def check_fault(base: Scenario, fault: Fault, now_us: int) -> None:
@@ -80,10 +87,8 @@ def _plain(value: Any) -> Any:
     if isinstance(value, float):
         return Decimal(str(value))
     if isinstance(value, type):  # a user's attack
-        try:
+        with as_wrong_use():
             return importable_name(value, "behaviour")
-        except Refused as error:
-            raise WrongUse(str(error)) from None
     if isinstance(value, list | tuple):
         return [_plain(item) for item in value]
     if isinstance(value, Mapping):

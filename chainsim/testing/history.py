@@ -8,6 +8,7 @@ from chainsim.trace.records import Executed, Installed, NodeChanged, Record
 from chainsim.trace.records import Final as FinalRecord
 from consensus.types import Digest, NodeId, Sequence
 from nodes.block import Block
+from nodes.ledger.transactions import Transaction, decode
 
 Name = tuple[bytes, str, int]
 """Identifies a request: (operation, party, request number)."""
@@ -20,6 +21,10 @@ class History:
         self.records: Final[list[Record]] = []
         self.final: Final[list[Name]] = []
         self.codes: Final[dict[Name, str]] = {}
+        self.answers: Final[dict[tuple[NodeId, int], FinalRecord]] = {}
+        """The results, by client and request number."""
+        self.payments: Final[dict[tuple[str, int], str]] = {}
+        """The ids of queued payments, by party and request number."""
         self._chains: Final[dict[NodeId, dict[Sequence, Block]]] = {}
         self._blocks: Final[dict[Digest, Block]] = {}
         """The blocks that any validator executed, by the hash of their header."""
@@ -42,6 +47,7 @@ class History:
         if isinstance(record, Executed) and record.block is not None:
             self._executed(record.node, record.block)
         elif isinstance(record, FinalRecord):
+            self.answers[record.node, record.number] = record
             party = record.node.removesuffix(".desk")
             operation = self._operations.get((party, record.number), b"")
             self.final.append((operation, party, record.number))
@@ -49,6 +55,10 @@ class History:
             self._chains.pop(record.node, None)
             if self._tips.pop(record.node, None):
                 self._restarted.add(record.node)
+
+    def transaction(self, party: str, number: int) -> Transaction | None:
+        """The transaction of an executed request."""
+        return decode(self._operations.get((party, number), b""))
 
     def chain(self, node: NodeId) -> tuple[Block, ...]:
         """The blocks that a validator executed since its last boot, including replayed ones."""
@@ -75,3 +85,5 @@ class History:
             self._operations.setdefault((request.sender, request.number), request.operation)
             name = (request.operation, request.sender, request.number)
             self.codes.setdefault(name, receipt.code)
+            if receipt.data and (payment := dict(receipt.data).get("payment")):
+                self.payments[request.sender, request.number] = payment

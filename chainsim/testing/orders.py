@@ -11,8 +11,9 @@ from typing import Final
 
 import msgspec
 
+from chainsim.results.transactions.request_log import Ticket
 from chainsim.testing.errors import WrongUse
-from nodes.ledger.genesis import Genesis
+from chainsim.testing.stepper import Stepper
 from nodes.ledger.transactions import Money, Transaction, Transfer
 from scenarios.errors import did_you_mean
 from scenarios.workload.transfers import Transfers
@@ -30,13 +31,16 @@ class Order(msgspec.Struct, frozen=True):
 class Labels:
     """Maps submitted operations to the labels that the test gave them."""
 
-    def __init__(self, genesis: Genesis) -> None:
+    def __init__(self, stepper: Stepper) -> None:
+        genesis = stepper.simulation.genesis
+        self._stepper: Final = stepper
         self._genesis: Final = genesis
         self._accounts: Final = Transfers(rate=1, stop=1).accounts(genesis)
-        self._names: Final[dict[bytes, str]] = {}
+        self.sent: Final[dict[Ticket, tuple[str, Order]]] = {}
+        """The label and the order of each request of ``Cluster.submit``."""
         self._count = 0
 
-    def orders(self, what: Iterable[str | Order], client: str) -> list[Order]:
+    def orders(self, what: Iterable[str | Order], client: str) -> list[tuple[str, Order]]:
         """Convert items to labelled orders. Raises ``WrongUse`` for an invalid item or client."""
         found = []
         for each in what:
@@ -47,15 +51,14 @@ class Labels:
             order = self._next_transfer(client) if isinstance(each, str) else each
             self.check(order.client)
             label = each if isinstance(each, str) else each.transaction.type
-            self._names[order.transaction.encode()] = label
-            found.append(order)
+            found.append((label, order))
         return found
 
-    def check(self, client: str) -> None:
+    def check(self, client: str, noun: str = "client") -> None:
         """Raise ``WrongUse`` if ``client`` is not a party in genesis."""
         parties = [party.id for party in self._genesis.parties]
         if client not in parties:
-            raise WrongUse(f'unknown client "{client}"{did_you_mean(client, parties)}')
+            raise WrongUse(f'unknown {noun} "{client}"{did_you_mean(str(client), parties)}')
 
     def _next_transfer(self, client: str) -> Order:
         mine = [account for account in self._accounts if account.owner == client or not client]
@@ -72,4 +75,18 @@ class Labels:
 
     def name(self, operation: bytes, party: str, number: int) -> str:
         """The test's label for an operation, or ``party#number`` if a workload sent it."""
-        return self._names.get(operation) or f"{party}#{number}"
+        simulation = self._stepper.simulation
+        row = simulation.measurement.log.sent(simulation.nodes.client_of(party), number)
+        # A request that was signed after the scenario's end has no row, and is known by its bytes.
+        for ticket in self.sent if row is None else [(row.client, row.ticket)]:
+            if ticket in self.sent and self.sent[ticket][1].transaction.encode() == operation:
+                return self.sent[ticket][0]
+        return f"{party}#{number}"
+
+    def number(self, order: Order) -> int:
+        """The request number of an order's latest submission; 0 until its client has signed it."""
+        equal = [ticket for ticket, (_, sent) in self.sent.items() if sent == order]
+        if not equal:
+            raise WrongUse("this order has not been submitted: pass it to submit first")
+        same = [ticket for ticket in equal if self.sent[ticket][1] is order]
+        return self._stepper.request((same or equal)[-1]).number

@@ -9,7 +9,7 @@ from chainsim.results.run_result import receipts_of
 from chainsim.runs.build import Simulation
 from chainsim.simulation.host import Host
 from chainsim.testing.errors import WrongUse
-from chainsim.testing.orders import Labels
+from chainsim.testing.orders import Labels, Order
 from chainsim.testing.stepper import Stepper
 from chainsim.testing.transcript import transcript
 from chainsim.trace.records import Record
@@ -119,8 +119,12 @@ class Readings:
             _check_names(ledger, account, asset)
         return ledger.balance(account, asset) + sum(deltas)
 
-    def code(self, what: str) -> str:
-        """The receipt code of the request labelled ``what``; empty until it is executed."""
+    def code(self, what: str | Order) -> str:
+        """The receipt code of an order, or of the first request with the label ``what``; empty
+        until it is executed."""
+        if isinstance(what, Order):
+            name = (what.transaction.encode(), what.client, self._labels.number(what))
+            return self._stepper.history.codes.get(name, "")
         for (operation, party, number), code in self._stepper.history.codes.items():
             if self._labels.name(operation, party, number) == what:
                 return code

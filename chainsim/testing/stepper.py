@@ -10,20 +10,23 @@ from collections.abc import Callable
 from functools import partial
 from typing import Final
 
+from chainsim.results.transactions.request_log import RequestRow, Ticket
 from chainsim.runs.build import build
 from chainsim.runs.recording import Recording
 from chainsim.simulation.scheduler import END, FAULT
 from chainsim.testing.history import History
 from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import MILESTONES, MessageMoved, Record
+from chainsim.trace.records import MILESTONES, MessageMoved, Record, Refused
+from nodes.validator import Validator
 
 
 class Stepper:
     """The simulation of a ``Recording``, its history, and the time that it has reached."""
 
-    def __init__(self, recording: Recording, *, messages: bool) -> None:
-        self._recording: Final = recording
+    def __init__(self, recording: Recording, *, messages: bool, memoise: bool) -> None:
+        self.recording: Final = recording
         self._messages: Final = messages
+        self._memoise: Final = memoise
         self.now_us = -1
         """The current virtual time; -1 before the first event."""
         self.watch: Callable[[Record], bool] | None = None
@@ -64,6 +67,28 @@ class Stepper:
             "the replay diverged: the test changed a replica, or the protocol is nondeterministic"
         )
 
+    def last_ticket(self, party: str) -> Ticket:
+        """The ticket of the transaction that the test has just sent for ``party``."""
+        simulation = self.simulation
+        client = simulation.nodes.client_of(party)
+        own_workloads = range(len(self.recording.base.workload), len(simulation.scenario.workload))
+        # The scenario's own steps may have followed it within the same microsecond.
+        for number in range(simulation.measurement.log.tickets[client], 0, -1):
+            row = simulation.measurement.log.rows.get((client, number))
+            if row and (row.step is None or simulation.plan[row.step].workload in own_workloads):
+                return client, number
+        return client, 0  # the run had ended, and sent nothing
+
+    def request(self, ticket: Ticket) -> RequestRow:
+        """What has become of a request so far."""
+        return self.simulation.measurement.log.rows.get(ticket) or RequestRow(*ticket, self.now_us)
+
+    def most_advanced(self) -> Validator | None:
+        """The running honest validator with the longest chain."""
+        nodes = map(self.simulation.world.node, sorted(self.simulation.context.honest))
+        running = [node for node in nodes if isinstance(node, Validator)]
+        return max(running, key=lambda node: node.ledger.height, default=None)
+
     def _build(self) -> None:
         recorder = Recorder()
         self.history = History()
@@ -72,7 +97,9 @@ class Stepper:
             kinds += (MessageMoved,)
         for kind in kinds:
             recorder.subscribe(kind, self._on_record)
-        self.simulation = build(self._recording.whole(), recorder)
+        recorder.subscribe(Refused, self._show_watch)
+        self.simulation = build(self.recording.whole(), recorder, memoise=self._memoise)
+        self.recording.attach(self.simulation)
         recorder.after_seal = self._after_seal
 
     def _after_seal(self, recorder: Recorder) -> None:
@@ -82,6 +109,9 @@ class Stepper:
 
     def _on_record(self, record: Record) -> None:
         self.history.add(record)
+        self._show_watch(record)
+
+    def _show_watch(self, record: Record) -> None:
         if self.watch is not None and self.watch(record):
             self.watch = None
             self._stop_after(record.at_us)

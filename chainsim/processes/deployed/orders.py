@@ -70,6 +70,15 @@ class Order(NamedTuple):
     """The fields that were written as times from now."""
 
 
+class ChainNow(NamedTuple):
+    """What reading an order needs to know of a deployed or simulated chain."""
+
+    genesis: Genesis
+    now_us: int
+    began_us: int | None = None
+    """The chain's time 0, in microseconds since 1970; None for a simulation."""
+
+
 class _NoKeys(Keys):
     def _signer(self, use: str, id_: str) -> Signer:
         raise Unusable(f"--body: public_key is missing; give that of {id_} in hexadecimal")
@@ -86,7 +95,7 @@ def operation_of(
     return _encode(type_name.upper(), _fields(body), rules_version, decimals, None, [])
 
 
-def order_of(folder: Folder, type_name: str, body: Any, reference: Any = None) -> Order:
+def order_of(folder: Folder | ChainNow, type_name: str, body: Any, reference: Any = None) -> Order:
     """Builds an order from a body in text or as a dict. Raises ``Unusable``."""
     if reference is not None and not (
         isinstance(reference, str)
@@ -107,17 +116,22 @@ def order_of(folder: Folder, type_name: str, body: Any, reference: Any = None) -
         for key, value in fields.items()
         if isinstance(value, str) and _RELATIVE.fullmatch(value.strip())
     )
-    version, tokens = folder.spec.genesis.rules_version, tokens_of(folder.spec.genesis)
+    if isinstance(folder, ChainNow):
+        chain = folder
+    else:
+        now_us = wall_clock.calendar_us() - folder.began_us
+        chain = ChainNow(folder.spec.genesis, now_us, folder.began_us)
+    version, tokens = chain.genesis.rules_version, tokens_of(chain.genesis)
     if type_name in BODIES:
         try:
-            plain = partial(_plain_amount, folder.spec.genesis, warnings)
+            plain = partial(_plain_amount, chain.genesis, warnings)
             fields = convert_amounts(type_name, fields, plain, tokens)
         except UnitError as error:
             raise Unusable(str(error)) from None
     for key in PRICE_FIELDS.get(type_name, ()):
         if doubt := price_doubt(fields.get(key)):
             warnings.append(f"body.{key}: {doubt}")
-    operation = _encode(type_name, fields, version, tokens, folder.began_us, warnings)
+    operation = _encode(type_name, fields, version, tokens, chain, warnings)
     if reference and len(operation) > MAX_OPERATION_BYTES - _REFERENCE_BYTES:
         size = f"{len(operation):,} bytes (at most {MAX_OPERATION_BYTES - _REFERENCE_BYTES:,})"
         raise Unusable(f"--body is too large to add a reference: it has {size}")
@@ -162,7 +176,7 @@ def _plain_amount(genesis: Genesis, warnings: list[str], typed: str, tokens: Dec
     return text
 
 
-def orders_of(folder: Folder, items: list[tuple[str, Any]]) -> list[Order]:
+def orders_of(folder: Folder | ChainNow, items: list[tuple[str, Any]]) -> list[Order]:
     """Builds orders from (place, dict of type, body and reference). Raises ``Unusable``."""
     if len(items) > MAX_ORDERS:
         raise Unusable(
@@ -189,7 +203,7 @@ def orders_of(folder: Folder, items: list[tuple[str, Any]]) -> list[Order]:
     return orders
 
 
-def read_orders(folder: Folder, path: Path) -> list[Order]:
+def read_orders(folder: Folder | ChainNow, path: Path) -> list[Order]:
     """Reads a JSON array, or one JSON object per line. Only ``[]`` may have no transactions.
     Raises ``Unusable`` and ``OSError``."""
     try:
@@ -234,7 +248,7 @@ def _encode(
     fields: Any,
     rules_version: int,
     decimals: Decimals,
-    began_us: int | None,
+    chain: ChainNow | None,
     warnings: list[str],
 ) -> bytes:
     def convert(key: str, name: str, type_: inspect.Type, value: Any) -> Any:
@@ -246,8 +260,8 @@ def _encode(
         if isinstance(type_, inspect.BytesType) and isinstance(value, str) and value.endswith("="):
             with suppress(ValueError):
                 return base64.b64decode(value, validate=True).hex()
-        if name.endswith("_us") and began_us is not None:
-            return _block_time(f"body.{key}", value, began_us, warnings)
+        if name.endswith("_us") and chain is not None:
+            return _block_time(f"body.{key}", value, chain, warnings)
         return value
 
     if isinstance(fields.get("body"), dict):
@@ -278,15 +292,17 @@ def _encode(
     return operation
 
 
-def _block_time(place: str, value: Any, began_us: int, warnings: list[str]) -> int:
+def _block_time(place: str, value: Any, chain: ChainNow, warnings: list[str]) -> int:
     """Converts a time to microseconds since the deployment, and warns if it has passed."""
-    now_us, hint = wall_clock.calendar_us() - began_us, ""
+    now_us, hint = chain.now_us, ""
     if isinstance(value, str) and re.match(r"\d{4}-\d\d-\d\d", value):
         with suppress(ValueError):
             value = datetime.datetime.fromisoformat(value)
     try:
         if isinstance(value, datetime.datetime) and value.tzinfo is not None:
-            time_us = round(value.timestamp() * 1e6) - began_us
+            if chain.began_us is None:
+                raise Unusable(f'{place}: a simulation has no real time; write one like "+20s"')
+            time_us = round(value.timestamp() * 1e6) - chain.began_us
         elif isinstance(value, str) and (found := _RELATIVE.fullmatch(value.strip())):
             time_us = now_us + parse_duration(found[1] or found[2] or "0s")
         elif isinstance(value, str):

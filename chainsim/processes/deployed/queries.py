@@ -109,7 +109,7 @@ async def respond(driver: ArchivingDriver, asker: NodeId, payload: bytes) -> Non
     if question is None or asker != driver.gate.client_of(party):
         raise InvalidFrame("invalid question")
     signer = next((it for it in role.signers if node.committee.holds(node.id, it.public_key)), None)
-    if signer is not None and (answer := _answer(node, party, question)):
+    if signer is not None and (answer := answer_of(node, party, question)):
         signature = signer.sign(_signing_bytes(role, asker, question, answer))
         operation, data = driver.entry_of(answer.receipt) if answer.receipt else (b"", {})
         payment = node.ledger.get(PAYMENT, data.get("payment", ""))
@@ -119,7 +119,8 @@ async def respond(driver: ArchivingDriver, asker: NodeId, payload: bytes) -> Non
     await trio.sleep(PAUSE_S)
 
 
-def _answer(node: Validator, party: str, question: Question) -> Answer | None:
+def answer_of(node: Validator, party: str, question: Question) -> Answer | None:
+    """A validator's answer to ``party``; None if it can't read at the question's height."""
     tip = node.ledger.height
     height = tip if question.height is None else question.height
     if not 0 <= tip - height <= len(node.chain):

@@ -9,6 +9,7 @@ from typing import Final
 import msgspec
 
 from chainsim.selftest.bench import (
+    awaited,
     day_log,
     market_view,
     network,
@@ -139,6 +140,8 @@ def _overheads() -> Entries:
     yield "start-sovereign-day", Entry("chainsim run sovereign-day, all included", work, long=True)
     about = "chainsim show on a run of national-day, all included"
     yield "show", Entry(about, others.browsing, long=True)
+    about = "one of 1,000 payments that an async test awaits, beside its script and an idle hour"
+    yield "awaited", Entry(about, partial(awaited.payments, 1_000), long=True)
     about = "the stress test of sovereign-week: 180 runs in one process, all included"
     yield "stress-test", Entry(about, others.stress_test, long=True)
 

@@ -1,0 +1,238 @@
+"""The parties of a cluster, with the interface of ``chainsim.Party`` and the six verbs."""
+
+from __future__ import annotations
+
+import os
+import warnings
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from functools import partial
+from pathlib import Path
+from typing import Any, Final, Generic, NamedTuple, TypeVar
+
+from msgspec.structs import replace
+
+from chainsim.processes.deployed import orders, outcomes, queries
+from chainsim.processes.deployed.intents import Intent, Result
+from chainsim.processes.deployed.reading import Balance, Lookup
+from chainsim.results.transactions.request_log import Ticket
+from chainsim.testing.errors import WrongUse, as_wrong_use
+from chainsim.testing.faults import read_table
+from chainsim.testing.pending import Pending, PendingTransaction, PendingVerb
+from chainsim.testing.stepper import Stepper
+from nodes.ledger.kinds import PAYMENT
+from nodes.ledger.transactions import Transaction, decode
+from nodes.validator import Validator
+from scenarios.verbs.names import Names
+from scenarios.verbs.spec import Verb
+
+R = TypeVar("R")
+Transactions = str | os.PathLike[str] | Iterable[Mapping[str, Any]]
+
+READ_US: Final = 10_000
+"""The virtual time that a query takes. If it took none, a polling loop would stop the clock."""
+
+
+class Controls(NamedTuple):
+    """The operations of a ``Cluster`` that its parties need, and that tests don't see."""
+
+    stepper: Stepper
+    send: Callable[[str, Transaction, tuple[str, ...]], Ticket]
+    send_verb: Callable[[Verb], None]
+    run_to_answer: Callable[[int], None]
+    run_for: Callable[[int], None]
+    not_reached: Callable[[str, int], Exception]
+
+
+class PartySession:
+    """Sends a party's transactions, and answers its queries, without waiting."""
+
+    def __init__(self, cluster: Controls, party: str) -> None:
+        self.cluster: Final = cluster
+        self.party: Final = party
+        self._stepper: Final = cluster.stepper
+        self._genesis: Final = self._stepper.simulation.genesis
+        self.last: Sequence[Pending] = ()
+        """What the party's last call has sent."""
+
+    def verb(self, **fields: object) -> Pending:
+        self._check_reference(fields.get("reference"))
+        with as_wrong_use():
+            self.cluster.send_verb(read_table(Verb, fields, ""))
+        self.last = [PendingVerb(self._stepper)]
+        return self.last[0]
+
+    def submit(
+        self, type_name: str, body: object, reference: str | None, cosigners: Iterable[str]
+    ) -> Pending:
+        with as_wrong_use():
+            order = orders.order_of(self._chain(), type_name, body, reference)
+        self.last = [self._send(order, tuple(cosigners))]
+        return self.last[0]
+
+    def submit_all(self, transactions: Transactions, cosigners: Iterable[str]) -> Sequence[Pending]:
+        with as_wrong_use():
+            if isinstance(transactions, str | os.PathLike):
+                batch = orders.read_orders(self._chain(), Path(transactions))
+            else:
+                items = [(f"transactions[{n}]", item) for n, item in enumerate(transactions)]
+                batch = orders.orders_of(self._chain(), items)
+        signers = tuple(cosigners)
+        self.last = [self._send(order, signers) for order in batch]
+        return self.last
+
+    def _chain(self) -> orders.ChainNow:
+        return orders.ChainNow(self._genesis, self._stepper.now_us + 1)
+
+    def _send(self, order: orders.Order, cosigners: tuple[str, ...]) -> Pending:
+        self._check_reference(order.reference)
+        for warning in order.warnings:
+            warnings.warn(warning, stacklevel=5)
+        signed = outcomes.to_sign(Intent(0, "", order.operation, order.reference, on_ledger=True))
+        transaction = decode(signed)
+        assert transaction is not None
+        ticket = self.cluster.send(self.party, transaction, cosigners)
+        text = f"{transaction.type} of {self.party}"
+        return PendingTransaction(self._stepper, text, ticket, signed, order.relative)
+
+    def _check_reference(self, reference: object) -> None:
+        if reference and not self._genesis.rules.envelope_fields:
+            raise WrongUse("a reference needs genesis.rules_version = 2 or later")
+
+    def balance(self, account: str | None) -> Balance:
+        if account is None:
+            with as_wrong_use():
+                account = Names(self._genesis).account(self.party, self._genesis.currency, "").id
+        answer = self._ask("balance", account)
+        if answer.holdings is None:
+            raise WrongUse(
+                f"there is no account {account} that {self.party} may read: "
+                f"name one that it owns or keeps for a client, like {self.party}/cash"
+            )
+        return Balance(account, answer.height, answer.holdings)
+
+    def receipt(self, key: str | int) -> Lookup:
+        answer, history = self._ask("receipt", str(key)), self._stepper.history
+        first = answer.receipt
+        if first is None:
+            return Lookup(answer.height, None)
+        result = replace(outcomes.result_from(first), reference=str(key) if first.content else "")
+        result = outcomes.named(result, history.transaction(self.party, first.number))
+        queued = history.payments.get((self.party, first.number), "")
+        payment = self._validator().ledger.get(PAYMENT, queued)
+        state = queries.PaymentState(payment.id, payment.status) if payment else None
+        return Lookup(answer.height, result, payment=state)
+
+    def _ask(self, kind: queries.Kind, subject: str) -> queries.Answer:
+        question = queries.Question(kind, subject, nonce=b"")
+        answer = queries.answer_of(self._validator(), self.party, question)
+        assert answer is not None, "a validator can read its latest state"
+        return answer
+
+    def _validator(self) -> Validator:
+        validator = self._stepper.most_advanced()
+        if validator is None:
+            raise TimeoutError("The query got no answer: no honest validator is running")
+        return validator
+
+
+class Business(Generic[R]):
+    """The calls that send something. ``to`` names a party or an account, and amounts are written
+    as in scenario files. Wrong input raises ``WrongUse`` before anything is sent."""
+
+    def __init__(self, session: PartySession, timeout_us: int | None = None) -> None:
+        self._session: Final = session
+        self._timeout_us: Final = timeout_us
+        self.id: Final = session.party
+
+    def _call(self, send: Callable[[], Pending]) -> R:
+        raise NotImplementedError
+
+    def _verb(self, **fields: object) -> R:
+        return self._call(partial(self._session.verb, **fields))
+
+    @property
+    def send(self) -> Sender:
+        """The same calls without waiting: ``sent = bob.send.pay(…)``, and later ``sent.result``."""
+        return Sender(self._session)
+
+    def submit(
+        self,
+        type_name: str,
+        body: Mapping[str, Any] | str = "",
+        *,
+        reference: str | None = None,
+        cosigners: Iterable[str] = (),
+    ) -> R:
+        """Sends any transaction. ``cosigners`` are the ids of parties."""
+        return self._call(partial(self._session.submit, type_name, body, reference, cosigners))
+
+    def pay(self, amount: str, *, to: str, reference: str | None = None) -> R:
+        """Transfers any asset. A repetition with the same ``reference`` has the first result."""
+        return self._verb(pay=amount, from_=self.id, to=to, reference=reference)
+
+    def issue(
+        self, amount: str, *, to: str, price: float | None = None, rate: str | None = None
+    ) -> R:
+        """Creates cash, a commodity, or debt at a ``price`` per 100 or a ``rate`` like ``"5%"``."""
+        return self._verb(issue=amount, by=self.id, to=to, price=price, rate=rate)
+
+    def sell(self, amount: str, *, to: str, for_: str) -> R:
+        """Delivers an asset against the cash ``for_``; the buyer agrees."""
+        return self._verb(sell=amount, from_=self.id, to=to, for_=for_)
+
+    def redeem(self, amount: str) -> R:
+        """Withdraws a commodity or cash from the ledger."""
+        return self._verb(redeem=amount, from_=self.id)
+
+    def freeze(self, target: str) -> R:
+        """Freezes a party or an account."""
+        return self._verb(freeze=target, by=self.id)
+
+    def unfreeze(self, target: str) -> R:
+        """Lifts a ``freeze``."""
+        return self._verb(unfreeze=target, by=self.id)
+
+
+class Sender(Business[Pending]):
+    """Sends without waiting. Calling it is short for ``submit``."""
+
+    def _call(self, send: Callable[[], Pending]) -> Pending:
+        return send()
+
+    def __call__(self, *arguments: Any, **options: Any) -> Pending:
+        return self.submit(*arguments, **options)
+
+
+class SimulatedParty(Business[Result]):
+    """Each call runs the cluster until it is done. After a time-out, ``code`` is None."""
+
+    def _call(self, send: Callable[[], Pending]) -> Result:
+        return self.wait(send())[0]
+
+    def submit_all(
+        self, transactions: Transactions, *, cosigners: Iterable[str] = ()
+    ) -> list[Result]:
+        """Sends a file's transactions, or dicts of ``reference``, ``type`` and ``body``."""
+        return self.wait(*self._session.submit_all(transactions, cosigners))
+
+    def wait(self, *sent: Pending) -> list[Result]:
+        """Waits for the results of ``sent``, or else for those of the party's last call."""
+        assert self._timeout_us is not None
+        cluster, awaited = self._session.cluster, sent or self._session.last
+        for pending in awaited:
+            end_us = max(cluster.stepper.now_us, pending.due_us) + self._timeout_us
+            while not pending.done and cluster.stepper.now_us < end_us:
+                cluster.run_to_answer(end_us)
+            if not pending.done:
+                break
+        return [pending.result for pending in awaited]
+
+    def balance(self, account: str | None = None) -> Balance:
+        """The holdings of an account; by default, of the party's cash account."""
+        self._session.cluster.run_for(READ_US)
+        return self._session.balance(account)
+
+    def receipt(self, key: str | int) -> Lookup:
+        """The party's own receipt, by reference or request number."""
+        self._session.cluster.run_for(READ_US)
+        return self._session.receipt(key)

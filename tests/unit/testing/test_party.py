@@ -1,0 +1,130 @@
+"""Tests the parties of a cluster, the results of orders, and saving what they did."""
+
+from __future__ import annotations
+
+import pytest
+
+from chainsim import Refused
+from chainsim.testing import Order, WrongUse, cluster
+from nodes.ledger.transactions import Money, Transaction, Transfer
+from tests.settlement_bot import MARKET
+from tests.unit.testing.markets import BUSY, saved_digest
+
+BODY = {"source": "bob/cash", "target": "alice/cash", "amount": "300.00 USD"}
+
+
+def order(cents):
+    body = Transfer(source="alice/cash", target="bob/cash", amount=Money("USD", cents))
+    return Order("alice", Transaction(body))
+
+
+def test_equal_orders_have_their_own_codes_and_leave_a_label_alone():
+    c = cluster(scenario=MARKET)
+    first, second = order(600_00), order(600_00)
+    c.submit("rent", order(1), first, second)
+    c.settle()
+    assert [c.code(key) for key in ("rent", first, second)] == ["OK", "OK", "E_FREE_BAL"]
+    assert c.history("v1") == ("rent", "TRANSFER", "TRANSFER", "TRANSFER")
+
+
+def test_sent_transactions_keep_their_results_when_the_run_is_executed_again():
+    c = cluster(scenario=MARKET)
+    bob = c.party("bob")
+    sent = [bob.send("TRANSFER", BODY), bob.send.pay("300 USD", to="alice")]
+    assert [each.result.code for each in sent] == [None, None]
+    c.byzantine("v3", "silent")
+    assert [result.code for result in bob.wait(*sent)] == ["OK", "E_FREE_BAL"]
+    assert bob.balance().free("USD") == 200_00
+    assert saved_digest(c) == c.digest
+
+
+def test_a_time_out_leaves_the_result_open_until_wait():
+    c = cluster()
+    dealer = c.party("dealer-a", timeout="5s")
+    c.crash("r0", "r1")
+    assert dealer.pay("1 PKR", to="dealer-b", reference="x").is_open
+    c.heal()
+    assert dealer.wait()[0].ok
+
+
+def test_a_full_queue_refuses_only_the_surplus():
+    c = cluster(scenario=MARKET, settings={"consensus.limits.client_queue": 1})
+    batch = [{"type": "NOOP", "reference": str(number)} for number in range(300)]
+    results = c.party("bob").submit_all(batch)
+    assert (results[0].ok, results[-1].code, results[-1].detail) == (True, None, "queue-full")
+    assert c.party("bob").submit("TRANSFER", BODY).ok
+
+
+def test_all_verbs_report_their_business_and_are_saved():
+    c = cluster(scenario=BUSY)
+    ministry, cb, bob = map(c.party, ("ministry", "cb", "bob"))
+    assert ministry.issue("5 oz GOLD", to="bob").ok
+    assert not ministry.issue("9000 USD BOND", to="bob", price=99.5).ok
+    assert cb.issue("1 USD", to="bob").ok
+    assert bob.sell("1 oz GOLD", to="alice", for_="9 USD").ok
+    assert bob.redeem("1 oz GOLD").ok
+    assert not bob.freeze("alice").ok
+    assert cb.freeze("bob").ok
+    assert bob.pay("1 USD", to="alice").code == "E_FROZEN"
+    assert cb.unfreeze("bob").ok
+    assert [bob.balance().free(asset) for asset in ("USD", "GOLD", "BOND")] == [510_00, 3000, 0]
+    assert saved_digest(c) == c.digest
+
+
+def test_verbs_know_a_day_that_the_test_has_opened():
+    c = cluster(scenario=BUSY[: BUSY.index("workload")] + BUSY[BUSY.index("[genesis]") :])
+    assert c.party("cb").submit("DAY_OPEN", "date = 2027-03-01").ok
+    assert c.party("ministry").issue("5 oz GOLD", to="bob").ok
+    c.settle()
+    assert saved_digest(c) == c.digest
+
+
+@pytest.mark.parametrize(
+    ("call", "message"),
+    [
+        (lambda c: c.party("bobb"), 'unknown party "bobb".*"bob"'),
+        (lambda c: c.party("bob").pay("1 USD", to="alise"), '"alice"'),
+        (lambda c: c.party("bob").pay(10, to="alice"), "pay: expected"),
+        (lambda c: c.party("bob").balance("alice/cash"), "that bob may read"),
+        (lambda c: c.party("bob").submit("NOOP", cosigners=["x"]), "unknown co-signer"),
+        (lambda c: cluster("market.toml"), "write scenario="),
+    ],
+)
+def test_wrong_input_is_refused_before_anything_is_sent(call, message):
+    c = cluster(scenario=MARKET)
+    with pytest.raises(WrongUse, match=message) as refusal:
+        call(c)
+    assert isinstance(refusal.value, Refused)
+    assert not c.scenario.workload
+
+
+@pytest.mark.parametrize("length", ["1s", "200s"])
+def test_a_saved_test_repeats_before_and_after_the_end_of_its_scenario(length):
+    rotation = 'faults = [{ kind = "rotate-key", node = "v2", at = "10s" }, '
+    c = cluster(scenario=BUSY.replace("faults = [", rotation))
+    c.run_for(length)
+    assert c.party("bob").submit("TRANSFER", BODY).ok
+    c.run_for("200ms")
+    assert saved_digest(c) == c.digest
+
+
+def test_a_test_with_too_many_byzantine_validators_is_saved_loadably():
+    c = cluster()
+    c.byzantine("r2", "silent")
+    c.byzantine("r3", "silent")
+    c.run_for("100ms")
+    assert saved_digest(c) == c.digest
+
+
+@pytest.mark.parametrize("kind", ["crash", "isolate", "pause"])
+@pytest.mark.parametrize("length", [None, "30s"])
+def test_healing_does_not_execute_the_run_again(kind, length):
+    c = cluster()
+    replica = c.replica("r1")
+    c.fault(kind, node="r0", for_=length)
+    c.submit("a")
+    c.run_for("2s")
+    c.heal()
+    c.run_for("60s")
+    assert c.replica("r1") is replica
+    assert saved_digest(c) == c.digest
