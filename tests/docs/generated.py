@@ -8,8 +8,6 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
 
-import msgspec
-
 from chainsim.checks import CHECKS, ELECTIONS
 from chainsim.cli.list import _grouped
 from chainsim.selftest.bench import runner
@@ -18,8 +16,7 @@ from consensus.encoding import encode
 from consensus.pbft.evidence import KINDS
 from consensus.records import HaltedRecord
 from nodes import durable, wal
-from nodes.byzantine import BEHAVIOURS, Attacker
-from nodes.hostile_clients import ClientAttacker
+from nodes.byzantine import BEHAVIOURS
 from scenarios import loader
 from scenarios.faults import FAULTS
 from scenarios.metrics import METRICS
@@ -100,7 +97,10 @@ def properties() -> str:
     rows = []
     for name, check in (CHECKS | ELECTIONS).items():
         assert isinstance(check, type)
-        text = " ".join((sys.modules[check.__module__].__doc__ or "").split())
+        definition = sys.modules[check.__module__].__doc__ or ""
+        if name in LEDGER_RULE_CHECKS:
+            definition = definition.partition("\n\n")[0]
+        text = " ".join(definition.split())
         rows.append((f"`{name}`", check.kind, re.sub("``", "`", text)))
     return table(("property", "kind", "definition"), rows)
 
@@ -142,30 +142,17 @@ def proofs() -> str:
     return table(("kind", "what the validator signed"), rows)
 
 
-GIVEN = {
-    "id": "its node's name",
-    "party": "its name on the ledger",
-    "chain": "the genesis hash",
-    "committee": "the validator set, as known to its node",
-    "validators": "the validator set",
-    "signer": "its own key",
-    "keys": "its own keys, including those from key rotations",
-    "draws": "a private random stream",
-    "options": "its settings in the scenario",
-    "tactics": "its settings in the scenario",
-    "parameters": "the settings of the protocol, the same for all",
-    "purse": "its party's genesis balances, and other accounts that hold those assets",
-    "protocol": "the protocol's declaration: message types and leader order",
-    "proposer": "the proposer of the last block, in protocols where the next leader depends on it",
-    "accessories": "the keys of the other members of its coalition, if it has one",
-}
-"""Description of each attacker field. A new field fails the tests until it is documented here."""
-
-
-def given(attacker: type[msgspec.Struct]) -> str:
-    """Tabulates the data available to an attacker."""
-    rows = [(f"`{name}`", GIVEN[name]) for name in attacker.__struct_fields__]
-    return table(("field", "content"), rows)
+LEDGER_RULE_CHECKS = (
+    "auctions",
+    "coupons",
+    "delivery-versus-payment",
+    "eligibility",
+    "offers",
+    "registers",
+    "restraints",
+    "securities",
+)
+"""Checks whose docstrings, after their first line, repeat the rules in the ledger's README."""
 
 
 def disk_files() -> str:
@@ -252,8 +239,6 @@ GENERATED: dict[str, Callable[[], str]] = {
     "unsteady": unsteady,
     "behaviours": behaviours,
     "fault-examples": faults.examples,
-    "given-to-validators": lambda: given(Attacker),
-    "given-to-clients": lambda: given(ClientAttacker),
     "disk-files": disk_files,
     "disk-example": disk_example,
     "unseen-bugs": unseen_bugs,

@@ -4,10 +4,8 @@ from __future__ import annotations
 
 import re
 import shlex
-import sys
 import tomllib
 from pathlib import Path
-from types import ModuleType
 
 import pytest
 import rich_click as click
@@ -160,14 +158,7 @@ def test_make_targets_and_commands_named_in_pages_exist(page: Path) -> None:
 
 
 def test_complete_scenarios_in_pages_load(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Their data files are those that the pages write with ``printf``. One names an attack."""
-    [attack] = (
-        block.text
-        for block in blocks((ROOT / "docs/reference/adversary.md").read_text("utf-8"))
-        if block.language == "python"
-    )
-    monkeypatch.setitem(sys.modules, "mine", ModuleType("mine"))
-    exec(attack, vars(sys.modules["mine"]))
+    """Their data files are those that the pages write with ``printf``."""
     lines = (line for page in PAGES for line in shell_lines(page))
     Session(tmp_path).shell("\n".join(line for line in lines if line.startswith("printf ")))
     monkeypatch.chdir(tmp_path)
@@ -176,6 +167,14 @@ def test_complete_scenarios_in_pages_load(tmp_path: Path, monkeypatch: pytest.Mo
     assert whole
     for text in whole:
         loader.load_text(text)
+
+
+def test_the_assertions_in_the_guide_to_the_ledger_hold() -> None:
+    page = (ROOT / "docs/guides/ledger.md").read_text("utf-8")
+    [example] = (block.text for block in blocks(page) if block.language == "python")
+    exec(example, {})
+    with pytest.raises(AssertionError):
+        exec(example.replace("bank-b#2", "bank-b#1"), {})
 
 
 def test_commands_page_lists_every_exit_code() -> None:

@@ -30,6 +30,8 @@ E4_UNITS = {
     "PRICE_FIX.price": "home currency per fine ounce",
 }
 """The unit of each field with four decimals. A new such field needs an entry."""
+SHORT_LIST = 2
+"""Up to this many required fields without remarks get a sentence instead of a table."""
 LONG_TABLE = 6
 """A table with this many rows is not repeated for the sake of one further field."""
 
@@ -48,6 +50,9 @@ def sections() -> Iterator[tuple[str, str, list[tuple[str, ...]]]]:
         first = first_with.setdefault(tuple(rows), name)
         if not rows:
             yield name, f"{description} It has no fields.", []
+        elif len(rows) <= SHORT_LIST and all(row[2:] == ("required", "") for row in rows):
+            fields = " and ".join(f"{field} ({kind})" for field, kind, *_ in rows)
+            yield name, f"{description} It requires {fields}.", []
         elif first != name:
             yield name, f"{description} Its fields are those of [{first}](#{first.lower()}).", []
         elif len(rows) >= LONG_TABLE and (base := first_with.get(tuple(rows[:-1]))):
