@@ -32,7 +32,7 @@ from chainsim.simulation.status import Progress
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Reached
 from consensus.forensics import Decision, forks_of
-from consensus.protocol import DEFAULT, is_withheld
+from consensus.protocol import is_withheld
 from consensus.types import NodeId
 from scenarios.schema import Scenario
 
@@ -66,14 +66,10 @@ def investigate_run(
 
     Writes nothing. Raises ``NotReproducible`` if the run can't be repeated and has no trace.
     """
-    lacks_protocol = is_withheld(scenario.consensus.protocol)
-    if lacks_protocol:  # the stored proofs of a variant count if they hold by the default's rules
-        settings = msgspec.structs.replace(scenario.consensus, protocol=DEFAULT)
-        scenario = msgspec.structs.replace(scenario, consensus=settings)
+    if is_withheld(scenario.consensus.protocol):  # only the protocol can read its logs
+        raise NotReproducible(lost_code)
     if stored := stored_forks(folder, scenario):
         return stored
-    if lacks_protocol:
-        raise NotReproducible(lost_code)
     recorded = recorded_of(folder)
     # The user's checks never affect the validators' logs.
     expect = msgspec.structs.replace(scenario.expect, checks=None)

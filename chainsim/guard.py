@@ -17,6 +17,7 @@ import traceback
 from bdb import BdbQuit
 from collections.abc import Callable
 from contextlib import suppress
+from types import TracebackType
 from typing import Any, Final, TextIO, TypeVar
 
 from chainsim import stopping
@@ -33,6 +34,18 @@ MIN_IMPORT_S: Final = 3.0
 
 class EndlessHandler(BaseException):
     """Raised inside a handler. It is no ``Exception``, so that the handler doesn't catch it."""
+
+    def restore_lines(self) -> None:
+        """Repair the traceback. The jump at a loop's end may have no line, so it gets the last."""
+        outer = self.__traceback__
+        while outer and (entry := outer.tb_next):
+            if entry.tb_lineno in (None, -1):
+                spans = entry.tb_frame.f_code.co_lines()
+                lines = [line for start, _, line in spans if line and start <= entry.tb_lasti]
+                outer.tb_next = TracebackType(
+                    entry.tb_next, entry.tb_frame, entry.tb_lasti, lines[-1]
+                )
+            outer = outer.tb_next
 
 
 class EndlessLoop(Exception):
@@ -105,6 +118,7 @@ class Guard:
             with self:
                 return function(*arguments)
         except EndlessHandler as error:
+            error.restore_lines()
             loop = EndlessLoop(f"one call {error}. Look for a loop")
             raise loop.with_traceback(error.__traceback__) from error
         except BaseException as error:

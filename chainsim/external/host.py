@@ -107,6 +107,7 @@ class Host:
         raise_if_stop(error)
         self.error = error
         if isinstance(error, EndlessHandler):
+            error.restore_lines()
             self.fail("hang", f"at node {node} {error} in one handler. Look for a loop")
 
     def _refuse_class_state(self) -> None:
@@ -133,6 +134,7 @@ class Host:
             return _assertion_message(error)
         except EndlessHandler as error:
             self.error = error
+            error.restore_lines()
             self.fail("hang", f"{error} in its invariant. Look for a loop")
         except BaseException as error:
             raise_if_stop(error)

@@ -44,7 +44,7 @@ from chainsim.trace.records import (
 )
 from consensus.declaration import Declaration
 from consensus.lazy import lazy
-from consensus.protocol import known
+from consensus.protocol import is_withheld, known
 from consensus.types import Committee, Member
 from nodes.byzantine import traits_of
 from scenarios.schema import Scenario, ledger_nodes
@@ -170,6 +170,8 @@ def observe(
     if summary.ended == "failed":
         return _from_recording(observed, Recording(trace, "an error has ended the run"))
     if lost_code:
+        if is_withheld(summary.protocol):
+            lost_code += "; the charts assume PBFT's terms and order of leaders"
         return _from_recording(observed, Recording(trace, lost_code))
     if not may_run(scenario.consensus.protocol):
         why = f"a replay needs the option{flag(scenario.consensus.protocol)}"

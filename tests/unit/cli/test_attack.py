@@ -1,6 +1,7 @@
 """The arguments, outputs and exit codes of ``chainsim attack``."""
 
 import json
+from pathlib import Path
 
 from chainsim import stopping
 from chainsim.api import attack
@@ -38,3 +39,8 @@ def test_ctrl_c_keeps_the_finished_answer_and_rules_out_no_other_goal(chainsim, 
     done = chainsim("attack", "explore-twins", "v1", "--json", "--jobs", "1")
     first, *others = (goal["answer"] for goal in json.loads(done.stdout)["findings"]["goals"])
     assert (done.returncode, first, set(others)) == (130, "no", {"not shown", "n/a"})
+    sheet = Path(json.loads(done.stdout)["page"])
+    sheet.write_text("a complete sheet")
+    again = chainsim("attack", "explore-twins", "v1", "--json", "--jobs", "1")
+    assert sheet.read_text() == "a complete sheet"
+    assert "<html" in Path(json.loads(again.stdout)["page"]).read_text()

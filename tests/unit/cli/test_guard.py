@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import pickle
+import re
 import sys
 from pathlib import Path
 
@@ -74,14 +75,16 @@ def write(kind: str, statement: str, ending: str = "") -> None:
         ("raise asyncio.CancelledError", "raised CancelledError"),
         ("raise Frozen", "raised Frozen"),
         ("while self: pass", "Look for a loop"),
+        ("for _ in iter(int, 1):\n        if not self: pass", "Look for a loop"),
     ],
 )
 def test_a_mistake_ends_the_run_with_its_line(chainsim, monkeypatch, kind, statement, words):
-    monkeypatch.setenv(TIMEOUT_VARIABLE, "0.3")
+    monkeypatch.setenv(TIMEOUT_VARIABLE, "0.2")
     write(kind, statement)
     done = chainsim("run", "own.toml")
     assert done.returncode == 70
-    assert all(part in done.stderr for part in (words, "u_own:Own", "line 5")), done.stderr
+    assert all(part in done.stderr for part in (words, "u_own:Own")), done.stderr
+    assert re.search(r"line [56]\b", done.stderr), done.stderr
 
 
 @pytest.mark.parametrize("kind", GUARDED)

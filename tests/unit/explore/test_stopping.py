@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import json
 import signal
-from concurrent.futures import Future
+from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import closing, suppress
 from pathlib import Path
 
@@ -254,3 +254,18 @@ def test_capacity_search_gives_its_bounds_when_the_time_is_up(chainsim, clock, m
     found = json.loads(done.stdout)
     assert (done.returncode, found["holds_up_to"], found["passed_so_far"]) == (0, None, "1ms")
     assert found["interrupted"]
+
+
+def test_a_signal_that_reaches_another_thread_is_postponed_too() -> None:
+    events = []
+    before = signal.signal(signal.SIGTERM, lambda *_: events.append("signal"))
+    try:
+        with ThreadPoolExecutor(1) as other:
+            other.submit(int).result()  # a thread that started in the block would inherit its mask
+            with stopping.signals_postponed():
+                other.submit(signal.raise_signal, signal.SIGTERM).result()
+                signal.pthread_sigmask(signal.SIG_BLOCK, ())  # this runs the pending handlers
+                events.append("step")
+    finally:
+        signal.signal(signal.SIGTERM, before)
+    assert events == ["step", "signal"]
