@@ -154,12 +154,12 @@ def read_text(argument: str) -> str:
         _fail(argument, f'no shipped scenario is called "{argument}"{hint}{file}')
     try:
         # A pipe or a device has no size, so the reading itself must stop at the limit.
-        with Path(argument).open("rb") as file:
+        with Path(argument).open("rb") as stream:
             limit = MAX_BYTES
-            data = file.read(limit + 1)
+            data = stream.read(limit + 1)
             if len(data) > limit and _may_be_saved(data):
                 limit = MAX_SAVED_BYTES
-                data += file.read(limit + 1 - len(data))
+                data += stream.read(limit + 1 - len(data))
     except (OSError, ValueError) as error:
         reason = getattr(error, "strerror", None) or str(error)
         _fail(argument, f"can't read the file: {reason}")

@@ -224,7 +224,7 @@ def _save(folder: Path, played: Played, wall_s: float, code: dict[str, str]) -> 
     final = run_folder.finish(folder, name)
     try:
         with run_folder.removed_if_cut(final):
-            summary = summarise(scenario, result, wall_s, os.fspath(final), misbehaviour, code=code)
+            summary = summarise(scenario, result, wall_s, os.fspath(final), misbehaviour, code)
             summary = msgspec.structs.replace(summary, fork=fork)
             _write_summary(final, summary)
     except Exception as error:
@@ -243,7 +243,6 @@ def summarise(
     wall_s: float,
     run_dir: str = "",
     misbehaviour: tuple[MisbehaviourLine, ...] = (),
-    *,
     code: dict[str, str] | None = None,
 ) -> RunSummary:
     """Converts a run's result into the summary that is printed and saved."""
