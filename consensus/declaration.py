@@ -143,6 +143,8 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     links: Literal["datagram", "ordered"] = "datagram"
     """The network that the protocol needs: single messages in any order, or connections that keep
     the order and report resets as ``events.LinkChanged``."""
+    has_disk: bool = True
+    """Whether a validator can recover from a crash. If not, sweeps leave crashed ones down."""
     opaque: bool = False
     """Whether checks judge only decisions, not messages, certificates, checkpoints or timers."""
     progress_us: int = 0

@@ -41,7 +41,7 @@ Path = tuple[str | int, ...]
 
 _NAME: Final = re.compile(
     r"exec(?:\+(crash|byzantine)\+(ordered|datagram)(?:\+([0-9]{1,15})us)?"
-    r"(?:\+([0-9]+f(?:[+-][0-9]+)?))?)?:(.*)",
+    r"(?:\+([0-9]+f(?:[+-][0-9]+)?))?(\+diskless)?)?:(.*)",
     re.DOTALL,
 )
 
@@ -169,7 +169,7 @@ class DiskRecord(msgspec.Struct, frozen=True, tag="external"):
 def command_of(name: str) -> str | None:
     """The command in a protocol name; None unless the protocol is external."""
     found = _NAME.fullmatch(name)
-    return None if found is None else found[5]
+    return None if found is None else found[6]
 
 
 def name_of(
@@ -178,11 +178,13 @@ def name_of(
     links: Literal["datagram", "ordered"],
     progress_us: int,
     resilience: str = "",
+    has_disk: bool = True,
 ) -> str:
     """Build an external protocol's name, which encodes its command and its declared properties."""
     progress = f"+{progress_us}us" if progress_us else ""
     needs = f"+{resilience.replace(' ', '')}" if resilience else ""
-    return f"exec+{fault_model}+{links}{progress}{needs}:{command}"
+    disk = "" if has_disk else "+diskless"
+    return f"exec+{fault_model}+{links}{progress}{needs}{disk}:{command}"
 
 
 class HostedDeclaration(OpaqueDeclaration, frozen=True, kw_only=True, dict=True):
@@ -204,6 +206,7 @@ def declaration_in(name: str) -> Declaration | None:
         links="ordered" if found[2] == "ordered" else "datagram",
         progress_us=int(found[3] or 0),
         resilience=found[4] or "",
+        has_disk=not found[5],
         others=(Packet,),
         log_record=DiskRecord,
     )

@@ -34,7 +34,7 @@ from scenarios.schema import Scenario, is_long
 from scenarios.users_code import users_code
 
 SAVED: Final = 10
-"""Maximum number of failure groups that are saved as runs after a sweep."""
+"""Maximum number of failure groups that are saved after a sweep, besides those of errors."""
 SHRINK_S: Final = 60.0
 """The time limit for shrinking one failure."""
 SHRINK_SHARE: Final = 0.5
@@ -169,6 +169,8 @@ def _sweep(
 
 def _resumption_notice(journal: Journal, job: Job, plan: Plan, title: str) -> str:
     """Says why ``--resume`` uses no saved result, or that another version saved them."""
+    if journal.changed == "hash seed":
+        return "PYTHONHASHSEED has changed, so all seeds of this sweep run again."
     if journal.changed:
         kinds = dict.fromkeys(users_code(job.base, job.model.behaviours).values())
         owners = " or ".join(f"{kind}'s" for kind in kinds)
@@ -196,6 +198,12 @@ def _resumption_notice(journal: Journal, job: Job, plan: Plan, title: str) -> st
     return f"Nothing to resume for {title}: {reason}. The sweep starts from its first seed."
 
 
+def _groups_to_save(done: SweepReport) -> list[Group]:
+    """Each error is a bug of its own, whereas one bug may violate many properties."""
+    errors = [group for group in done.groups if group.kind == "error"]
+    return errors + [group for group in done.groups if group.kind != "error"][:SAVED]
+
+
 def _save_failures(
     reports: Sequence[tuple[Job, SweepReport]], plan: Plan, observer: Observer
 ) -> None:
@@ -204,7 +212,7 @@ def _save_failures(
     waiting: deque[tuple[Saver, Group]] = deque()
     for job, done in reports:
         saver = Saver(job, plan.out, observer)
-        for group in done.groups[:SAVED]:
+        for group in _groups_to_save(done):
             saver.record(group)
             if plan.shrink and not done.interrupted:
                 waiting.append((saver, group))
@@ -224,7 +232,7 @@ def _saved(
     for each failure group."""
     saver = Saver(job, plan.out, observer)
     if plan.regressions:
-        for group in done.groups[:SAVED]:
+        for group in _groups_to_save(done):
             small = load(group.shrunk) if group.shrunk else saver.scenario_of(group)
             how = f"--worst {job.goal.metric}" if job.goal else f"--strategy {job.strategy}"
             origin = f"explore {job.base.name} {how}, seed {group.seed}"

@@ -24,6 +24,7 @@ from chainsim.explore.sweep.outcome import Found, NothingFails, run_scenario
 from chainsim.explore.sweep.runner import Sweep
 from chainsim.explore.sweep.strategies import scenario_of
 from chainsim.explore.sweep.watchdog import watchdog
+from chainsim.external import hash_seed
 from chainsim.external.commands import flag
 from chainsim.output_files import write_or_refuse
 from chainsim.results.run_folder import as_argument
@@ -105,7 +106,7 @@ class Saver:
                 group.detail = as_told(failure, scenario).detail
                 return
         file = self._file(group, scenario, ".toml")
-        write_or_refuse(file, brief_toml(scenario))
+        write_or_refuse(file, hash_seed.header(scenario.consensus.protocol) + brief_toml(scenario))
         group.repeat = self._command(group, file, scenario)
 
     def shrink(self, group: Group, limit_s: float) -> None:
@@ -214,6 +215,7 @@ def write_shrunk(small: Shrunk, target: Path, observer: Observer) -> None:
 def _write(small: Shrunk, target: Path, continuation: str) -> None:
     lines = ["Unfinished: shrinking ran out of time. Continue with:", *continuation.splitlines()]
     header = "" if small.complete else "".join(f"# {line}\n" for line in lines) + "\n"
+    header = hash_seed.header(small.scenario.consensus.protocol) + header
     write_or_refuse(target, header + brief_toml(small.described()))
 
 

@@ -28,6 +28,8 @@ COMPLETE: Final = "_CHAINSIM_COMPLETE"
 def main(arguments: Sequence[str] | None = None) -> NoReturn:
     """Runs one command and exits with its code (see ``ExitCode``)."""
     standard_streams.protect()
+    is_command_line = arguments is None and sys.orig_argv[1 - len(sys.argv) :] == sys.argv[1:]
+    own_protocol.MAY_RESTART.set(is_command_line and not sys.flags.ignore_environment)
     try:
         code = _guarded(sys.argv[1:] if arguments is None else list(arguments))
     except KeyboardInterrupt:  # it may come before click is imported
@@ -49,6 +51,7 @@ def _guarded(arguments: list[str]) -> int:
     output.tolerate_narrow_encodings()
     own_protocol.LOADED.set({})
     own_protocol.COMMAND.set(None)
+    own_protocol.PREFIX.set("")
     import rich_click as click
     from click.exceptions import Exit, NoArgsIsHelpError
 

@@ -12,6 +12,7 @@ import rich_click as click
 
 from chainsim.cli import options, output
 from chainsim.cli.scenario_argument import load
+from chainsim.cores import available_cores
 from chainsim.exit_codes import ExitCode, Refused, decisive
 from chainsim.external.commands import flag
 
@@ -142,6 +143,7 @@ def command(
     from chainsim.cli.junit_file import collecting
     from chainsim.cli.progress import interruptible
     from chainsim.cli.sweeping import Terminal
+    from chainsim.explore.sweep.executors import LOCAL
 
     with collecting(junit, scenario) as suites:
         first, last = seed_range(seeds)
@@ -170,8 +172,10 @@ def command(
         )
         points = [list(map("=".join, row.items())) for row in rows]
         bases = [load(scenario, (*overrides, *point), to_run=True) for point in points]
+        cores = available_cores() if jobs == 1 and where == LOCAL else 1
+        terminal = Terminal(possible_jobs=cores // 2 if twice else cores)
         with interruptible():
-            done = explore(list(zip(rows, bases, strict=True)), plan, Terminal())
+            done = explore(list(zip(rows, bases, strict=True)), plan, terminal)
         reports = [report for _, report in done]
         names = [
             ", ".join((scenario, f"worst {worst}" if worst else strategy, *point))

@@ -11,6 +11,7 @@ import sys
 from functools import cache
 from typing import TYPE_CHECKING, Final
 
+from chainsim.cli import own_protocol
 from chainsim.exit_codes import writing as writing  # noqa: PLC0414
 from chainsim.output_files import valid_unicode
 from chainsim.text.foreign import harmless
@@ -124,13 +125,14 @@ def drawing() -> AbstractContextManager[None]:
 
 def invocation() -> str:
     """The command that started chainsim, for use in suggested command lines."""
+    prefix = own_protocol.PREFIX.get()
     program = sys.argv[0]
     if program.endswith("__main__.py"):
         interpreter = os.path.relpath(sys.executable)
         if interpreter.startswith(os.pardir):
             interpreter = "python"
-        return f"{interpreter} -m chainsim"
-    return "chainsim"
+        return f"{prefix}{interpreter} -m chainsim"
+    return f"{prefix}chainsim"
 
 
 def plain_lines(interval_ns: int) -> Callable[[int, str], None]:

@@ -25,6 +25,12 @@ LOADED: Final[ContextVar[UsersCode]] = ContextVar("code")
 COMMAND: Final[ContextVar[str | None]] = ContextVar("command", default=None)
 """The value of ``--exec``."""
 
+PREFIX: Final[ContextVar[str]] = ContextVar("prefix", default="")
+"""The assignment of ``PYTHONHASHSEED`` that suggested commands need for a loaded protocol."""
+
+MAY_RESTART: Final[ContextVar[bool]] = ContextVar("may_restart", default=False)
+"""Whether the process was started for this command alone, and so may be replaced."""
+
 
 def allow_local_imports() -> None:
     """Appends the current folder to ``sys.path``, which an installed script doesn't search."""
@@ -36,9 +42,11 @@ def allow_local_imports() -> None:
 
 def note_loaded(scenario: Scenario) -> None:
     """Remember the user's code in a scenario, to which ``error_message`` attributes exceptions."""
+    from chainsim.external import hash_seed
     from scenarios.users_code import users_code
 
     LOADED.set(users_code(scenario))
+    PREFIX.set(PREFIX.get() or hash_seed.prefix(scenario.consensus.protocol))
 
 
 def error_message(error: Exception) -> str:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import os
+import sys
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -39,6 +41,8 @@ def load(
     from chainsim.api import loading
 
     own_protocol.allow_local_imports()
+    if to_run:
+        _adopt_hash_seed(Path(argument), replaces_fixed=False)
     command = own_protocol.COMMAND.get()
     read: list[FileSummary | str] = []
     scenario = loading.load(
@@ -86,6 +90,7 @@ def load_recorded(folder: Path, *, to_run: bool = False) -> Scenario:
     from chainsim.api import loading
 
     own_protocol.allow_local_imports()
+    _adopt_hash_seed(folder / run_folder.SCENARIO, replaces_fixed=True)
     return _noted(loading.load_recorded(folder, command=own_protocol.COMMAND.get(), to_run=to_run))
 
 
@@ -108,6 +113,21 @@ def reading_recorded(folder: Path) -> Iterator[tuple[Scenario, str]]:
         if compared and not lost:
             scenario = load_recorded(folder)  # a replay needs the validation of the classes too
         yield scenario, "; ".join(map(str, lost))
+
+
+def _adopt_hash_seed(file: Path, *, replaces_fixed: bool) -> None:
+    """Starts the command again under a scenario's hash seed, which Python reads only at its start.
+    If that is impossible, or the user's own seed is to stay, it only warns."""
+    from chainsim.external import hash_seed
+
+    seed = hash_seed.recorded_in(file)
+    if seed in (None, hash_seed.fixed()):
+        return
+    if own_protocol.MAY_RESTART.get() and (replaces_fixed or hash_seed.fixed() is None):
+        output.note(f"Using PYTHONHASHSEED={seed}, as recorded in {file}.")
+        variables = os.environ | {hash_seed.VARIABLE: str(seed)}
+        os.execve(sys.executable, [sys.executable, *sys.orig_argv[1:]], variables)
+    _warn_once(f"warning: {file} was saved with PYTHONHASHSEED={seed}, so this run may differ")
 
 
 def _noted(scenario: Scenario) -> Scenario:

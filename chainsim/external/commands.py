@@ -151,7 +151,10 @@ def declared_name(child: Child) -> str:
 
 def name_with(command: str, hello: wire.Greeting) -> str:
     """A protocol name that encodes a command and an answer to hello."""
-    return name_of(command, hello.fault_model, hello.links, hello.progress_us, hello.resilience)
+    has_disk = "diskless" not in hello.features
+    return name_of(
+        command, hello.fault_model, hello.links, hello.progress_us, hello.resilience, has_disk
+    )
 
 
 def acquire(protocol: str, *, fresh: bool = False) -> Child:

@@ -15,6 +15,7 @@ from typing import Final
 
 from chainsim import stopping
 from chainsim.external.child import difference
+from chainsim.external.hash_seed import fixed
 from chainsim.external.host import EVENT, Host
 from chainsim.external.wire import without_notes
 from chainsim.guard import timeout_s
@@ -39,18 +40,25 @@ def check_in_process(first: Host, transcript: Transcript) -> None:
 
 
 def check_in_new_process(host: Host, transcript: Transcript) -> None:
-    """Repeat the events with other hashes of strings, as a replay will. Raises ``ChildFailure``."""
+    """Repeat the events with the hashes of strings that a replay has. Raises ``ChildFailure``."""
     if NESTED_VARIABLE in os.environ or host.protocol.startswith("__"):  # such as __main__
         return
     lines = [line for line, _ in transcript]
-    first = _answers_of_new_process(host.protocol, lines, hash_seed=1)
+    own_seed = fixed()
+    first = _answers_of_new_process(host.protocol, lines, 1 if own_seed is None else own_seed)
     if first in ([], [answer for _, answer in transcript]):
         return
     # A test may have patched the class here, so only two new processes prove a difference.
-    second = _answers_of_new_process(host.protocol, lines, hash_seed=2)
+    second = _answers_of_new_process(host.protocol, lines, 1 if own_seed == 2 else 2)
     advice = (
-        "The order of a set and hash() differ between Python processes: use sorted() and hashlib"
+        "The order of a set and hash() differ between Python processes: use sorted() and hashlib, "
+        "or start the command with PYTHONHASHSEED=0"
     )
+    if own_seed is not None:
+        advice = (
+            "PYTHONHASHSEED must be set before Python starts, and doesn't order a set of objects "
+            "that are hashed by their address: use sorted(), or define __hash__"
+        )
     for line, answer, again in zip(lines, first, second, strict=False):
         _compare(host, line, answer, again, advice)
 

@@ -25,7 +25,7 @@ class Node:
     Each start of a validator creates a new object, so a crash loses all that wasn't passed to
     ``store``. An ``__init__`` takes no arguments, and may use every member of this class. Handlers
     must be deterministic: keep all state in ``self``, use ``now_us`` and ``random``, and sort a
-    set before you iterate over it. To check this, chainsim repeats some runs with new objects.
+    set before you iterate over it, or fix ``PYTHONHASHSEED``. chainsim repeats runs to check this.
 
     Messages and records are copied, and keep their types. They may consist of dataclasses, named
     tuples, enums, tuples, lists, sets, dicts, strings, bytes, numbers and None. Each may take
@@ -49,6 +49,8 @@ class Node:
     ranges: ClassVar[Mapping[str, tuple[int, int]]] = {}
     """The minimum and maximum of integer fields, by name. An attacker tries both, and stays
     between them."""
+    has_disk: ClassVar[bool] = True
+    """False declares that nodes keep all state in memory. Sweeps then leave crashed nodes down."""
     mempool: ClassVar[bool] = False
     """Whether nodes keep each token until it is decided. Overdue requests are then submitted
     again as the same token, and not as a new one."""

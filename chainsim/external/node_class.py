@@ -44,6 +44,8 @@ def greeting_of(node_class: Any) -> wire.Greeting:
     if problem := _attribute_problem(given) or _handler_problem(node_class):
         raise ConfigurationError(f"the class {node_class.__name__} {problem}")
     features = ["mempool"] if node_class.mempool is True else []
+    if node_class.has_disk is False:
+        features.append("diskless")
     hello = {"version": wire.VERSION, "features": features, "signers": (), **given}
     try:
         greeting = msgspec.convert(hello, wire.Greeting)

@@ -16,6 +16,7 @@ from consensus.effects import Effect
 from consensus.encoding import digest_of
 from consensus.external import TOKEN, Packet, command_of, packet_type, token_of
 from consensus.messages import Batch, Message
+from consensus.protocol import declaration_of
 from consensus.types import Digest, NodeId, Sequence, View
 from nodes.byzantine.forging.signed_parts import Layout
 
@@ -27,6 +28,11 @@ MAX_KINDS: Final = 100
 """Further kinds of messages in one run are shown as plain packets."""
 NOTES_DIFFER: Final = (
     "the protocol's notes are not deterministic, though all its other answers were repeated"
+)
+SEEMS_DISKLESS: Final = (
+    "a node restarted in this run, but no node wrote to its disk. If the protocol has no disk, "
+    'declare has_disk = False (an external process: the feature "diskless"); sweeps then leave '
+    "crashed nodes down"
 )
 
 Exchange = tuple[wire.Event, list[wire.Effect], str, int | None]
@@ -69,6 +75,7 @@ class Session:
         self.exchanges: list[Exchange] | None = None
         """The exchanges that an observer has yet to take; None without an observer."""
         self._boots: Final[Counter[NodeId]] = Counter()
+        self._has_written = False
         self._examined: Final[set[str]] = set()
         self._kinds: Final[dict[str | None, type[Packet]]] = {}
         self._transcript: Final[list[tuple[bytes, bytes]]] = []
@@ -92,6 +99,12 @@ class Session:
             self._child = commands.acquire(self._protocol)
             self._release = weakref.finalize(self, commands.release, self._child)
         return self._child
+
+    @property
+    def seems_diskless(self) -> bool:
+        """Whether an honest node has restarted, and no node has written to its declared disk."""
+        restarted = {node for node, boots in self._boots.items() if boots > 1} - self.hostile
+        return bool(restarted) and not self._has_written and declaration_of(self._protocol).has_disk
 
     def new_instance(self, node: NodeId) -> tuple[int, int]:
         """The number and the 32-bit random seed of a node's next instance."""
@@ -158,6 +171,8 @@ class Session:
             if self.exchanges is not None:
                 deferred = self.host.deferred(event.instance) if self.host else None
                 self.exchanges.append((event, effects, child.take_stderr(), deferred))
+        if not self._has_written:
+            self._has_written = any(type(it) in (wire.Write, wire.Replace) for it in effects)
         if self._transcript_bytes < TRANSCRIPT_BYTES:
             self._transcript_bytes += len(line) + len(answer)
             self._transcript.append((line, answer))

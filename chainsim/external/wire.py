@@ -41,7 +41,7 @@ class Greeting(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     version: int
     fault_model: Literal["crash", "byzantine"]
     links: Literal["ordered", "datagram"]
-    features: tuple[Literal["leader", "reset", "mempool"], ...] = ()
+    features: tuple[Literal["leader", "reset", "mempool", "diskless"], ...] = ()
     progress_us: Micros = 0
     signers: tuple[Name | Count, ...] = ("signer",)
     ranges: dict[Kind, tuple[int, int]] = {}

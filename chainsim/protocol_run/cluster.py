@@ -21,7 +21,7 @@ from chainsim.protocol_run.process import Process
 from chainsim.protocol_run.program import Effects, Program
 from consensus.external import command_of
 from scenarios import schedule_spec as steps
-from scenarios.schema import Scenario
+from scenarios.schema import Scenario, declared
 
 MAX_EVENTS: Final = 200_000
 MAX_ACTIONS: Final = 3 * limits.MAX_RECORDS
@@ -101,6 +101,12 @@ class Cluster:
         """The events so far, or their equivalent if the handlers have done very much."""
         size_bytes = self.kept_bytes + self.written_bytes
         return max(self.events, self.actions // ACTIONS_PER_EVENT, size_bytes // BYTES_PER_EVENT)
+
+    @property
+    def seems_diskless(self) -> bool:
+        """Whether an honest node has restarted, and no node has written to its declared disk."""
+        has_restarted = any(process.boots > 1 for process in self.honest)
+        return has_restarted and not self.written_bytes and declared(self.scenario).has_disk
 
     def drop_records(self) -> None:
         """Empty the disks of a run that an error has ended. The error's traceback keeps the run

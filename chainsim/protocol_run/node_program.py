@@ -186,8 +186,8 @@ class NodeCopy(NodeInstance):
         self._codec = image.host.codec.scratch()
         self.has_hung = False
 
-    def resume(self) -> None:
-        """Take over the state of the image."""
+    def resume(self) -> bool:
+        """Take over the state of the image, and return whether that was possible."""
         image = self._image
         boot = msgspec.structs.replace(image.boot, decided=image.decided, disk=())
         self._port = ObjectPort(boot, image.host.greeting, self._codec)
@@ -196,6 +196,7 @@ class NodeCopy(NodeInstance):
         except Exception:  # the author's classes may refuse; each handler then fails
             self.node = object.__new__(Node)
         vars(self.node)["_chainsim"] = self._port
+        return type(self.node) is not Node
 
     def _panic(self, error: BaseException) -> Effects:
         raise_if_stop(error)

@@ -39,6 +39,8 @@ class Process(NodeRules):
         """The latest position that the node has named. It labels messages that name no round."""
         self.last_state: dict[str, Any] = {}
         """The node's attributes when it last crashed, if the kernel keeps a journal."""
+        self.uncopyable = ""
+        """The attribute that first kept a trial from copying the node."""
 
     @property
     def first_timer(self) -> str:

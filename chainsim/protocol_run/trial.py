@@ -1,8 +1,8 @@
 """Tries events on a copy of a running ``Node``, and leaves the run as it is.
 
 A ``Node`` is deterministic, so the copy shows what the node itself would do. A trial only advises
-the search: nothing in it is judged, and a step that the search then takes runs again. A program
-behind the pipe can't be copied, and neither can a node that holds something which ``pickle``
+the search: nothing in it is judged, and a step that the search then takes runs again. An external
+process can't be copied, and neither can a node that holds something which ``pickle``
 refuses, such as a lambda.
 """
 
@@ -20,6 +20,7 @@ from chainsim.protocol_run.messages import UNLABELLED, Message
 from chainsim.protocol_run.node_program import NodeCopy, NodeImage, NodeInstance
 from chainsim.protocol_run.process import Process
 from chainsim.protocol_run.program import Effects
+from chainsim.protocol_run.uncopyable import uncopyable_part
 
 MAX_TRIAL_EVENTS: Final = 200
 """The events that may follow from one event at once. A node that needs more is left to the run."""
@@ -31,7 +32,15 @@ def image_of(process: Process) -> NodeImage | None:
     """The present state of a process, for any number of trials; None if it can't be copied."""
     if not isinstance(process.instance, NodeInstance) or process.instance.is_waiting:
         return None
-    return process.instance.image()
+    image = process.instance.image()
+    if image is None:
+        _note_uncopyable(process, loads=False)
+    return image
+
+
+def _note_uncopyable(process: Process, *, loads: bool) -> None:
+    if not process.uncopyable and isinstance(process.instance, NodeInstance):
+        process.uncopyable = uncopyable_part(process.instance.node, loads=loads)
 
 
 class Trial:
@@ -93,7 +102,8 @@ class Trial:
     def _running(self) -> NodeCopy:
         if self._copy is None:
             self._copy = NodeCopy(self._image)
-            self._copy.resume()
+            if not self._copy.resume():
+                _note_uncopyable(self._process, loads=True)
         return self._copy
 
     def _follow(self, effects: Effects) -> None:

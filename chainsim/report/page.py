@@ -22,6 +22,7 @@ from markupsafe import Markup
 
 from chainsim import __version__
 from chainsim.exit_codes import Refused
+from chainsim.external import hash_seed
 from chainsim.external.commands import flag
 from chainsim.report import charts, differences, ledger, load_charts, spacetime, tables
 from chainsim.report.backdrop import lanes_of
@@ -349,4 +350,5 @@ def reproduce(observed: Observed) -> str:
         same = loader.load(scenario.name, seed=scenario.seed)
         if loader.resolved_toml(same) == loader.resolved_toml(scenario):
             return f"chainsim run {scenario.name} --seed {scenario.seed}"
-    return f"chainsim run ./{scenario.name}.toml{flag(scenario.consensus.protocol)}"
+    protocol = scenario.consensus.protocol
+    return f"{hash_seed.prefix(protocol)}chainsim run ./{scenario.name}.toml{flag(protocol)}"

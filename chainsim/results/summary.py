@@ -186,6 +186,8 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
     a run of the protocol alone."""
     code: dict[str, str] | msgspec.UnsetType = msgspec.UNSET
     """The fingerprint of each user's class; unset without any, and up to release 0.11.0."""
+    hash_seed: int | msgspec.UnsetType = msgspec.UNSET
+    """``PYTHONHASHSEED``, if it was fixed in a run of a ``Node`` or an external process."""
 
     @property
     def has_unrecorded_fork(self) -> bool:

@@ -11,6 +11,7 @@ from msgspec.structs import force_setattr, replace
 
 from chainsim.checks import CheckSuite, checks_of
 from chainsim.exit_codes import ExitCode
+from chainsim.external.session import SEEMS_DISKLESS
 from chainsim.results.downtime.yearly import Downtime
 from chainsim.results.measurement import Measurement, Reading
 from chainsim.results.reference import Reference, reference_of
@@ -329,6 +330,8 @@ class Simulation(Setup):
             is_violated = result.exit_code in (ExitCode.SAFETY, ExitCode.LIVENESS)
             warning = self.session.check_determinism(has_failed=has_failed, must_return=is_violated)
             result = replace(result, nondeterminism=warning)
+            if is_violated and self.session.seems_diskless:
+                result = replace(result, warnings=(*result.warnings, SEEMS_DISKLESS))
         return result
 
     def _baseline(self) -> Reference | None:

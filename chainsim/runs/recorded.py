@@ -12,6 +12,7 @@ import msgspec
 
 from chainsim import __version__, wall_clock
 from chainsim.exit_codes import Interrupted
+from chainsim.external import hash_seed
 from chainsim.output_files import write_file
 from chainsim.results import run_folder
 from chainsim.results.fault_lines import fault_lines
@@ -94,7 +95,7 @@ def record_steps(scenario: Scenario, runs: Path, level: Level) -> tuple[RunSumma
     run = ScheduledRun(scenario)
     with run_folder.unfinished(runs, scenario.name, scenario.seed) as folder:
         try:
-            write_file(folder / run_folder.SCENARIO, resolved_toml(scenario))
+            _write_scenario(folder, scenario)
             trace = folder / run_folder.TRACE
             with closing(Recorder(level, trace if level != "off" else None)) as recorder:
                 collector = Collector()
@@ -151,7 +152,7 @@ def record(
             return recorder
 
         try:
-            write_file(folder / run_folder.SCENARIO, resolved_toml(scenario))
+            _write_scenario(folder, scenario)
             new_recorder()
         except OSError as error:
             raise run_folder.Unwritable(f"can't write to {folder}: {error.strerror}") from error
@@ -171,8 +172,7 @@ def record(
             if played.result.exit_code:
                 collector.save(folder / run_folder.TIMELINE)
             if played.scenario is not scenario:  # the player added faults
-                text = resolved_toml(played.scenario)
-                write_file(folder / run_folder.SCENARIO, text)
+                _write_scenario(folder, played.scenario)
             with gc_disabled():
                 summary = _save(folder, played, wall_s, code)
         except RunFailed:
@@ -232,6 +232,11 @@ def _save(folder: Path, played: Played, wall_s: float, code: dict[str, str]) -> 
     return summary
 
 
+def _write_scenario(folder: Path, scenario: Scenario) -> None:
+    header = hash_seed.header(scenario.consensus.protocol)
+    write_file(folder / run_folder.SCENARIO, header + resolved_toml(scenario))
+
+
 def _write_summary(folder: Path, summary: RunSummary) -> None:
     stored = msgspec.structs.replace(summary, run_dir=run_folder.portable(folder))
     write_file(folder / run_folder.SUMMARY, to_json(stored, indent=2))
@@ -249,10 +254,12 @@ def summarise(
     measures, messages = result.measures, result.messages
     validators, observers = seats.lines(scenario, result.epochs, result.end)
     warnings = (*(scenario.warnings or ()), result.nondeterminism, *result.warnings)
+    fixed_seed = hash_seed.of(scenario.consensus.protocol)
     return RunSummary(
         scenario=scenario.name,
         title=scenario.title,
         seed=scenario.seed,
+        hash_seed=msgspec.UNSET if fixed_seed is None else fixed_seed,
         version=__version__,
         digest=result.digest,
         ok=result.ok,

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Final
 
 from chainsim import __version__
+from chainsim.external import hash_seed
 from chainsim.output_files import write_file
 from scenarios.loader import brief_toml
 from scenarios.schema import Scenario
@@ -27,6 +28,7 @@ def keep(scenario: Scenario, check: str, origin: str, folder: Path = FOLDER) -> 
     digest = sha256(text.encode()).hexdigest()[:8]
     path = folder / f"{scenario.name}-{check.replace(':', '.')}-{digest}.toml"
     folder.mkdir(parents=True, exist_ok=True)
-    header = f"# Violated {check}, version {__version__}.\n# {' '.join(origin.split())}\n\n"
+    header = hash_seed.header(scenario.consensus.protocol)
+    header += f"# Violated {check}, version {__version__}.\n# {' '.join(origin.split())}\n\n"
     write_file(path, header + text)
     return path

@@ -9,6 +9,7 @@ from msgspec.structs import replace
 from chainsim import wall_clock
 from chainsim.checks.context import NodeStatus, RunEnd
 from chainsim.exit_codes import ExitCode
+from chainsim.external.session import SEEMS_DISKLESS
 from chainsim.protocol_run.account import Teller
 from chainsim.protocol_run.run import run_steps
 from chainsim.protocol_run.tracing import trace
@@ -87,6 +88,9 @@ class ScheduledRun:
             nodes=end.nodes,
             messages=messages,
         )
+        warnings = tuple(map(warning, finished.unknown_names))
+        if self.exit_code and kernel.seems_diskless:
+            warnings += (SEEMS_DISKLESS,)
         return RunResult(
             ended="failed" if self.error else "settled" if finished.has_decided else "duration",
             digest=finished.digest,
@@ -102,7 +106,7 @@ class ScheduledRun:
             exit_code=self.exit_code,
             epochs=((1, committee),),
             schedule=self.steps(),
-            warnings=tuple(map(warning, finished.unknown_names)),
+            warnings=warnings,
         )
 
     def _status(self, id_: str) -> NodeStatus:

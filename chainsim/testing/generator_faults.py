@@ -79,7 +79,9 @@ class FaultDraws:
             lengths.append(spread(stream, long_us + SECOND, 160 * MINUTE))
         kinds = [*_NODE_KINDS, *(_LINK_KINDS if n > 1 else ())]
         kinds = [kind for kind in kinds if kind not in excluded_kinds(self._protocol)]
-        if dead:
+        if not self._protocol.has_disk:
+            kinds = [kind for kind in kinds if kind != "crash"]  # it would end in a restart
+        elif dead:
             kinds.remove("restart")  # it would end a permanent crash
         for length_us in lengths:
             faults += self._temporary(stream.pick(kinds), length_us)

@@ -18,7 +18,7 @@ from consensus.parameters import DEFAULT_LIMITS
 from scenarios.faults import FAULTS
 from scenarios.market.genesis_spec import CrowdSpec
 from scenarios.rng import Stream
-from scenarios.schema import ConsensusLimits, Scenario, conduct
+from scenarios.schema import ConsensusLimits, Scenario, conduct, declared
 from scenarios.validation.rules import largest_round_trip_us
 from scenarios.workload.transfers import Transfers
 
@@ -86,7 +86,7 @@ def _steady_load(stream: Stream, scenario: Scenario, node: str) -> Scenario:
     away_us = period_us * stream.between(4 * interval, blocks // 2)
     stop = start + away_us + LOAD_INTERVALS * status_us
     rate = 10 * max(1, per_block * HOUR // period_us // 10)
-    forgets = not conduct(scenario).remembers_votes
+    forgets = not (conduct(scenario).remembers_votes and declared(scenario).has_disk)
     away: dict[str, Any] = {"node": node, "at": start, "for_": away_us}
     outage = FAULTS["isolate" if forgets else stream.pick(("crash", "isolate"))](**away)
     count = spread(stream, 100, 20_000)

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final, Protocol
 
 from chainsim import wall_clock
 from chainsim.exit_codes import Interrupted
+from chainsim.external import hash_seed
 from chainsim.external.child import ChildFailure
 from chainsim.external.commands import flag
 from chainsim.output_files import write_file
@@ -82,7 +83,8 @@ def _recorded(cluster: Savable, code: str) -> str:
 
 
 def _replay_command(folder: str | Path, scenario: Scenario, code: str) -> str:
-    return f"{_path_of(code)}python -m chainsim replay {folder}{flag(scenario.consensus.protocol)}"
+    variables = hash_seed.prefix(scenario.consensus.protocol) + _path_of(code)
+    return f"{variables}python -m chainsim replay {folder}{flag(scenario.consensus.protocol)}"
 
 
 def _verdict(summary: RunSummary) -> str:

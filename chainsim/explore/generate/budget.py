@@ -80,6 +80,14 @@ class Usage:
         sets = self._worst_sets(self.faulty)
         return min(n - quorum_size(n, self._model) - count for n, count in sets)
 
+    def revives(self, fault: Fault) -> bool:
+        """Whether a fault may restart an honest validator of a protocol without a disk."""
+        if not fault.REBOOTS or declared(self._scenario).has_disk:
+            return False
+        if fault.exceeds_crash_model() or _is_permanent_outage(fault):
+            return False
+        return bool(self._resolve(fault.selectors() or (EVERYBODY,), fault))
+
     def strands(self, fault: Fault, clients: Iterable[str]) -> bool:
         """Whether a fault may permanently stop one of ``clients`` or cut it off from the quorum."""
         if not _is_permanent_outage(fault):
@@ -231,6 +239,8 @@ class Budget:
         if self._loses_client and scenario.workload != self._base.workload:
             return False  # the lost client might have to send the added traffic
         own, total = self._own, Usage(scenario)
+        if any(map(total.revives, drawn)):
+            return False
         same_set = (own.joining, own.leaving) == (total.joining, total.leaving)
         safe = total.safety_margin >= 0 or (same_set and total.byzantine <= own.byzantine)
         live = total.quorum_margin >= 0 or (same_set and total.faulty <= own.faulty)

@@ -20,7 +20,7 @@ from scenarios.market.genesis import has_assets, home_currency, plain_clients
 from scenarios.market.genesis_merge import merged
 from scenarios.market.genesis_spec import GenesisSpec
 from scenarios.rng import Stream
-from scenarios.schema import Scenario, UniformLatency
+from scenarios.schema import Scenario, UniformLatency, declared
 from scenarios.units import parse_amount
 from scenarios.validation.rules import problems
 from scenarios.workload.base import HOUR_US
@@ -167,10 +167,14 @@ def with_faults(
 ) -> Scenario:
     """Add to ``base`` those of ``faults`` that its fault budget allows, preferring earlier ones.
 
-    ``complete`` adds the parties, observers and traffic that the faults need.
+    ``complete`` adds the parties, observers and traffic that the faults need. If the protocol has
+    no disk, its validators' crashes become permanent.
     """
     budget = Budget(base)
     faults = [_postponed(fault, budget.earliest_us) for fault in faults]
+    for place, fault in enumerate(faults):
+        if fault.kind == "crash" and not declared(base).has_disk and Usage(base).revives(fault):
+            faults[place] = msgspec.structs.replace(fault, for_=None, until=None, every=None)
 
     def extended(drawn: list[Fault]) -> Scenario:
         return complete(msgspec.structs.replace(base, faults=(*base.faults, *drawn)))

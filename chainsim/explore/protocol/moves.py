@@ -1,4 +1,4 @@
-"""The moves of one blind run, and how often it makes each.
+"""The moves of one random schedule, and how often it makes each.
 
 Each run makes only a few kinds of move (swarm testing; Groce et al., ISSTA 2012). A fork needs
 several decisions, and a run in which everything goes wrong reaches none.
@@ -13,6 +13,7 @@ import msgspec
 from chainsim.explore.generate.model import BYZANTINE, FaultModel
 from scenarios.faults.byzantine import ALTER
 from scenarios.rng import PPM, Stream
+from scenarios.schema import Scenario, declared
 
 PERCENT: Final = PPM // 100
 TWINS: Final = "twins"
@@ -55,13 +56,15 @@ LASTING: Final = ("partition", "partition", "damage", "hide", "delay", "slow")
 """The moves of which a long storm always has one, and seldom more."""
 
 
-def allowed_moves(model: FaultModel, *, is_byzantine: bool) -> frozenset[str]:
-    """The moves that a fault model allows against a protocol."""
+def allowed_moves(base: Scenario, model: FaultModel, *, is_byzantine: bool) -> frozenset[str]:
+    """The moves that a fault model allows against a scenario's protocol."""
     moves = {move for move, kinds in KINDS.items() if not model.kinds or {*kinds} & {*model.kinds}}
     for behaviour in (TWINS, ALTER):
         is_listed = not model.behaviours or behaviour in model.behaviours
         if not (is_byzantine and model.byzantine and is_listed):
             moves.discard(behaviour)
+    if not declared(base).has_disk:  # to its peers, a node that stays down is one that is cut off
+        moves -= {"restart", "slow-disk", "torn-write"}
     return frozenset(moves)
 
 

@@ -61,7 +61,7 @@ class Runs:
 
     def _blind_percent(self) -> int:
         # A directed run needs a decision, and a way to cut off the node that makes it.
-        can_cut_off = "secret" in allowed_moves(self._model, is_byzantine=False)
+        can_cut_off = "secret" in allowed_moves(self._base, self._model, is_byzantine=False)
         if not (self._profile.decides and can_cut_off):
             return 100
         if not self._profile.allows_trials:
@@ -110,7 +110,7 @@ class Runs:
         """The random stream of a run, its scenario, and the moves that it may make."""
         stream = self._stream(name)
         scenario = self._scenario(self._size(stream), name)
-        allowed = allowed_moves(self._model, is_byzantine=_faulty(scenario) > 0)
+        allowed = allowed_moves(self._base, self._model, is_byzantine=_faulty(scenario) > 0)
         return stream, scenario, allowed
 
     def _size(self, stream: Stream) -> int:

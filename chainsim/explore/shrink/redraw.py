@@ -64,7 +64,8 @@ class Beginning:
 
     def _adversary(self, kernel: Kernel, stream: Stream) -> Adversary:
         """The search's adversary with new moves, ready to continue the kernel's run."""
-        allowed = allowed_moves(model_of(self._scenario), is_byzantine=bool(kernel.byzantine))
+        model = model_of(self._scenario)
+        allowed = allowed_moves(self._scenario, model, is_byzantine=bool(kernel.byzantine))
         moves = draw_moves(allowed, stream)
         has_twin = any(it.boots for it in kernel.processes.values() if it.name != it.id)
         # It must aim at an index that is still open, and keep a twin that is already running.

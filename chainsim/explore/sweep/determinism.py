@@ -1,8 +1,8 @@
 """Runs every seed twice, in two places, to find code that isn't deterministic.
 
 The second time, the seeds of a chunk run in reverse order, in another process and with another
-PYTHONHASHSEED. So results differ if they depend on the order of a set, an earlier run, a clock or
-an address.
+PYTHONHASHSEED, unless the protocol may rely on a fixed one. So results differ if they depend on the
+order of a set, an earlier run, a clock or an address.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ CHECK: Final = "determinism"
 DETAIL: Final = "run a second time, in another process, the seed gave another digest"
 ADVICE: Final = (
     "Look for loops over sets, clocks, unseeded randomness and state that runs share. "
-    "Then repeat this sweep with --twice."
+    "Then repeat this sweep with --twice. A Node may loop over sets if PYTHONHASHSEED is fixed."
 )
 
 

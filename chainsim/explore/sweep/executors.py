@@ -48,11 +48,13 @@ def opened(
     twice: bool = False,
     say: Callable[[str], None] = print,
     protocols: tuple[str, ...] = (),
+    hash_seed: int | None = None,
 ) -> Iterator[tuple[Executor, int]]:
     """Open the executor ``local`` or ``dask:ADDRESS``, and yield it with its worker count.
 
-    ``twice`` repeats each chunk and compares digests. ``say`` reports rejected workers, such as
-    those with another version of the user's ``protocols``. Raises ``NoCluster``.
+    ``twice`` repeats each chunk and compares digests, under two hash seeds unless ``hash_seed`` is
+    given. ``say`` reports rejected workers, such as those with another version of the user's
+    ``protocols``. Raises ``NoCluster``.
     """
     with ExitStack() as stack:
         if where.startswith(PREFIX):
@@ -65,5 +67,6 @@ def opened(
         if not twice:
             yield stack.enter_context(executor_for(jobs)), jobs
             return
-        first, second = (stack.enter_context(Processes(jobs, seed)) for seed in HASH_SEEDS)
+        seeds = HASH_SEEDS if hash_seed is None else (str(hash_seed),) * 2
+        first, second = (stack.enter_context(Processes(jobs, seed)) for seed in seeds)
         yield Twice(first, second), jobs

@@ -13,7 +13,7 @@ from chainsim.explore.sweep.outcome import SEVERITY, Found, Outcome
 
 
 class Group(msgspec.Struct, kw_only=True):
-    """Failing runs that share the check and category of their worst violation."""
+    """Failing runs that share the check, category and exception of their worst violation."""
 
     check: str
     kind: str
@@ -41,10 +41,16 @@ class Group(msgspec.Struct, kw_only=True):
     """The diagnosis and facts of its first failure, if that is a lack of progress."""
     shrunk_failure: Found | None = None
     """The violation in the scenario ``shrunk``."""
+    exception: str = ""
+    """The type and line of a ``Node``'s exception."""
+    seems_diskless: bool = False
+    """``Found.seems_diskless`` of its first failure."""
 
     @property
     def title(self) -> str:
-        """The check, with the category unless that is the place of an error."""
+        """The check, with a ``Node``'s exception or the category of a violated property."""
+        if self.exception:
+            return f"{self.check}: {self.exception}"
         has_category = self.category and self.kind != "error"
         return f"{self.check}: {self.category}" if has_category else self.check
 
@@ -66,7 +72,7 @@ class Findings:
     """Counts and groups the failing runs of a sweep."""
 
     def __init__(self) -> None:
-        self._groups: dict[tuple[str, str, str], Group] = {}
+        self._groups: dict[tuple[str, ...], Group] = {}
         self.kinds: Counter[str] = Counter()
         """The number of runs with a violation of each kind."""
 
@@ -104,4 +110,6 @@ def _group(outcome: Outcome) -> Group:
         category=first.category,
         ledger_only=outcome.ledger_only,
         stall=first.stall,
+        exception=first.exception,
+        seems_diskless=first.seems_diskless,
     )

@@ -18,6 +18,7 @@ from chainsim.explore.sweep.chunks import CHUNK, Chunk
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.journal_file import NAME, JournalFile
 from chainsim.explore.sweep.strategies import STRATEGIES
+from chainsim.external import hash_seed
 from chainsim.external.protocol_code import UNKNOWN, joint_digest, program_digest
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario, is_long
@@ -55,6 +56,8 @@ class Header(msgspec.Struct, frozen=True, kw_only=True):
     """The schema of the base, which ``job`` leaves out; 0 in the journals up to 0.6.0."""
     code: str = ""
     """The ``joint_digest`` of the user's code; empty in the journals up to 0.9.0."""
+    hash_seed: int | None = None
+    """The fixed ``PYTHONHASHSEED`` on which the results may depend."""
 
 
 def base_text(base: Scenario) -> str:
@@ -104,9 +107,10 @@ class Journal:
             program=program_digest(job.base.consensus.protocol),
             schema=job.base.schema,
             code=self.code,
+            hash_seed=hash_seed.of(job.base.consensus.protocol),
         )
         self.is_new: Final = not self.path.exists()
-        self.changed: Literal["", "program", "schema"] = ""
+        self.changed: Literal["", "program", "schema", "hash seed"] = ""
         """What has changed since the journal was begun, so that no saved result is used."""
         self.version = __version__
         """The version of chainsim that began the journal."""
@@ -178,6 +182,8 @@ class Journal:
             self.changed = "program"
         elif header.schema and header.schema != self._header.schema:
             self.changed = "schema"
+        elif header.hash_seed not in (None, self._header.hash_seed):
+            self.changed = "hash seed"
         for line in () if self.changed else self._file.entries(Line):
             if self.code and line.chunk.failures:
                 # The failure may have been fixed in a file that the digest doesn't cover.

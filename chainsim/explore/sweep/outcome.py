@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import sys
 import traceback
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 from typing import Final
 
 import msgspec
 
+from chainsim._packages import PACKAGES
 from chainsim.checks import SPECIFICATION, Check, CheckResult
 from chainsim.checks.base import Stall
 from chainsim.checks.safety.agreement import Agreement
@@ -19,7 +22,9 @@ from chainsim.explore.sweep.effect import Effect, effect_of
 from chainsim.explore.sweep.reach import Reach
 from chainsim.explore.sweep.watchdog import watchdog
 from chainsim.external import ChildFailure
+from chainsim.external.session import Session
 from chainsim.guard import EndlessLoop
+from chainsim.protocol_run.kernel import Kernel
 from chainsim.protocol_run.run import Finished, run_steps
 from chainsim.results.expectations import tolerated
 from chainsim.results.outcome import is_undecided
@@ -59,6 +64,8 @@ DETAIL: Final = 1000
 """Maximum length of a violation's message, in characters."""
 OTHERS: Final = 3
 """Maximum number of further findings that a violation carries."""
+RECURSIVE: Final = 10
+"""A line that a traceback has more often than this is part of an endless recursion."""
 
 
 class NothingFails(Exception):
@@ -78,6 +85,10 @@ class Found(msgspec.Struct, frozen=True):
     """The check's next few findings, which ``detail`` only counts."""
     stall: Stall | None = None
     """The diagnosis and facts of the first failure, if that is a lack of progress."""
+    exception: str = ""
+    """The type and line of a ``Node``'s exception."""
+    seems_diskless: bool = False
+    """Whether an honest node restarted in the run, and no node wrote to its declared disk."""
 
     @property
     def is_late(self) -> bool:
@@ -85,8 +96,9 @@ class Found(msgspec.Struct, frozen=True):
         return (self.kind, self.category) == ("liveness", LATE)
 
     def alike(self, other: Found) -> bool:
-        """Whether two violations have the same check and category."""
-        return (self.check, self.category) == (other.check, other.category)
+        """Whether two violations have the same check, category and exception."""
+        is_same_class = (self.check, self.category) == (other.check, other.category)
+        return is_same_class and self.exception == other.exception
 
 
 class Outcome(msgspec.Struct, frozen=True, kw_only=True):
@@ -145,10 +157,10 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
         return max(self.found, key=lambda it: (SEVERITY[it.kind], it.check == Claims.name))
 
     @property
-    def key(self) -> tuple[str, str, str]:
-        """The grouping key: the worst violation's kind, check and category."""
+    def key(self) -> tuple[str, ...]:
+        """The grouping key: the worst violation's kind, check, category and exception."""
         first = self.worst
-        return first.kind, first.check, first.category
+        return first.kind, first.check, first.category, first.exception
 
     def failure(self, check: str = "") -> Found:
         """Return the violation of ``check``, by default the worst one. Raises ``NothingFails``."""
@@ -164,7 +176,7 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
         raise NothingFails(f"it violates {self.found[0].check}, not {check}")
 
     def fails_like(self, failure: Found) -> bool:
-        """Whether the run has a violation with the check and category of ``failure``."""
+        """Whether the run has a violation that is ``alike`` to ``failure``."""
         return any(found.alike(failure) for found in self.found)
 
 
@@ -233,9 +245,10 @@ def run_scenario(
                 unjudged=_unjudged(scenario, so_far),
                 coverage=own_verdicts(scenario, so_far),
             )
-        return outcome(found=(broken(error, scenario), *unexpected(scenario, before)))
+        found = broken(error, scenario), *unexpected(scenario, before)
+        return outcome(found=_with_disk_use(found, simulation.session if simulation else None))
+    found = _with_disk_use(unexpected(scenario, result.checks), simulation.session)
     simulation.discard()
-    found = unexpected(scenario, result.checks)
     if result.nondeterminism:
         warning = f"; warning: {result.nondeterminism}"
         found = tuple(msgspec.structs.replace(it, detail=it.detail + warning) for it in found)
@@ -260,7 +273,7 @@ def outcome_of_steps(finished: Finished) -> Outcome:
     return Outcome(
         seed=kernel.scenario.seed,
         digest=finished.digest,
-        found=(*errors, *unexpected(kernel.scenario, checks)),
+        found=_with_disk_use((*errors, *unexpected(kernel.scenario, checks)), kernel),
         kinds=(ALONE,),
         validators=len(kernel.ids),
         height=len(kernel.log),
@@ -268,6 +281,12 @@ def outcome_of_steps(finished: Finished) -> Outcome:
         coverage=tuple(f"claim:{rule}" for check in checks for rule in check.claim_rules),
         unjudged=_unjudged(kernel.scenario, (check for check in checks if check.judged)),
     )
+
+
+def _with_disk_use(found: tuple[Found, ...], run: Session | Kernel | None) -> tuple[Found, ...]:
+    if found and run is not None and run.seems_diskless:
+        return tuple(msgspec.structs.replace(each, seems_diskless=True) for each in found)
+    return found
 
 
 def _unjudged(scenario: Scenario, judged: Iterable[Check | CheckResult]) -> tuple[str, ...]:
@@ -293,7 +312,10 @@ def in_sweep(outcome: Outcome, seed: int, scenario: Scenario) -> Outcome:
 def broken(error: Exception, scenario: Scenario) -> Found:
     """Describe an exception that ended a run as a violation."""
     if isinstance(error, ChildFailure):
-        return Found(CHILD_FAILURE, "error", str(error), category=error.kind)
+        # A handler that hangs or exceeds a limit is stopped at an arbitrary line.
+        cause = error.__cause__ if error.kind in ("panic", "misuse") else None
+        exception = "" if cause is None else _where_in_node(cause)
+        return Found(CHILD_FAILURE, "error", str(error), error.kind, exception=exception)
     if isinstance(error, ForeignDigest | ReturnedValue):
         return Found(BROKEN, "error", str(error), category="interface")
     if isinstance(error, EndlessLoop):
@@ -342,6 +364,22 @@ def _where(error: Exception, scenario: Scenario) -> str:
         _, function, file, line = origin
     place = f"{function} ({file.rpartition('/')[2]}:{line})"
     return f"{type(error).__name__} in {place}"
+
+
+def _where_in_node(error: BaseException) -> str:
+    """The type of a ``Node``'s exception, and its last line in the node or a library that it wraps.
+    Different bugs end in the same line of chainsim or of Python, so those lines don't count."""
+    places = []
+    for frame, line in traceback.walk_tb(error.__traceback__):
+        module, file = frame.f_globals.get("__name__", ""), frame.f_code.co_filename
+        package = module.partition(".")[0]
+        is_ours = package in PACKAGES and not module.startswith("chainsim.examples.")
+        if not (is_ours or package in sys.stdlib_module_names or file == "<string>"):
+            places.append(f" in {frame.f_code.co_name} ({file.rpartition('/')[2]}:{line})")
+    if isinstance(error, RecursionError):
+        # The last line depends on the depth of the caller's stack, but the cycle does not.
+        places = sorted(place for place, calls in Counter(places).items() if calls > RECURSIVE)
+    return type(error).__name__ + (places[-1] if places else "")
 
 
 def property_kinds(scenario: Scenario) -> tuple[str, ...]:

@@ -34,15 +34,16 @@ EVENTS: Final = 40_000
 """A seed starts no run after this many events, trials included. They take twice as long as a full
 run. Each run is fresh: continuing many times from a secret decision finds fewer bugs per event."""
 PIPE_EVENTS: Final = 4_000
-"""The limit on a seed's events for a protocol behind the pipe, where each event costs more."""
+"""The limit on a seed's events for an external process, where each event costs more."""
 
 
 def protocol_base(base: Scenario, model: FaultModel, seed: int) -> Scenario:
     """The scenario from which a seed's runs take their settings. Raises ``CantDraw``."""
     if not is_external(base.consensus.protocol):
         raise CantDraw("only a chainsim.Node or an external protocol can run alone")
-    if not allowed_moves(model, is_byzantine=declared(base).fault_model == "byzantine"):
-        kinds = sorted({kind for each in KINDS.values() for kind in each})
+    if not allowed_moves(base, model, is_byzantine=declared(base).fault_model == "byzantine"):
+        moves = allowed_moves(base, FaultModel(), is_byzantine=True)
+        kinds = sorted({kind for move in moves for kind in KINDS[move]})
         raise CantDraw(f"its moves need one of the fault kinds {', '.join(kinds)}")
     return replace(base, seed=seed)
 

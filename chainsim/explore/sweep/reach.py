@@ -27,6 +27,8 @@ class Reach(msgspec.Struct, frozen=True, kw_only=True):
     """The seeds whose lines were watched; 0 in journals up to 0.10.0, which only sampled runs."""
     unwatched: tuple[str, ...] = ()
     """Each ``FILE:FUNCTION`` whose lines are unknown."""
+    uncopyable: tuple[str, ...] = ()
+    """The attributes that kept trials from copying a node, each with its type."""
 
     @property
     def runs(self) -> int:
@@ -49,6 +51,7 @@ class Reach(msgspec.Struct, frozen=True, kw_only=True):
             unexecuted=unexecuted,
             watched_seeds=self.watched_seeds + other.watched_seeds,
             unwatched=tuple(sorted(unwatched)),
+            uncopyable=tuple(sorted({*self.uncopyable, *other.uncopyable})),
         )
 
     def with_lines(self, lines: NodeLines, seeds: int) -> Reach:
@@ -75,4 +78,5 @@ def reach_of(kernel: Kernel) -> Reach:
         runs_by_size={len(kernel.ids): 1},
         decided=1 if kernel.log else 0,
         runs_by_round={max(rounds): 1} if rounds else {},
+        uncopyable=tuple(sorted({it.uncopyable for it in kernel.processes.values()} - {""})),
     )

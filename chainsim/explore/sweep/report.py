@@ -31,6 +31,7 @@ from chainsim.explore.sweep.untried import (
     strategies_not_tried,
 )
 from chainsim.explore.sweep.worst import Worst, worst_lines
+from chainsim.external.session import SEEMS_DISKLESS
 from chainsim.terminal.layout import grid
 from chainsim.terminal.stall import observations
 from chainsim.text.quantities import plural
@@ -363,6 +364,12 @@ def caveats(one: SweepReport) -> Iterator[str]:
         yield f"strategies not tried: {', '.join(one.strategies_not_tried)}"
     for attack, reason in one.attacks_not_made.items() if one.runs else ():
         yield f"not tested: {attack}, because {reason}"
+    if one.reach and one.reach.uncopyable:
+        yield (
+            f"the node can't be copied, because pickle fails on {_listed(one.reach.uncopyable)}. "
+            "Without trials on copies, the search finds fewer bugs. Use module-level functions "
+            "and classes, or define __getstate__ and __setstate__"
+        )
     if one.reach and not one.reach.runs_by_round and not one.failures:
         yield NO_ROUNDS
     if len(one.never_claimed) == len(RULES) and not one.failures:
@@ -448,6 +455,8 @@ def _failure(group: Group) -> Iterator[RenderableType]:
     shown = group.shrunk_failure or group
     label = "After shrinking: " if group.shrunk_failure else ""
     yield Padding(Text(label + shown.detail), (0, 0, 0, 2))
+    if shown.seems_diskless:
+        yield Padding(Text(f"note: {SEEMS_DISKLESS}", "yellow"), (0, 0, 0, 2))
     if shown.stall:
         yield observations(shown.stall.observations)
 

@@ -77,7 +77,7 @@ def runs_alone(base: Scenario, model: FaultModel) -> bool:
     """Whether each seed of a default sweep also runs the protocol alone."""
     if has_assets(base) or not is_external(base.consensus.protocol):
         return False
-    return bool(allowed_moves(model, is_byzantine=declared(base).fault_model == "byzantine"))
+    return bool(allowed_moves(base, model, is_byzantine=declared(base).fault_model == "byzantine"))
 
 
 def _full_runs(job: Job, seed: int) -> list[tuple[str, int]]:

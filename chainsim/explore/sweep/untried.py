@@ -47,6 +47,8 @@ def never_claimed(job: Job, found: Sweep) -> tuple[str, ...]:
 def attacks_not_made(job: Job, found: Sweep) -> dict[str, str]:
     """Map each attack that a user would expect of the sweep, but didn't get, to the reason."""
     missing = _not_made_on_protocol(job, found)
+    if not declared(job.base).has_disk:
+        missing["restarts"] = "the protocol declares that it has no disk"
     for name, kind in users_code(job.base, job.model.behaviours).items():
         if kind == "behaviour" and not found.coverage[ATTACK + name]:
             missing[name] = "it changed no message in any finished run"
@@ -133,6 +135,7 @@ def _wanted_faults(job: Job) -> tuple[str, ...]:
     spared = {
         *(() if BYZANTINE in kinds else ("misbehaviour",)),
         *(() if strategy.crashes else ("crash", "restart")),
+        *(() if protocol.has_disk else ("restart",)),
         *(set(WANTED) - {"crash", "restart"} if protocol.opaque else ()),
     }
     wanted = [name for name in WANTED if name not in spared]

@@ -10,6 +10,7 @@ from chainsim.exit_codes import Refused
 from chainsim.explore.sweep.cluster import NoCluster
 from chainsim.explore.sweep.executors import LOCAL, opened
 from chainsim.explore.sweep.pools import WithoutMain
+from chainsim.external import hash_seed
 from consensus.external import command_of
 from scenarios.schema import Scenario
 from scenarios.users_code import UsersCode, code_in
@@ -29,9 +30,14 @@ def workers(
     the user's code in ``scenarios`` and among the ``drawn`` behaviours. Raises ``Refused``."""
     if where != LOCAL and jobs > 1:
         raise Refused("--jobs applies only to local workers; leave it out on a cluster")
+    scenarios = tuple(scenarios)
+    seed = hash_seed.of(*(scenario.consensus.protocol for scenario in scenarios))
+    if where != LOCAL and seed is not None:
+        say(f"If the protocol loops over sets, the workers also need PYTHONHASHSEED={seed}.")
     protocols = () if where == LOCAL else _for_cluster(code_in(scenarios, drawn))
     try:
-        with opened(where, jobs, twice=twice, say=say, protocols=protocols) as (executor, count):
+        pool = opened(where, jobs, twice=twice, say=say, protocols=protocols, hash_seed=seed)
+        with pool as (executor, count):
             spawns = where == LOCAL and (jobs > 1 or twice)
             yield (WithoutMain(executor) if spawns else executor), count
     except NoCluster as error:

@@ -81,12 +81,13 @@ def test_a_certificate_of_repeated_votes_is_found() -> None:
         ("Loops", "hang", r"(?s)used 0.5 s of CPU time.*in cast"),
         ("SharesState", "misuse", "changed SharesState.everyone, which all nodes share"),
         ("Unseeded", "nondeterminism", "use self.random"),
-        ("OrdersBySet", "nondeterminism", "use sorted"),
+        ("OrdersBySet", "nondeterminism", "use sorted.*PYTHONHASHSEED=0"),
     ],
 )
 def test_a_faulty_handler_is_reported(
     name: str, kind: str, text: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    monkeypatch.delenv("PYTHONHASHSEED", raising=False)
     monkeypatch.setenv("CHAINSIM_EXEC_TIMEOUT", "0.5" if kind == "hang" else "60")
     with pytest.raises(ChildFailure, match=text) as failure:
         after_one_request(getattr(node_classes, name)).check()

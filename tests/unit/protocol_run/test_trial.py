@@ -1,5 +1,9 @@
 """A trial shows what a node would do, and leaves no mark on the run."""
 
+from collections import defaultdict
+from threading import Lock
+from types import SimpleNamespace
+
 import pytest
 
 from chainsim.protocol_run.trial import Trial, image_of
@@ -80,3 +84,27 @@ def test_a_node_that_holds_a_lambda_has_no_image_and_keeps_working(kernel):
     assert image_of(kernel.processes["n1"]) is None
     kernel.deliver(kernel.processes["n1"], ping(kernel))
     assert list(kernel.log) == [1]
+
+
+@pytest.mark.parametrize(
+    ("part", "path"),
+    [
+        (defaultdict(lambda: 0), ".default_factory (function)"),
+        ({"n2": [1, SimpleNamespace(guard=Lock())]}, "[...][...].guard (lock)"),
+    ],
+)
+def test_a_nested_uncopyable_attribute_is_named_and_a_back_reference_is_not(kernel, part, path):
+    node(kernel, "n1").library = SimpleNamespace(owner=node(kernel, "n1"), part=part)
+    assert image_of(kernel.processes["n1"]) is None
+    assert kernel.processes["n1"].uncopyable == f"self.library.part{path}"
+
+
+class Unloadable:
+    def __reduce__(self):
+        return int, ("no number",)
+
+
+def test_an_attribute_that_pickle_writes_but_cannot_read_is_named(kernel):
+    node(kernel, "n1").proxy = Unloadable()
+    trial_of(kernel).receive(ping(kernel))
+    assert kernel.processes["n1"].uncopyable == "self.proxy (Unloadable)"

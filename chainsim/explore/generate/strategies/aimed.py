@@ -98,7 +98,8 @@ def _must_back_off(protocol: Declaration) -> bool:
 def aimed_kinds(base: Scenario, model: FaultModel) -> tuple[str, ...]:
     """The fault kinds that the strategy ``aimed`` can generate for this scenario."""
     excluded = {"mangle"} if declared(base).links == "ordered" else set()
-    if not conduct(base).remembers_votes:  # each restart would count against f
+    # An aimed crash ends in a restart, after which the validator must know its votes.
+    if not (conduct(base).remembers_votes and declared(base).has_disk):
         excluded.add("crash")
     return tuple(it for it in drawn_kinds(model) if it in {*KINDS, BYZANTINE} - excluded)
 

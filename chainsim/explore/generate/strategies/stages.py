@@ -69,7 +69,7 @@ class StageDrawer:
         """The validators that may lose their disks between two stages."""
         self._honest: Final = tuple(id_ for id_ in ids if id_ not in byzantine)
         # The odds of this schedule, in percent.
-        crashes = "crash" in kinds
+        crashes = "crash" in kinds and protocol.has_disk
         self._restart: Final = crashes * stream.pick((0, 10, 50))
         self._forget: Final = crashes * stream.pick((0, 85, 85) if self.cast.hostile else (85,))
         self._hold: Final = stream.pick((0, 50, 100))
