@@ -16,6 +16,7 @@ _packages.check_on_first_use()
 __version__: Final = "0.12.0"
 
 __all__ = [
+    "AsyncParty",
     "Attack",
     "AttackTest",
     "Block",
@@ -51,7 +52,7 @@ if TYPE_CHECKING:
     from chainsim.api.capacity import Capacity
     from chainsim.api.costs import Costs
     from chainsim.api.functions import attack, load, open_run, run, stress, sweep, vary
-    from chainsim.api.party import Party
+    from chainsim.api.party import AsyncParty, Party
     from chainsim.api.planning import capacity, costs, seats
     from chainsim.api.results import Run, Sweep, Variation
     from chainsim.api.seats import Seats
@@ -78,6 +79,7 @@ else:
         "Seats": "chainsim.api.seats",
         "StressTest": "chainsim.api.stress",
         "Node": "chainsim.external.node",
+        "AsyncParty": "chainsim.api.party",
         "Party": "chainsim.api.party",
         "Table": "chainsim.api.table",
         "Refused": "chainsim.exit_codes",

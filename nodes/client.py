@@ -65,7 +65,7 @@ class Client:
         self._chain: Final = genesis.hash
         self._configurations: Final = Configurations(genesis.committee, genesis.hash, spec.verifier)
         self._signer: Final = signer
-        self._cosigners: Final = cosigners
+        self._cosigners = cosigners
         self._verifier: Final = spec.verifier
         self._window: Final = genesis.policies.request_window
         assert self._window > 0, "a client without a window sends nothing"
@@ -89,6 +89,10 @@ class Client:
     def committee(self) -> Committee:
         """The newest committee proven to this client (rule 29)."""
         return self._configurations.newest
+
+    def add_cosigners(self, signers: Mapping[str, Signer]) -> None:
+        """Let later submissions name these parties as co-signers."""
+        self._cosigners = {**self._cosigners, **signers}
 
     def claim_number(self) -> int:
         """Reserve the next request number for the caller; this client will not use it."""

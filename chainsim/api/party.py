@@ -5,33 +5,94 @@ from __future__ import annotations
 import os
 import warnings
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import AbstractAsyncContextManager
+from functools import cached_property, partial
 from pathlib import Path
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final, Self
+
+import trio
 
 from chainsim.exit_codes import Refused
 from chainsim.processes.deployed import reading
 from chainsim.processes.deployed.folder import Folder
 from chainsim.processes.deployed.intents import Result
 from chainsim.processes.deployed.orders import Order, order_of, orders_of, read_orders
+from chainsim.processes.deployed.shared_client import SharedClient, connected
 from chainsim.processes.deployed.submit import submit
+from scenarios.syntax.minor_units import LATER_CODES
 from scenarios.units import UnitError, parse_duration
+from scenarios.verbs.names import Names
+from scenarios.verbs.spec import VerbError
 
 Place = str | os.PathLike[str]
+Transactions = Place | Iterable[Mapping[str, Any]]
 
 
-class Party:
+class _DeployedParty:
+    """Checks the arguments of ``Party`` and ``AsyncParty``, and turns them into orders."""
+
+    def __init__(self, folder: Place, *, timeout: str = "30s") -> None:
+        self._folder: Final = Folder(Path(folder))
+        self.id = self._folder.id
+        try:
+            self._timeout_us: Final = parse_duration(timeout)
+        except UnitError as error:
+            raise Refused(f"timeout: {error}") from None
+
+    if not TYPE_CHECKING:  # a type checker would accept every name
+
+        def __getattr__(self, name: str) -> object:
+            if name in ("issue", "sell", "redeem", "freeze", "unfreeze"):
+                raise AttributeError(
+                    f"only simulated parties can {name}(), because it may sign with other "
+                    "parties' keys. Send each party's own transactions with submit()"
+                )
+            return object.__getattribute__(self, name)
+
+    @cached_property
+    def _names(self) -> Names:
+        return Names(self._folder.spec.genesis)
+
+    def _payment(self, amount: object, to: object) -> dict[str, Any]:
+        """The body of the TRANSFER that pays ``amount``."""
+        if not (isinstance(amount, str) and isinstance(to, str)):
+            raise Refused('pay: expected two texts, like pay("10.00 USD", to="alice")')
+        otherwise = 'use submit("TRANSFER", ...)'
+        try:
+            _, transfer = self._names.transfer(amount, self.id, to)
+        except VerbError as error:
+            remedy = f"For an account or series that is not in the genesis, {otherwise}"
+            raise Refused(f"{error.field}: {error}\n{remedy}") from None
+        asset = transfer.amount.asset
+        if asset in LATER_CODES and not self._folder.spec.genesis.rules.currency_decimals:
+            raise Refused(f"pay: rules version 1 counts {asset} in minor units; {otherwise}")
+        return {"source": transfer.source, "target": transfer.target, "amount": transfer.amount}
+
+    def _account(self, account: str | None) -> str:
+        if account is not None:
+            return account
+        try:
+            return self._names.account(self.id, self._folder.spec.genesis.currency, "").id
+        except VerbError:
+            raise Refused(f'balance: name the account, like "{self.id}/cash"') from None
+
+    def _orders(self, transactions: Transactions) -> list[Order]:
+        if isinstance(transactions, str | os.PathLike):
+            return read_orders(self._folder, Path(transactions))
+        items = [(f"transactions[{n}]", item) for n, item in enumerate(transactions)]
+        return orders_of(self._folder, items)
+
+
+class Party(_DeployedParty):
     """The party that owns a deployment folder. Each call connects, and blocks until it is done.
 
     Wrong input raises ``Refused`` before anything is sent. ``timeout`` limits the wait for an
     answer or for the next result.
     """
 
-    def __init__(self, folder: Place, *, timeout: str = "30s") -> None:
-        self._folder: Final = Folder(Path(folder))
-        try:
-            self._timeout_us: Final = parse_duration(timeout)
-        except UnitError as error:
-            raise Refused(f"timeout: {error}") from None
+    def pay(self, amount: str, *, to: str, reference: str | None = None) -> Result:
+        """Transfers any asset to a party or an account, at most once for each ``reference``."""
+        return self.submit("TRANSFER", self._payment(amount, to), reference=reference)
 
     def submit(
         self,
@@ -45,33 +106,116 @@ class Party:
         return self._send([order_of(self._folder, type_name, body, reference)], cosigners)[0]
 
     def submit_all(
-        self, transactions: Place | Iterable[Mapping[str, Any]], *, cosigners: Iterable[Place] = ()
+        self, transactions: Transactions, *, cosigners: Iterable[Place] = ()
     ) -> list[Result]:
         """Sends a file's transactions, or dicts of ``reference``, ``type`` and ``body``. Repeat an
         interrupted call to resume it."""
-        if isinstance(transactions, str | os.PathLike):
-            return self._send(read_orders(self._folder, Path(transactions)), cosigners)
-        items = [(f"transactions[{n}]", item) for n, item in enumerate(transactions)]
-        return self._send(orders_of(self._folder, items), cosigners) if items else []
+        orders = self._orders(transactions)
+        return self._send(orders, cosigners) if orders else []
 
     def wait(self) -> list[Result]:
         """The results of the party's last submission; waits for those that are pending."""
         return self._send(None, ())
 
-    def balance(self, account: str) -> reading.Balance:
-        """An account's holdings. Raises ``TimeoutError`` unless enough validators agree."""
-        return reading.balance(self._folder, account, self._timeout_us, signals=False)
+    def balance(self, account: str | None = None) -> reading.Balance:
+        """The holdings of an account; by default, of the party's cash account. Raises
+        ``TimeoutError`` unless enough validators agree."""
+        _refuse_inside_trio()
+        read = partial(reading.balance, account=self._account(account), timeout_us=self._timeout_us)
+        return reading.once(self._folder, read, signals=False)
 
     def receipt(self, key: str | int) -> reading.Lookup:
         """The party's own receipt, by reference or request number. Raises ``TimeoutError``."""
-        return reading.receipt(self._folder, str(key), self._timeout_us, signals=False)
+        _refuse_inside_trio()
+        read = partial(reading.receipt, key=str(key), timeout_us=self._timeout_us)
+        return reading.once(self._folder, read, signals=False)
 
     def _send(self, orders: Sequence[Order] | None, cosigners: Iterable[Place]) -> list[Result]:
-        for order in orders or ():
-            for warning in order.warnings:
-                warnings.warn(warning, stacklevel=3)
+        _refuse_inside_trio()
+        _warn(orders or ())
         others = [Folder(Path(other)) for other in cosigners]
         client = submit(self._folder, orders, others, self._timeout_us, signals=False)
         if client.failure is not None:
             raise client.failure
         return client.results
+
+
+class AsyncParty(_DeployedParty):
+    """``Party`` for trio: ``async with AsyncParty(folder) as party`` stays connected.
+
+    Tasks may call it concurrently. Cancelling a call doesn't recall its transaction; repeat the
+    call with the same reference to get the result.
+    """
+
+    _connection: AbstractAsyncContextManager[SharedClient]
+    _client: SharedClient | None = None
+
+    async def __aenter__(self) -> Self:
+        connection = connected(self._folder)
+        self._client = await connection.__aenter__()
+        self._connection = connection
+        return self
+
+    async def __aexit__(self, *error: Any) -> None:
+        self._client = None
+        await self._connection.__aexit__(*error)
+
+    async def pay(self, amount: str, *, to: str, reference: str | None = None) -> Result:
+        """See ``Party.pay``."""
+        return await self.submit("TRANSFER", self._payment(amount, to), reference=reference)
+
+    async def submit(
+        self,
+        type_name: str,
+        body: Mapping[str, Any] | str = "",
+        *,
+        reference: str | None = None,
+        cosigners: Iterable[Place] = (),
+    ) -> Result:
+        """See ``Party.submit``."""
+        order = order_of(self._folder, type_name, body, reference)
+        return (await self._send([order], cosigners))[0]
+
+    async def submit_all(
+        self, transactions: Transactions, *, cosigners: Iterable[Place] = ()
+    ) -> list[Result]:
+        """See ``Party.submit_all``."""
+        orders = self._orders(transactions)
+        return await self._send(orders, cosigners) if orders else []
+
+    async def wait(self) -> list[Result]:
+        """See ``Party.wait``."""
+        return await self._connected().wait(self._timeout_us)
+
+    async def balance(self, account: str | None = None) -> reading.Balance:
+        """See ``Party.balance``."""
+        return await reading.balance(self._connected(), self._account(account), self._timeout_us)
+
+    async def receipt(self, key: str | int) -> reading.Lookup:
+        """See ``Party.receipt``."""
+        return await reading.receipt(self._connected(), str(key), self._timeout_us)
+
+    async def _send(self, orders: Sequence[Order], cosigners: Iterable[Place]) -> list[Result]:
+        _warn(orders)
+        others = [Folder(Path(other)) for other in cosigners]
+        return await self._connected().send(orders, others, self._timeout_us)
+
+    def _connected(self) -> SharedClient:
+        if self._client is None:
+            usage = "async with chainsim.AsyncParty(folder) as party"
+            raise RuntimeError(f"{self.id} is not connected: make its calls inside `{usage}`")
+        return self._client
+
+
+def _warn(orders: Iterable[Order]) -> None:
+    for order in orders:
+        for warning in order.warnings:
+            warnings.warn(warning, stacklevel=4)
+
+
+def _refuse_inside_trio() -> None:
+    try:
+        trio.lowlevel.current_task()
+    except RuntimeError:
+        return
+    raise RuntimeError("chainsim.Party would block trio's event loop: use chainsim.AsyncParty")

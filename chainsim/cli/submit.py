@@ -394,7 +394,7 @@ def _show_balance(folder: Path, account: str, timeout_us: int, as_json: bool) ->
 
     with refusing():
         party = Folder(folder)
-        found = reading.balance(party, account, timeout_us)
+        found = reading.once(party, lambda client: reading.balance(client, account, timeout_us))
     if as_json:
         output.write_json({**msgspec.to_builtins(found), "exit_code": 0})
         return ExitCode.OK
@@ -418,7 +418,7 @@ def _show_receipt(folder: Path, key: str, timeout_us: int, as_json: bool) -> int
 
     with refusing():
         party = Folder(folder)
-        found = reading.receipt(party, key, timeout_us)
+        found = reading.once(party, lambda client: reading.receipt(client, key, timeout_us))
     if found.unanswered:
         output.note(found.unanswered)
     result = found.receipt

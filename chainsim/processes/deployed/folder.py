@@ -228,7 +228,8 @@ class Folder:
                 fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except BlockingIOError:
                 raise Unusable(
-                    f"{node} is already running from {self.path}: wait until that process exits"
+                    f"{node} is already running from {self.path}, and only one program can use "
+                    "its files at a time: wait until that one has finished"
                 ) from None
             last = max((int(each.stem) for each in self.journals(node)), default=0)
             last = max(last, lock.tell())  # its length counts starts, even if traces are deleted

@@ -32,7 +32,7 @@ class Result(msgspec.Struct, kw_only=True, omit_defaults=True):
     """The outcome of one submitted transaction."""
 
     number: int | None = None
-    """The request number; None if nothing was sent."""
+    """The request number; None if nothing has been sent so far."""
     code: str | None = None
     """The receipt code; None if unknown, in which case the request may still have an effect."""
     detail: str = ""
@@ -62,7 +62,7 @@ class Result(msgspec.Struct, kw_only=True, omit_defaults=True):
 
     @property
     def ok(self) -> bool:
-        """Whether the transaction is final and took effect."""
+        """Whether the transaction is final and took effect; see also ``is_queued``."""
         return self.code == "OK"
 
     @property
@@ -111,6 +111,8 @@ class Intents:
         """The ticket of each request number that was sent."""
         self._by_reference: Final[dict[str, dict[int, Intent]]] = {}
         self.last_call: list[Intent] = []
+        self.unsigned: Final[set[int]] = set()
+        """The tickets that the running client has queued. They will be sent unless it stops."""
         self._is_dirty = False
         data = self._path.read_bytes() if self._path.exists() else b""
         *lines, torn = data.split(b"\n")
@@ -123,12 +125,18 @@ class Intents:
                 raise Unusable(f"{self._path}, line {number} is damaged: {remedy}") from None
 
     def plan(
-        self, orders: Sequence[Order], first: Intent, pending: Collection[int]
+        self,
+        orders: Sequence[Order],
+        first: Intent,
+        pending: Collection[int],
+        *,
+        concurrent: bool = False,
     ) -> tuple[list[Intent], set[int]]:
         """Records a submission; returns the intents to send, and the tickets of those already sent.
 
         New intents get the chain of ``first``, and consecutive tickets from ``first.ticket``.
-        ``pending`` are the request numbers that the client still retransmits.
+        ``pending`` are the request numbers that the client still retransmits. Unless the
+        submission is ``concurrent``, it is refused if it doesn't repeat them all.
         """
         call, fresh = list[Intent](), list[Intent]()
         known, settled = set[int](), dict[int, Result]()
@@ -157,6 +165,8 @@ class Intents:
                 known.add(held.ticket)
             call.append(intent)
         for intent in self.open(first.chain):
+            if concurrent and self.result(intent).number in pending:
+                continue
             if intent.ticket not in known and intent.ticket not in settled:
                 raise Unusable(
                     f"request {self.result(intent).number} of an earlier call has no result yet, "
@@ -170,6 +180,8 @@ class Intents:
 
     def _is_in_doubt(self, intent: Intent, first: Intent, pending: Collection[int]) -> bool:
         """Whether only the ledger can tell a sent transaction's outcome, as after a recovery."""
+        if intent.ticket in self.unsigned:
+            return False
         result = self.result(intent)
         return intent.chain != first.chain or (result.code is None and result.number not in pending)
 
@@ -183,6 +195,7 @@ class Intents:
     def update(self, ticket: int, result: Result) -> None:
         """Records a request's number or result; ``sync`` makes it durable."""
         self._append(_Update(ticket, result))
+        self.unsigned.discard(ticket)
 
     def void_lost(self, last: Predecessor) -> None:
         """Voids the results from blocks after ``last``, so that their references can be reused."""
@@ -202,6 +215,8 @@ class Intents:
     def holder(self, reference: str) -> Intent | None:
         """The latest sent transaction that has, or may have, used ``reference``, if any."""
         for intent in reversed(self._by_reference.get(reference, {}).values()):
+            if intent.ticket in self.unsigned:
+                return intent
             result = self.result(intent)
             is_void = result.code in (E_SCHEMA, E_EXPIRED) or is_conflict(result)
             if result.number is not None and not (is_void or result.is_left_out):

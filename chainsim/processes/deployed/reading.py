@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import datetime
+from collections.abc import Awaitable, Callable
+from typing import TypeVar
 
 import msgspec
 
@@ -16,6 +18,8 @@ from chainsim.processes.deployed.submit import OperatorClient, client_of
 from nodes.ledger import references
 from nodes.ledger.transactions import decode
 from nodes.ledger.versions import RULES_V1
+
+T = TypeVar("T")
 
 
 class Balance(msgspec.Struct, frozen=True):
@@ -41,10 +45,19 @@ class Lookup(msgspec.Struct, frozen=True):
     """For a PAYMENT_QUEUE: the payment's id and status; None if validators didn't supply them."""
 
 
-def balance(folder: Folder, account: str, timeout_us: int, *, signals: bool = True) -> Balance:
-    """Reads an account's balances. Raises ``Unusable`` if not allowed, and ``TimeoutError``."""
+def once(
+    folder: Folder, read: Callable[[OperatorClient], Awaitable[T]], *, signals: bool = True
+) -> T:
+    """Connects for one query, and blocks until it is answered."""
     with OperatorClient.opened(folder, client_of(folder, ())) as client:
-        answer = _ask(client, "balance", account, timeout_us, signals)
+        client.takes_signals = signals
+        return event_loop.run(lambda: read(client))
+
+
+async def balance(client: OperatorClient, account: str, timeout_us: int) -> Balance:
+    """Reads an account's balances. Raises ``Unusable`` if not allowed, and ``TimeoutError``."""
+    folder = client.folder
+    answer = await _ask(client, "balance", account, timeout_us)
     if answer.holdings is None:
         raise Unusable(
             f"at height {answer.height} there is no account {account} that {folder.id} may read: "
@@ -53,22 +66,21 @@ def balance(folder: Folder, account: str, timeout_us: int, *, signals: bool = Tr
     return Balance(account, answer.height, answer.holdings)
 
 
-def receipt(folder: Folder, key: str, timeout_us: int, *, signals: bool = True) -> Lookup:
+async def receipt(client: OperatorClient, key: str, timeout_us: int) -> Lookup:
     """Finds the party's own receipt by reference or request number. Raises ``TimeoutError`` if
     validators don't answer and the folder has no final result either."""
-    with OperatorClient.opened(folder, client_of(folder, ())) as client:
-        intents, subject = client.intents, key
-        intent = intents.holder(key)
-        if intent is not None and not intent.on_ledger:
-            subject = str(intents.result(intent).number)
-        elif intent is None and key.isdecimal() and len(key) < 20:
-            intent = intents.by_ticket.get(intents.tickets.get(int(key), 0))
-        try:
-            answer = _ask(client, "receipt", subject, timeout_us, signals)
-        except TimeoutError as error:
-            if intent is None or not (own := client.result_of(intent)).code:
-                raise
-            return Lookup(intents.acknowledged(client.chain), own, str(error))
+    intents, subject = client.intents, key
+    intent = intents.holder(key)
+    if intent is not None and not intent.on_ledger:
+        subject = str(intents.result(intent).number or key)
+    elif intent is None and key.isdecimal() and len(key) < 20:
+        intent = intents.by_ticket.get(intents.tickets.get(int(key), 0))
+    try:
+        answer = await _ask(client, "receipt", subject, timeout_us)
+    except TimeoutError as error:
+        if intent is None or not (own := client.result_of(intent)).code:
+            raise
+        return Lookup(intents.acknowledged(client.chain), own, str(error))
     own = client.result_of(intent) if intent else Result()
     if (first := answer.receipt) is None:  # validators forget receipts that have no reference
         return Lookup(answer.height, own if own.code else None)
@@ -86,8 +98,7 @@ def due(
     """Reads (height, steps due by ``until``), by default by ``routine.calendar_date``. ``settles``
     first waits for the party's pending requests. Raises ``TimeoutError``."""
     asked = until or routine.calendar_date(folder, None)
-    with OperatorClient.opened(folder, client_of(folder, ())) as client:
-        answer = _ask(client, "due", str(asked), timeout_us, signals=True, settles=settles)
+    answer = once(folder, lambda client: _ask(client, "due", str(asked), timeout_us, settles))
     assert answer.due, "an honest validator has agreed"
     today = until or routine.calendar_date(folder, answer.due.business_day)
     if today > max(asked, answer.due.until):  # it began with historical dates, and has caught up
@@ -95,18 +106,12 @@ def due(
     return answer.height, answer.due
 
 
-def _ask(
-    client: OperatorClient,
-    kind: Kind,
-    subject: str,
-    timeout_us: int,
-    signals: bool,
-    settles: bool = False,
+async def _ask(
+    client: OperatorClient, kind: Kind, subject: str, timeout_us: int, settles: bool = False
 ) -> Answer:
     if not (0 < len(subject) <= 256 and subject.isprintable()):
         raise Unusable(f"{kind}: expected a name of 1 to 256 printable characters")
-    client.takes_signals = signals
-    answer = event_loop.run(lambda: client.ask(kind, subject, timeout_us, settles=settles))
+    answer = await client.ask(kind, subject, timeout_us, settles=settles)
     if client.interrupted:
         raise KeyboardInterrupt
     if answer is None:

@@ -28,6 +28,7 @@ from chainsim.processes.files import Files, Flush
 from chainsim.processes.gate import OtherNetwork
 from chainsim.processes.journal import Journal
 from chainsim.trace import records
+from consensus.crypto import Signer
 from consensus.effects import Effect, Persist, TimerKey
 from consensus.types import NodeId
 from nodes.client import Client
@@ -74,18 +75,23 @@ def submit(
     return client
 
 
-def client_of(folder: Folder, cosigners: Sequence[Folder]) -> Role:
-    """Builds a client with the keys in ``folder`` and ``cosigners``. Raises ``Unusable``."""
+def cosigning_keys(folder: Folder, cosigners: Sequence[Folder]) -> dict[str, Signer]:
+    """The current key of each co-signing party. Raises ``Unusable``."""
     for other in cosigners:
         if other.spec.genesis.hash != folder.spec.genesis.hash:
             raise Unusable(f"--cosigner: {other.path} belongs to another network")
+    return {other.id: other.signers(PARTY_KEY)[-1] for other in cosigners}
+
+
+def client_of(folder: Folder, cosigners: Sequence[Folder]) -> Role:
+    """Builds a client with the keys in ``folder`` and ``cosigners``. Raises ``Unusable``."""
+    further = cosigning_keys(folder, cosigners)
     if wall_clock.calendar_us() <= folder.began_us:
         raise Unusable(
             f"this machine's clock is earlier than the deployment ({folder.settings.began}): "
             "correct it"
         )
     signers = folder.signers(PARTY_KEY)
-    further = {other.id: other.signers(PARTY_KEY)[-1] for other in cosigners}
     signer = signers[-1]
     if next_signer := folder.next_signer():
         further.setdefault(folder.id, next_signer)
@@ -117,6 +123,8 @@ class OperatorClient(DeployedDriver):
         """Whether this call submits new transactions, rather than waiting for earlier ones."""
         self._known: set[int] = set()
         """The tickets of this call's transactions that an earlier call has already sent."""
+        self._after_transfer = False
+        """Whether the last transaction that this client queued was a transfer."""
         self._inquiry: Inquiry | None = None
         self.payments: Final[dict[int | None, PaymentState | None]] = {}
         """By request number: the state of the queued payments that validators were asked about."""
@@ -205,38 +213,16 @@ class OperatorClient(DeployedDriver):
         one. Signs nothing until a validator is reached. Raises ``Unusable`` instead of sending an
         upgrade of the rules that could split the chain."""
         orders = [Order(operation)] if isinstance(operation, bytes) else operation
-        obstacles: list[str] = []
+        refusals: list[Unusable] = []
 
         async def work() -> None:
             fresh = self._plan(orders)  # synced before the first checkpoint, and so any connection
-            if any(self.intents.result(it).chain == self.chain for it in self.call):
-                with trio.move_on_after(CONTACT_S):
-                    await until(lambda: self.endpoint.connected)
-            for intent in self.call:
-                self._report_result(intent)
-            if fresh:
-                await until(lambda: self.endpoint.connected)
-                operations = (it.operation for it in fresh)
-                obstacles[:] = await releases.upgrade_obstacles(
-                    self, operations, self._rules, self.without, timeout_us
-                )
-                if obstacles:
-                    return
-                fresh = await self._under_current_rules(fresh)
-            before: list[Intent] = []
-            for intent in fresh:
-                # Only transfers overlap: anything else may depend on what comes before it.
-                if not before or {type_of(it.operation) for it in (before[-1], intent)} != {
-                    "TRANSFER"
-                }:
-                    await self._settle(before)
-                    before = []
-                before.append(intent)
-                # A gap in the tickets makes the client take the number from its clock.
-                own = [self.folder.id] * keys.rotates_to_next(self.folder, intent.operation)
-                names = tuple(dict.fromkeys([*cosigners, *own]))
-                await self.submit(outcomes.to_sign(intent), names, ticket=intent.ticket)
-            await self._settle(before)
+            try:
+                await self._queue(self.call, fresh, cosigners, timeout_us)
+            except Unusable as refusal:  # raised once the client has stopped cleanly
+                refusals.append(refusal)
+                return
+            await self._settle()
             for intent in self.call:
                 if outcomes.needs_lookup(intent, self.intents.result(intent)):
                     await self._look_up(intent)
@@ -244,9 +230,40 @@ class OperatorClient(DeployedDriver):
                 await self._look_up_payment(self.call[0])
 
         await self._run(work, timeout_us)
-        if obstacles:
+        if refusals:
+            raise refusals[0]
+
+    async def _queue(
+        self, call: list[Intent], fresh: list[Intent], cosigners: tuple[str, ...], timeout_us: int
+    ) -> None:
+        """Queues the ``fresh`` intents of a recorded call for signing. Raises ``Unusable``."""
+        if any(self.intents.result(it).chain == self.chain for it in call):
+            with trio.move_on_after(CONTACT_S):
+                await until(lambda: self.endpoint.connected)
+        for intent in call:
+            self._report_result(intent)
+        if not fresh:
+            return
+        await until(lambda: self.endpoint.connected)
+        operations = (it.operation for it in fresh)
+        if obstacles := await releases.upgrade_obstacles(
+            self, operations, self._rules, self.without, timeout_us
+        ):
             heading = "nothing was sent, because RULES_UPGRADE could split the chain"
             raise Unusable(".\n".join([heading, *obstacles]))
+        queue_limit = self.role.spec.parameters.limits.client_queue
+        for intent in await self._under_current_rules(call, fresh):
+            # Only transfers overlap: anything else may depend on what comes before it.
+            is_transfer = type_of(intent.operation) == "TRANSFER"
+            if not (is_transfer and self._after_transfer):
+                await self._settle()
+            await until(lambda: len(self.intents.unsigned) < queue_limit)
+            # A gap in the tickets makes the client take the number from its clock.
+            own = [self.folder.id] * keys.rotates_to_next(self.folder, intent.operation)
+            names = tuple(dict.fromkeys([*cosigners, *own]))
+            await self.submit(outcomes.to_sign(intent), names, ticket=intent.ticket)
+            self.intents.unsigned.add(intent.ticket)
+            self._after_transfer = is_transfer
 
     async def _look_up_payment(self, intent: Intent) -> None:
         """Asks the validators whether a queued payment has been paid; its receipt doesn't say."""
@@ -257,7 +274,7 @@ class OperatorClient(DeployedDriver):
             with trio.move_on_after(2 * CONTACT_S):
                 await self._inquire("receipt", subject or str(result.number))
 
-    async def _under_current_rules(self, fresh: list[Intent]) -> list[Intent]:
+    async def _under_current_rules(self, call: list[Intent], fresh: list[Intent]) -> list[Intent]:
         """Adds references to the transactions if the chain was upgraded from rules version 1.
 
         A single validator's report of an upgrade may be false, but ignoring a true one could pay
@@ -277,8 +294,8 @@ class OperatorClient(DeployedDriver):
                 return fresh
             await trio.sleep(queries.POLL_S)
         changed = {it.ticket: replace(it, on_ledger=True) for it in fresh}
-        self.call = [changed.get(it.ticket, it) for it in self.call]
-        self.intents.begin(self.call)
+        call[:] = [changed.get(it.ticket, it) for it in call]
+        self.intents.begin(call)
         return list(changed.values())
 
     async def _look_up(self, intent: Intent) -> None:
@@ -310,7 +327,7 @@ class OperatorClient(DeployedDriver):
 
         async def work() -> None:
             if settles:
-                await self._settle([])
+                await self._settle()
             answers.append(await self._inquire(kind, subject))
 
         await self._run(work, timeout_us)
@@ -360,10 +377,9 @@ class OperatorClient(DeployedDriver):
             self._unreported.remove(intent.ticket)
             self.on_result(self, intent)
 
-    async def _settle(self, intents: list[Intent]) -> None:
-        """Waits until all ``intents`` are signed and every request has its result."""
-        await until(lambda: not intents or intents[-1].ticket in self.intents.results)
-        await until(lambda: not self.user.signed_us)
+    async def _settle(self) -> None:
+        """Waits until every queued transaction is signed and has its result."""
+        await until(lambda: not self.intents.unsigned and not self.user.signed_us)
 
     async def _interrupt(self, signals: AsyncIterator[int], waiting: trio.CancelScope) -> None:
         await anext(signals)
@@ -414,6 +430,7 @@ class OperatorClient(DeployedDriver):
     def stop(self) -> None:
         self.intents.sync()
         super().stop()
+        self.intents.unsigned.clear()
         self.intents.sync()
 
     def _emit(self, item: Effect | TimerKey) -> None:

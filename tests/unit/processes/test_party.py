@@ -20,6 +20,8 @@ async def test_a_party_pays_once_for_each_reference_and_reads_balance_and_receip
         assert [it.ok for it in party.submit_all(batch)] == [True, True]
         assert party.balance("dealer-a/cash").free("PKR") == before - 200
         assert party.receipt("second").receipt.ok
+        assert party.pay("1 PKR", to="dealer-d", reference="first").repeated
+        assert party.balance().free("PKR") == before - 200
         with pytest.raises(chainsim.Refused, match="timeout"):
             chainsim.Party(network.root / "dealer-a", timeout="soon")
 

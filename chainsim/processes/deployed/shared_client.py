@@ -1,0 +1,181 @@
+"""A party's client that stays connected, and serves the calls of several trio tasks.
+
+Calls take turns to record and queue their transactions, and then wait side by side. A cancelled
+call leaves each transaction in one of two states. If it was not queued, it is never sent, and a
+retry sends it. If it was queued, it holds its reference, and a retry waits for the same result.
+"""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Sequence
+from contextlib import asynccontextmanager, contextmanager
+from typing import Final
+
+import trio
+from msgspec.structs import replace
+
+from chainsim.processes.deployed import outcomes
+from chainsim.processes.deployed.cosigning.signers_needed import check_new_validator
+from chainsim.processes.deployed.folder import Folder, Unusable
+from chainsim.processes.deployed.intents import Intent, Result
+from chainsim.processes.deployed.orders import Order
+from chainsim.processes.deployed.submit import OperatorClient, client_of, cosigning_keys
+from chainsim.processes.driver import Role
+from chainsim.processes.journal import Journal
+from nodes.client import Client
+from nodes.ledger.transactions import decode, type_of
+
+WATCH_S: Final = 0.1
+"""Interval at which the calls' time limits are renewed."""
+ROTATION: Final = (
+    "an AsyncParty can't change its key while it is connected: send KEY_ROTATE, and wait for its "
+    "result, with chainsim.Party or chainsim submit"
+)
+
+
+@asynccontextmanager
+async def connected(folder: Folder) -> AsyncIterator[SharedClient]:
+    """Locks the folder, and runs its client. Raises ``Unusable`` and ``OSError``."""
+    with SharedClient.opened(folder, client_of(folder, ())) as client:
+        try:
+            async with trio.open_nursery() as nursery:
+                client.start(nursery)
+                yield client
+                nursery.cancel_scope.cancel()
+            return
+        except BaseExceptionGroup as group:
+            # The caller didn't open this nursery, and so expects no group around an error.
+            error = group.exceptions[0] if len(group.exceptions) == 1 else group
+        finally:
+            client.stop()
+    raise client.failure or error
+
+
+class SharedClient(OperatorClient):
+    """The client of ``AsyncParty``. Requests stay pending when their calls end."""
+
+    def __init__(self, folder: Folder, role: Role, journal: Journal) -> None:
+        super().__init__(folder, role, journal)
+        self._queueing: Final = trio.StrictFIFOLock()
+        self._asking: Final = trio.Lock()
+        """Held during a query, because the client follows only one at a time."""
+        self._timeouts_s: Final[dict[trio.CancelScope, float]] = {}
+        """The time-out of each running call."""
+        self._finished: Final[dict[int, trio.Event]] = {}
+        """By ticket: set when a transaction that some call awaits has its result."""
+        self._has_new_result = False
+
+    def start(self, nursery: trio.Nursery) -> None:
+        super().start(nursery)
+        if any(
+            type_of(intent.operation) == "KEY_ROTATE" for intent in self.intents.open(self.chain)
+        ):
+            raise Unusable(ROTATION)
+        nursery.start_soon(self._watch_calls)
+
+    async def run(self) -> None:
+        try:
+            await super().run()
+        except* OSError as group:
+            self.failure = next(error for error in group.exceptions if isinstance(error, OSError))
+            raise
+
+    def stop(self) -> None:
+        for scope in self._timeouts_s:
+            scope.cancel()
+        if self.failure is None:  # a second fsync could succeed although the data is lost
+            super().stop()
+
+    async def send(
+        self, orders: Sequence[Order], cosigners: Sequence[Folder], timeout_us: int
+    ) -> list[Result]:
+        """Sends transactions, and waits for their results. Raises ``Unusable`` and ``OSError``."""
+        for order in orders:
+            if type_of(order.operation) == "KEY_ROTATE":
+                raise Unusable(ROTATION)
+            check_new_validator(self.folder, order.operation, cosigners)
+        signers = cosigning_keys(self.folder, cosigners)
+        if self.folder.id in signers:
+            raise Unusable(f"cosigners: {self.folder.id} signs as the sender; leave it out")
+        assert isinstance(self.node, Client)
+        self.node.add_cosigners(signers)
+        call: list[Intent] = []
+        with self._time_limit(timeout_us):
+            async with self._queueing:
+                first, pending = self._next_intent(), self.user.signed_us
+                fresh, known = self.intents.plan(orders, first, pending, concurrent=True)
+                call = self.intents.last_call
+                await self._queue(call, fresh, tuple(signers), timeout_us)
+            await self._await_results(call)
+        if not call:  # the time was up before its turn
+            return [
+                outcomes.named(Result(reference=order.reference), decode(order.operation))
+                for order in orders
+            ]
+        results = [self.result_of(intent) for intent in call]
+        for intent, result in zip(call, results, strict=True):
+            result.repeated |= intent.ticket in known
+        return results
+
+    async def wait(self, timeout_us: int) -> list[Result]:
+        """Waits for all pending requests; returns the results of the folder's last call."""
+        call = self.intents.last_call
+        with self._time_limit(timeout_us):
+            async with self._queueing:
+                await self._settle()
+            await self._await_results(call)
+        return [self.result_of(intent) for intent in call]
+
+    async def _await_results(self, call: list[Intent]) -> None:
+        for intent in call:
+            # A conflict reports the result of the transaction that holds the reference.
+            sent = self.intents.holder(intent.reference) or intent
+            result = self.intents.result(sent)
+            is_pending = result.is_open and result.number in self.user.signed_us
+            if is_pending or sent.ticket in self.intents.unsigned:
+                await self._finished.setdefault(sent.ticket, trio.Event()).wait()
+            if outcomes.needs_lookup(intent, self.intents.result(intent)):
+                async with self._asking:
+                    await self._look_up(intent)
+        self.intents.sync()  # the caller may act on these results at once
+
+    def _update(self, ticket: int, result: Result) -> None:
+        super()._update(ticket, result)
+        if not result.is_open:
+            self._has_new_result = True
+            if ticket in self._finished:
+                self._finished.pop(ticket).set()
+
+    def _next_intent(self) -> Intent:
+        intent = super()._next_intent()
+        if self._after_transfer and (self.intents.unsigned or self.user.signed_us):
+            # A number from the clock would lie outside the window of the pending requests.
+            return replace(intent, ticket=max(self.intents.by_ticket) + 1)
+        return intent
+
+    async def _run(self, work: Callable[[], Awaitable[None]], timeout_us: int) -> None:
+        """Runs a query over the open connections. Results of payments give it no more time."""
+        with trio.move_on_after(timeout_us / 1e6), self._time_limit(timeout_us):
+            async with self._asking:
+                await work()
+
+    @contextmanager
+    def _time_limit(self, timeout_us: int) -> Iterator[None]:
+        """Ends a call if the party gets no result in time, its chain is retired, or it stops."""
+        with trio.move_on_after(timeout_us / 1e6) as scope:
+            self._timeouts_s[scope] = timeout_us / 1e6
+            try:
+                yield
+            finally:
+                del self._timeouts_s[scope]
+
+    async def _watch_calls(self) -> None:
+        while True:
+            await trio.sleep(WATCH_S)
+            is_retired = self.is_retired
+            for scope, timeout_s in self._timeouts_s.items():
+                if is_retired:
+                    scope.cancel()
+                elif self._has_new_result:
+                    scope.deadline = trio.current_time() + timeout_s
+            self._has_new_result = False
