@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import json
+import signal
 from contextlib import closing
 from pathlib import Path
 
 import pytest
+import trio
 
 import chainsim
 from tests.live.pilot.network import Network
+from tests.settlement_bot import MARKET, settle_invoices
 
 BODY = {"source": "payer/cash", "target": "payee/cash", "amount": "1.00 PKR"}
 
@@ -30,3 +33,27 @@ def test_payment_file_submitted_from_python_and_again_from_the_cli_pays_only_onc
         assert (other.code, other.first.ok) == ("E_DUP", True)
         with pytest.raises(chainsim.Refused, match="may read"):
             party.balance("payee/cash")
+
+
+def test_the_function_tested_in_simulation_passes_on_real_nodes_whose_leader_is_killed(
+    tmp_path: Path,
+) -> None:
+    (market := tmp_path / "market.toml").write_text(MARKET)
+    validators = ("v0", "v1", "v2", "v3")
+    network = Network(tmp_path, scenario=market, validators=validators)
+    views = []
+
+    def kill_leader() -> None:
+        views.append(network.metric("v1", "view"))
+        network.stop(validators[views[0] % 4], signal.SIGKILL)
+
+    async def settle() -> None:
+        async with (
+            chainsim.AsyncParty(tmp_path / "net/bob", timeout="90s") as bob,
+            chainsim.AsyncParty(tmp_path / "net/alice", timeout="90s") as alice,
+        ):
+            await settle_invoices(bob, alice, lambda: trio.to_thread.run_sync(kill_leader))
+
+    with closing(network):
+        trio.run(settle)
+        assert all(network.metric(name, "view") > views[0] for name in network.nodes)

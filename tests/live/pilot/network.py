@@ -23,18 +23,25 @@ FOUNDERS = ("mof", "exchange-a", "sbp", "pvara")
 
 
 class Network:
-    """Deploys the pilot in ``root/net``, and starts its validators."""
+    """Deploys a scenario, by default the pilot, in ``root/net``, and starts its validators."""
 
-    def __init__(self, root: Path, *settings: str, release: Path | None = None) -> None:
+    def __init__(
+        self,
+        root: Path,
+        *settings: str,
+        release: Path | None = None,
+        scenario: Path = SCENARIO,
+        validators: tuple[str, ...] = FOUNDERS,
+    ) -> None:
         self.root = root
         self.release = release
         """The sources of the commands that start from now on; None: those of this checkout."""
         self.nodes: dict[str, Command] = {}
         self._port = free_ports(16)
         overrides = [word for each in settings for word in ("--set", each)]
-        self.run("deploy", str(SCENARIO), "--out", "net", "--port", str(self._port), *overrides)
-        self._port += 2 * len(FOUNDERS)
-        for name in FOUNDERS:
+        self.run("deploy", str(scenario), "--out", "net", "--port", str(self._port), *overrides)
+        self._port += 2 * len(validators)
+        for name in validators:
             self.start(name)
 
     def close(self) -> None:

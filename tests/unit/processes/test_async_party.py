@@ -148,7 +148,7 @@ async def test_pay_reads_amounts_as_scenarios_do_and_submit_takes_cosigners(
         [result] = await bob.submit_all(batch, cosigners=[network.root / "vault"])
     await trio.sleep(0.1)
     [block] = network.services["v0"].validator.chain.between(result.height, result.height)
-    assert [signature.party for signature in block.requests[0].cosignatures] == ["vault"]
+    assert [signature.party for signature in block.batch.requests[0].cosignatures] == ["vault"]
 
 
 async def test_wrong_use_is_explained(network, autojump_clock) -> None:
