@@ -8,12 +8,14 @@ secret that only the signer and the scheme's own verifier hold, so a node that w
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from hashlib import blake2b, sha256
 from typing import Final, Protocol
 
 from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey, Ed25519PublicKey
+
+from consensus.encoding import canonical
 
 SEED_SIZE: Final = 32
 MEMO_LIMIT: Final = 1 << 16
@@ -22,6 +24,9 @@ FAST_MEMO_LIMIT: Final = 1 << 11
 """The same for the fast scheme, where a large cache is slower than verifying again."""
 MEMO_BYTES: Final = 1 << 26
 """Maximum total size of the payloads in the verification cache: 64 MiB."""
+_UNSTORED: Final = (canonical("reply")[1:], canonical("packet")[1:])
+"""How the signed bytes of replies and of an external protocol's packets begin, after the byte that
+counts their fields. No block, certificate, proof or evidence contains their signatures."""
 
 
 class Signer(Protocol):
@@ -74,7 +79,7 @@ class _MemoisingVerifier:
         key = (public_key, payload, signature)
         verdict = self._verdicts.get(key)
         if verdict is None:
-            verdict = self._check(public_key, payload, signature)
+            verdict = self._is_vouched_for(*key) or self._check(*key)
             self.remember(key, verdict)
         return verdict
 
@@ -87,8 +92,17 @@ class _MemoisingVerifier:
             self._bytes = size
         self._verdicts[key] = verdict
 
+    def _is_vouched_for(self, _public_key: bytes, _payload: bytes, _signature: bytes, /) -> bool:
+        return False
+
     def _check(self, public_key: bytes, payload: bytes, signature: bytes) -> bool:
         raise NotImplementedError
+
+
+def _keyed_hash(keyed: blake2b, payload: bytes) -> bytes:
+    state = keyed.copy()
+    state.update(payload)
+    return state.digest()
 
 
 class _Ed25519Signer:
@@ -96,10 +110,13 @@ class _Ed25519Signer:
         self._trusting: Final = trusting
         self._private = Ed25519PrivateKey.from_private_bytes(seed)
         self.public_key: Final = self._private.public_key().public_bytes_raw()
+        self.keyed_hash: Final = blake2b(key=sha256(b"chainsim/keyed-hash" + seed).digest())
         self._latest: tuple[bytes | None, bytes] = None, b""
         """The latest payload and its signature: an idle validator repeats the same STATUS."""
 
     def sign(self, payload: bytes) -> bytes:
+        if self._trusting and payload.startswith(_UNSTORED, 1):
+            return _keyed_hash(self.keyed_hash, payload)
         signed, signature = self._latest
         if payload != signed:
             signature = self._private.sign(payload)
@@ -110,6 +127,13 @@ class _Ed25519Signer:
 
 
 class _Ed25519Verifier(_MemoisingVerifier):
+    keyed_hashes: Mapping[bytes, blake2b] = {}
+    """The keyed hash for each public key; empty unless a scheme vouches for them."""
+
+    def _is_vouched_for(self, public_key: bytes, payload: bytes, signature: bytes) -> bool:
+        keyed = self.keyed_hashes.get(public_key) if payload.startswith(_UNSTORED, 1) else None
+        return keyed is not None and _keyed_hash(keyed, payload) == signature
+
     def _check(self, public_key: bytes, payload: bytes, signature: bytes) -> bool:
         try:
             Ed25519PublicKey.from_public_bytes(public_key).verify(signature, payload)
@@ -125,15 +149,23 @@ class Ed25519Scheme:
 
     def __init__(self) -> None:
         self._trusting: Final[list[_MemoisingVerifier]] = []
+        self._keyed_hashes: Final[dict[bytes, blake2b]] = {}
 
     def signer(self, seed: bytes) -> Signer:
-        return _Ed25519Signer(seed, self._trusting)
+        signer = _Ed25519Signer(seed, self._trusting)
+        self._keyed_hashes[signer.public_key] = signer.keyed_hash
+        return signer
 
     def vouch_to(self, verifier: Verifier) -> None:
         """Let ``verifier`` accept this scheme's future signatures from its cache, to save time. It
-        still verifies any other combination of key, payload and signature."""
+        still verifies any other combination of key, payload and signature.
+
+        From now on, replies and packets get a keyed hash of a signature's length, which only
+        ``verifier`` accepts. They are most of what a validator signs, and are never stored.
+        """
         assert isinstance(verifier, _Ed25519Verifier)
         self._trusting.append(verifier)
+        verifier.keyed_hashes = self._keyed_hashes
 
     def verifier(self) -> Verifier:
         return _Ed25519Verifier(MEMO_LIMIT)

@@ -7,7 +7,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from consensus.crypto import MEMO_LIMIT, SCHEMES, Ed25519Scheme, FastScheme, Scheme
-from consensus.messages import Reply, signed
+from consensus.encoding import canonical
+from consensus.messages import MESSAGE_TYPES, Reply, signed
 
 # RFC 8032, section 7.1: secret key, public key, message, signature.
 VECTORS = [
@@ -165,6 +166,23 @@ def test_trusting_verifier_skips_verification_only_for_signatures_its_own_scheme
     monkeypatch.setattr(type(verifier), "_check", lambda *_: False)
     assert verifier.verify(signer.public_key, b"pay", signature)
     assert not scheme.verifier().verify(signer.public_key, b"pay", signature)
+
+
+def test_simulated_reply_has_a_keyed_hash_that_no_other_node_can_forge() -> None:
+    scheme, real = Ed25519Scheme(), Ed25519Scheme().signer(bytes(32))
+    signer, other, verifier = scheme.signer(bytes(32)), scheme.signer(b"1" * 32), scheme.verifier()
+    scheme.vouch_to(verifier)
+    paid, refused = (Reply(b"c", 0, "v0", 1, "alice", 2, it).signing_bytes for it in (b"1", b"0"))
+    key, hashed = signer.public_key, signer.sign(paid)
+    assert len(hashed) == len(real.sign(paid))
+    assert verifier.verify(key, paid, hashed)
+    assert not verifier.verify(key, refused, hashed)
+    assert not verifier.verify(key, paid, other.sign(paid))
+    assert not scheme.verifier().verify(key, paid, hashed)
+    assert scheme.verifier().verify(key, paid, real.sign(paid))
+    for kind in MESSAGE_TYPES:
+        payload = canonical(kind.TYPE, paid)
+        assert (signer.sign(payload) == real.sign(payload)) == (kind is not Reply)
 
 
 def test_a_reply_signed_in_place_equals_a_signed_copy() -> None:
