@@ -37,6 +37,9 @@ class Idle(msgspec.Struct, frozen=True, kw_only=True):
     """When the node stops being idle even if nothing arrives; None: never."""
     short_period_us: int | None = None
     """A shorter period that also shows every repetition, if the node's present state has one."""
+    knows_periods: bool = True
+    """False if ``timers`` has only upper bounds. They then lose their phases in a skip, so only
+    long runs skip."""
 
 
 class Skip(msgspec.Struct, frozen=True, kw_only=True):

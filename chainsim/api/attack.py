@@ -21,6 +21,7 @@ from chainsim.exit_codes import ExitCode, Refused, writing
 from chainsim.explore.sweep.workers import workers
 from chainsim.output_files import write_or_refuse
 from chainsim.report.templates import environment
+from chainsim.runs.idle_cost import long_test_warning
 from chainsim.stress_testing.runs import Progress
 from consensus.protocol import PROTOCOLS
 from scenarios.loader import brief_toml
@@ -57,6 +58,13 @@ class AttackJob:
         }
         with writing(self.folder):
             self.folder.mkdir(parents=True, exist_ok=True)
+
+    def long_run_warning(self) -> str:
+        """A warning if the idle time before the attacks takes over a minute; otherwise empty."""
+        market = self.market
+        # Every run starts at genesis. A bid, which may be days later, is also run without attack.
+        bid_us = min((bid.at_us for bid in market.rival_bids), default=0)
+        return long_test_warning(market.base, len(Aim) * market.opening.at_us + 2 * bid_us)
 
     def run(self, jobs: int, progress: Progress = lambda _done, _total: None) -> None:
         """Make the attacks in ``jobs`` processes, and keep each result as soon as it exists."""

@@ -224,6 +224,8 @@ def attack(
     jobs = whole_number("jobs", jobs, MAX_JOBS)
     members = [who] if isinstance(who, str) else list(map(str, who))
     job = AttackJob(load(scenario, settings), members, Path(out))
+    if warning := job.long_run_warning():
+        warn_of([warning])
     job.run(jobs)
     return AttackTest(job.save(), job.folder)
 

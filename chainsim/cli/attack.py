@@ -57,6 +57,8 @@ def command(
         return ExitCode.OK
     options.refuse_unwritable_folder(out)
     job = AttackJob(loaded, who, out)
+    if warning := job.long_run_warning():
+        output.note(f"warning: {scenario}: {warning}")
     jobs = jobs or available_cores()
     with watching("attacks") as show:
         stop_code = until_stopped(partial(job.run, jobs, show), jobs)

@@ -86,6 +86,7 @@ class HotStuff(Node):
     fault_model = "byzantine"
     signers = ("voter", "voters")
     mempool = True
+    skip_idle = True
 
     # The rules of safety
 

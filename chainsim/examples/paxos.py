@@ -47,6 +47,7 @@ class Ask:
 class Paxos(Node):
     fault_model = "crash"
     mempool = True  # nodes keep each token until it is decided
+    skip_idle = True  # idle nodes only repeat messages
 
     def on_boot(self, records: list[object]) -> None:
         self.promised: dict[int, int] = {}

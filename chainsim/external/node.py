@@ -54,6 +54,11 @@ class Node:
     mempool: ClassVar[bool] = False
     """Whether nodes keep each token until it is decided. Overdue requests are then submitted
     again as the same token, and not as a new one."""
+    skip_idle: ClassVar[bool] = False
+    """Whether runs of over an hour may skip the time in which nothing is submitted, stored or
+    decided. That is safe if idle nodes only repeat messages and restart timers, and neither count
+    these nor read ``now_us``. A subclass with its own ``on_timer`` or ``on_message`` must declare
+    it again."""
     progress_us: ClassVar[int] = 0
     """The longest time to decide a request once a quorum is connected. By default it is derived
     from the scenario's time-outs."""

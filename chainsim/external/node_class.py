@@ -13,7 +13,8 @@ from chainsim.external.commands import name_with
 from chainsim.external.values import signer_keys
 from consensus.declaration import Declaration
 from consensus.errors import ConfigurationError
-from consensus.external import declaration_in
+from consensus.external import command_of, declaration_in
+from consensus.protocol import find_protocol, is_external
 
 HANDLERS: Final = {
     "__init__": ("self",),
@@ -53,6 +54,20 @@ def greeting_of(node_class: Any) -> wire.Greeting:
         problem = f"the class {node_class.__name__} has an invalid attribute: {error}"
         raise ConfigurationError(problem) from None
     return msgspec.structs.replace(greeting, signers=signer_keys(greeting.signers))
+
+
+def allows_skipping(protocol: str) -> bool:
+    """Whether a protocol is a ``Node`` class that declares ``skip_idle`` for its handlers."""
+    if not is_external(protocol) or command_of(protocol) is not None:
+        return False
+    node_class: Any = find_protocol(protocol)
+    for owner in inspect.getmro(node_class):
+        members = vars(owner)
+        if "skip_idle" in members:
+            return members["skip_idle"] is True
+        if "on_timer" in members or "on_message" in members:  # no base class can vouch for these
+            break
+    return False
 
 
 def _attribute_problem(given: dict[str, Any]) -> str:

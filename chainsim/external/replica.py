@@ -22,6 +22,7 @@ from consensus import effects as do
 from consensus import events
 from consensus.common.submitter import Submitter
 from consensus.external import LOOPBACK, DiskRecord, Packet, token_of
+from consensus.idle import Idle
 from consensus.messages import NULL_BATCH, Batch, Request
 from consensus.opaque import Decision
 from consensus.protocol import Environment
@@ -32,6 +33,8 @@ TIMER: Final = "protocol"
 SYNCED: Final = "synced"
 RECENT_PACKETS: Final = 16
 """The number of received packets that are kept for the dashboard."""
+IDLE_TIMEOUTS: Final = 4
+"""The length in time-outs of the period that shows what an idle protocol repeats."""
 SIGNATURE: Final = do.Compute(signatures=1)
 VERIFICATION: Final = do.Compute(verifications=1)
 
@@ -69,6 +72,8 @@ class ExternalReplica:
         self._loopback: Final[deque[Raw]] = deque()
         self._received: Final[deque[Packet]] = deque(maxlen=RECENT_PACKETS)
         self._submitter: Final = Submitter(environment, self._submit)
+        self._started_us: Final[dict[str, int]] = {}
+        """The time at which the protocol last set each of its running timers, by name."""
 
     @property
     def view(self) -> View:
@@ -119,6 +124,21 @@ class ExternalReplica:
         end = max(decisions, default=len(effects))
         self._postponed = effects[end:]
         return effects[:end]
+
+    def idle(self, now_us: int) -> Idle | None:
+        """Describe the repetitions of a ``Node`` that declares ``skip_idle`` and has no work."""
+        has_work = len(self._env.pool) or self._unsynced or self._syncs or self._loopback
+        if has_work or not self._session.allows_skipping:
+            return None
+        period_us = IDLE_TIMEOUTS * self._env.parameters.view_change_timeout_us
+        # A timer repeats if it is set in each period. Any other one ends the skip when it is due.
+        timers: dict[do.TimerKey, int] = {
+            (name, TIMER): period_us
+            for name, started_us in sorted(self._started_us.items())
+            if 0 <= now_us - started_us <= period_us
+        }
+        state = self.executed, self.view, self.elected_leader
+        return Idle(state=state, timers=timers, period_us=period_us, knows_periods=False)
 
     def on_process_end(self, now_us: int) -> None:
         """Tell the child process that this node has crashed, so that it can free its state."""
@@ -179,6 +199,7 @@ class ExternalReplica:
         self._rules.count_own_event(now_us)
         if key[-1] == TIMER:
             self._rules.count_expiry(key[0])
+            self._started_us.pop(key[0], None)
             return self._ask(wire.Timer(self._instance, now_us, key[0]))
         effects: Effects = []
         if key[0] == SYNCED:
@@ -229,12 +250,14 @@ class ExternalReplica:
         """Translate any effect but a send. Comparing types is much faster than ``match``."""
         effects: Effects = []
         if type(effect) is wire.SetTimer:
+            self._started_us[effect.name] = now_us
             effects = [do.SetTimer((effect.name, TIMER), effect.after_us)]
         elif type(effect) is wire.Write:
             effects = self._write(do.Persist("log", DiskRecord(bytes(effect.data))))
         elif type(effect) is wire.Sync:
             effects = self._sync(effect)
         elif type(effect) is wire.Cancel:
+            self._started_us.pop(effect.name, None)
             effects = [do.CancelTimer((effect.name, TIMER))]
         elif type(effect) is wire.Replace:
             effects = self._write(do.Compact(tuple(DiskRecord(bytes(it)) for it in effect.records)))

@@ -12,6 +12,7 @@ from chainsim.external import commands, determinism, wire
 from chainsim.external.child import Child, ChildFailure, difference
 from chainsim.external.forging import Grammar
 from chainsim.external.host import Host
+from chainsim.external.node_class import allows_skipping
 from consensus.effects import Effect
 from consensus.encoding import digest_of
 from consensus.external import TOKEN, Packet, command_of, packet_type, token_of
@@ -82,6 +83,7 @@ class Session:
         self._transcript_bytes = 0
         self.host: Final = Host(protocol) if command_of(protocol) is None else None
         """The objects of a ``Node`` class, in the place of the child; None for a command."""
+        self.allows_skipping: Final = allows_skipping(protocol)
         self.on_invariant: Callable[[NodeId, int, str], None] | None = None
         """Traces a test of the host's invariant, given its node, local time and any violation."""
         self.take_census: Callable[[], Iterable[Message]] = tuple

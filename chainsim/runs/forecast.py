@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 from chainsim import wall_clock
 from chainsim.runs.build import Simulation
-from chainsim.runs.idle_cost import FEWER_BLOCKS, LONG_US
+from chainsim.runs.idle_cost import FEWER_BLOCKS, LONG_US, skipping_obstacle
 from chainsim.simulation.empty_sample import SAMPLES_BEFORE
 from chainsim.simulation.faults.windows import Window
 from chainsim.simulation.scheduler import FAULT
@@ -53,6 +53,7 @@ class Forecast:
         )
         self._sample: Final = len(self._world.validators) + self._world.settings.checkpoint_interval
         """An upper bound on the blocks in a sample of empty blocks."""
+        self._obstacle: Final = skipping_obstacle(simulation.scenario)
         self._last = self._totals()
         self._start_ns: Final = self._last.wall_ns
         self._branched_ns = self._start_ns
@@ -120,7 +121,7 @@ class Forecast:
     def _idle_ns(self, window: Totals, intervals: int) -> int:
         """Extrapolate by virtual time, until the cost may change; 0 if it is too early."""
         world, settings = self._world, self._world.settings
-        may_skip = settings.skip_idle and not (settings.empty_blocks or self._simulation.session)
+        may_skip = not (self._obstacle or settings.empty_blocks)
         if may_skip and (unsteady := self._unsteady()):  # no sample is worth waiting for
             end_us = self._end_us()
             last_us = max(fault.ends_us or end_us for fault in unsteady)
@@ -131,9 +132,6 @@ class Forecast:
         if may_sample and self._last.blocks - window.blocks < SAMPLES_BEFORE * self._sample:
             return 0  # empty blocks may get cheaper after their sample
         changes_us = self._faults_us() if world.faults.active and may_skip else []
-        cheaper_us = settings.estimates_from_us or 0
-        if (may_skip or may_sample) and settings.is_unreliable and world.now_us < cheaper_us:
-            changes_us.append(cheaper_us)
         return self._until_ns(window, min([self._end_us(), *changes_us]))
 
     def _unsteady(self) -> list[Window]:
@@ -164,9 +162,9 @@ class Forecast:
         if window.skipped > window.messages:
             return ""
         finished, count = max(1, window.finished), len(world.validators)
-        if self._simulation.session is not None:
-            idle = ", whose idle time can't be skipped" if is_quiet else ""
-            return f"Every event goes to an external protocol (--exec){idle}."
+        if self._simulation.session is not None and self._obstacle:
+            idle = f"; {self._obstacle}" if is_quiet else ""
+            return f"Every event goes to your own protocol{idle}."
         # An attack can make so much work that a window covers too little time to look quiet.
         if world.settings.skip_idle and self._unsteady() and (is_quiet or window.finished <= 0):
             return f"Idle time can't be skipped {_during(self._unsteady())}"
@@ -192,7 +190,7 @@ class Forecast:
         if not world.faults.is_dormant():
             return f"{text} while a fault is active or waits for its trigger."
         if settings.is_unreliable and not settings.may_estimate(world.now_us):
-            return f"{text} during the first hour, because the network is unreliable."
+            return f"{text} in a run of up to an hour, because the network is unreliable."
         if window.skipped or window.finished > 0 or window.blocks < 2 * self._sample:
             return ""
         return f"{text}, probably because rounds take over half of the block period or time-out."
@@ -201,11 +199,12 @@ class Forecast:
         world = self._world
         if not world.settings.skip_idle:
             return "It simulates every message of idle time, because skip_idle is false."
-        if world.faults.active and not world.settings.network.loss:
+        if world.settings.is_unreliable and not world.settings.may_estimate(world.now_us):
+            return "On an unreliable network, only runs of over an hour skip idle time."
+        if world.faults.active:
             # Even a steady fault may keep messages in flight, or go on drawing.
             return f"Most of its idle time is not skipped {_during(world.faults.active)}"
-        loss = "; only a period without network.loss can be" if world.settings.network.loss else ""
-        return f"Most of its idle time is not skipped{loss}."
+        return "Most of its idle time is not skipped."
 
 
 def _during(active: list[Window]) -> str:

@@ -8,9 +8,11 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
+from chainsim.external.node_class import allows_skipping
 from chainsim.runs.settings import parameters, world_settings
 from chainsim.text.quantities import long_duration, seconds
 from consensus.common.back_off import IDLE_INTERVALS
+from consensus.external import command_of
 from consensus.leader_timeout import leader_timeout
 from consensus.protocol import is_external
 from consensus.types import quorum_size
@@ -19,7 +21,7 @@ from scenarios.faults.windows import windows
 from scenarios.market.genesis import make_genesis
 from scenarios.plan.selectors import selected
 from scenarios.plan.submissions import context_of
-from scenarios.schema import Scenario, declared
+from scenarios.schema import Scenario, declared, is_long
 from scenarios.validation.genesis import cheap_keys
 from scenarios.workload.base import HOUR_US
 from scenarios.workload.steady import Steady
@@ -58,13 +60,36 @@ def long_run_warning(scenario: Scenario) -> str:
     if work is None or scenario.duration // work.period_us * work.cpu_us < LONG_US:
         return ""
     end_us = _end_us(scenario)
-    count = (end_us - _halted_us(scenario, end_us)) // work.period_us
+    return _warning("the run", work, end_us - _halted_us(scenario, end_us))
+
+
+def long_test_warning(scenario: Scenario, total_us: int) -> str:
+    """Like ``long_run_warning``, for a test whose runs cover ``total_us`` without faults."""
+    work = _empty_blocks(scenario)
+    return "" if work is None else _warning("on one core, the test", work, total_us)
+
+
+def skipping_obstacle(scenario: Scenario) -> str:
+    """What keeps a scenario from skipping any idle time, with the remedy; empty if nothing does."""
+    protocol = scenario.consensus.protocol
+    if command_of(protocol) is not None:
+        return "the idle time of an external process (--exec) can't be skipped"
+    if is_external(protocol) and not (allows_skipping(protocol) and is_long(scenario)):
+        return (
+            "the idle time of a Node is skipped only if its class declares skip_idle = True, "
+            "and the duration is over an hour"
+        )
+    return "remove skip_idle = false to skip idle time" if scenario.skip_idle is False else ""
+
+
+def _warning(subject: str, work: Repetition, length_us: int) -> str:
+    count = length_us // work.period_us
     if count * work.cpu_us < LONG_US:
         return ""
     minutes = count * work.cpu_us // LONG_US
     time = long_duration(minutes * LONG_US) if minutes >= 5 else f"{minutes} min"
     return (
-        f"the run may take {time} or more, because it simulates about "
+        f"{subject} may take {time} or more, because it simulates about "
         f"{round(count, 3 - len(str(count))):,} {work.name}, one every {seconds(work.period_us)}; "
         f"{work.advice}"
     )
@@ -86,11 +111,8 @@ def _empty_blocks(scenario: Scenario) -> Repetition | None:
 
 def _heartbeats(scenario: Scenario) -> Repetition | None:
     protocol, shared = declared(scenario), parameters(scenario)
-    if is_external(scenario.consensus.protocol):
-        advice = "the idle time of an external protocol can't be skipped" if protocol.elects else ""
-    else:
-        advice = "remove skip_idle = false to skip them" if scenario.skip_idle is False else ""
-    if not advice:
+    advice = skipping_obstacle(scenario)
+    if not advice or (is_external(scenario.consensus.protocol) and not protocol.elects):
         return None
     cpu_us = len(scenario.validators) * HEARTBEAT_US
     if protocol.elects:

@@ -19,7 +19,7 @@ from scenarios.faults.clock import ClockFault
 from scenarios.market.implied import with_workloads
 from scenarios.plan.attackers import hostile_parties
 from scenarios.plan.submissions import plan_of
-from scenarios.schema import Scenario, last_planned_us
+from scenarios.schema import Scenario, is_long, last_planned_us
 from scenarios.validation.fault_budget import budget_problems
 from scenarios.verbs.spec import ANY_CODE, Verb
 from scenarios.workload import Submission
@@ -132,7 +132,8 @@ class Recording:
         """A scenario that repeats the run, and ends at ``end_us``."""
         base = self.base
         scenario = replace(self.whole(), duration=max(1, end_us), stop_early=False)
-        if base.plan_until is None and (base.workload or base.faults):
+        may_skip_differently = is_long(scenario) != is_long(base)
+        if base.plan_until is None and (base.workload or base.faults or may_skip_differently):
             # For another duration, workloads would draw other values, or not fit into it.
             scenario = replace(scenario, plan_until=base.duration)
         last_us = last_planned_us(scenario)

@@ -4,6 +4,9 @@ from __future__ import annotations
 
 from typing import Any
 
+from msgspec.structs import replace
+
+from chainsim.external.node_class import allows_skipping
 from chainsim.simulation.settings import WorldSettings
 from consensus.crypto import Verifier
 from consensus.protocol import Parameters, declaration_of
@@ -50,7 +53,7 @@ def world_settings(scenario: Scenario) -> WorldSettings:
     shared = parameters(scenario)
     patience_us = scenario.clients and scenario.clients.patience
     empty_us = schema.conduct(scenario).empty_block_us
-    return WorldSettings(
+    settings = WorldSettings(
         seed=scenario.seed,
         network=scenario.network,
         cpu=scenario.cpu,
@@ -68,3 +71,9 @@ def world_settings(scenario: Scenario) -> WorldSettings:
         patience_us=patience_us or max_retry_us(shared) + shared.answer_us,
         client_queue=shared.limits.client_queue,
     )
+    # A saved test must skip as its original did, wherever it ends.
+    is_long = (scenario.plan_until or scenario.duration) > schema.LONG_RUN_US
+    # Without estimates, these runs would skip nothing in their first hour.
+    if is_long and (settings.is_unreliable or allows_skipping(scenario.consensus.protocol)):
+        return replace(settings, estimates_from_us=0)
+    return settings

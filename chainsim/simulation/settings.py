@@ -46,8 +46,8 @@ class WorldSettings(Machine, frozen=True, kw_only=True, dict=True):
     skip_idle: bool = False
     """Whether to skip time in which all nodes only repeat themselves."""
     estimates_from_us: int | None = None
-    """The time from which idle time is also skipped on unreliable links and under Byzantine
-    validators. None: never, and all votes for empty blocks are simulated."""
+    """The time from which idle time is also skipped on unreliable links, under Byzantine
+    validators and for a ``Node``. None: never, and all votes for empty blocks are simulated."""
     answer_us: int = 2_100_000
     """The time within which a healthy network gives a result."""
     patience_us: int = 6_100_000

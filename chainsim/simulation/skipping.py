@@ -10,6 +10,7 @@ periods) is simulated. The traffic and work of the sampled period count once for
 
 On unreliable links the result is an estimate. Only a period without losses serves as a sample,
 since a loss may be the reason why nothing changed. So the skipped time has no losses either.
+``loss_pause`` provides such a period while no client waits.
 
 No decision depends on future events, on where ``World.run`` returns, or on who watches. So a run
 that gets its faults or submissions on the way equals one that had them from the start.
@@ -30,6 +31,7 @@ from chainsim.simulation.devices.clock import RIGHT, Clock
 from chainsim.simulation.empty_blocks import EmptyBlocks
 from chainsim.simulation.faults.scheduler import FaultScheduler
 from chainsim.simulation.host import Host
+from chainsim.simulation.loss_pause import LossPause
 from chainsim.simulation.repetition import Repetition, Totals
 from chainsim.simulation.retransmissions import Retransmissions
 from chainsim.simulation.scheduler import HALT, INSTANCE_SHIFT, KERNEL, TIMER, Entry, is_activity
@@ -73,6 +75,8 @@ class Sample(NamedTuple):
     def moves_us(self, host: Host, length_us: int) -> dict[TimerKey, int]:
         """The distance by which each repeating timer of a host moves in a skip of ``length_us``."""
         timers = self.declared[host].timers
+        if not self.declared[host].knows_periods:  # equal moves keep the order of all expiries
+            return dict.fromkeys(timers, length_us)
         # Rounding up to whole periods keeps a timer's phase, but it can leave out one heartbeat.
         if getattr(host.node, "leader", "") == host.id and self.drift_ppm > MILD_DRIFT_PPM:
             return dict.fromkeys(timers, length_us)
@@ -98,6 +102,7 @@ class Skipper:
         self._repetition: Final = Repetition(world, faults)
         self.empty_blocks: Final = EmptyBlocks(world, faults)
         self.retransmissions: Final = Retransmissions(world, faults, self._repetition)
+        self._loss_pause: Final = LossPause(world, faults)
         self._looks = 0
         self._activity: tuple[int, ...] = ()
         self._first: Sample | None = None
@@ -122,6 +127,7 @@ class Skipper:
         if from_us is None:
             return
         self._repetition.listen()
+        self._world.network.transmission.is_loss_paused = self._loss_pause.is_active
         self._faults.before_change = self.retransmissions.release_all
         if recorder.messages or recorder.work:  # a write voids the sample; many records may follow
             recorder.subscribe(Persisted, lambda _: self._repetition.end_sample())
@@ -141,6 +147,10 @@ class Skipper:
         world.scheduler.now_us = now_us
         first, self._first = self._first, None
         self.retransmissions.review(now_us)
+        if world.settings.network.loss:
+            # One idle validator suffices, since the losses may be what keeps the others busy.
+            is_any_idle = any(self._declaration(now_us, host) for host in world.validators)
+            self._loss_pause.review(may_skip=is_any_idle and self._faults.is_steady())
         before = self._activity
         faults, writes = self._faults, sum(it.disk.appended for it in world.validators)
         changes = faults.changes + self.retransmissions.changes
@@ -175,13 +185,19 @@ class Skipper:
             if host.paused:
                 continue
             if host.timers.ids or (host.kind == "validator" and host.up):
-                declare = getattr(host.node, "idle", None)
-                idle = declare(_clock(host).peek(now_us)) if declare else None
-                if idle is not None:
-                    declared[host] = _in_virtual_time(idle, _clock(host), now_us)
+                if (idle := self._declaration(now_us, host)) is not None:
+                    declared[host] = idle
                 elif not self._has_stopped(now_us, host):
                     return None
         return declared or None
+
+    def _declaration(self, now_us: int, host: Host) -> Idle | None:
+        """A node's declaration in virtual time; None unless it is idle and may be skipped."""
+        declare = getattr(host.node, "idle", None)
+        idle = declare(_clock(host).peek(now_us)) if declare else None
+        if idle is None or not (idle.knows_periods or self._world.settings.may_estimate(now_us)):
+            return None
+        return _in_virtual_time(idle, _clock(host), now_us)
 
     def _has_stopped(self, now_us: int, host: Host) -> bool:
         """Whether a node has halted for good, as it may after a fork. It then sends nothing, like
@@ -203,7 +219,8 @@ class Skipper:
         settings, length_us = self._world.settings, last.at_us - first.at_us
         if any(length_us % idle.period_us for idle in last.declared.values()):
             return False
-        if not settings.has_fixed_latencies or last.drift_ppm:
+        knows_periods = all(idle.knows_periods for idle in last.declared.values())
+        if not (settings.has_fixed_latencies and knows_periods) or last.drift_ppm:
             return last.period_us <= 2 * length_us
         return first.declared == last.declared and all(
             last.due_us.get((host, key)) == due_us + length_us
@@ -264,6 +281,7 @@ class Skipper:
         suspension, self._suspension = self._suspension, None
         if suspension is None:
             return
+        self._loss_pause.end()  # so the next event meets the effects of recent losses
         first, last, entries, _ = suspension
         sampled_us = last.at_us - first.at_us
         world, length_us = self._world, self._periods * sampled_us

@@ -173,7 +173,7 @@ def test_a_long_run_skips_idle_time_under_false_votes_and_after_a_fork(
     [
         (NOT_SKIPPED["loss"], True),
         (fault("link", 'to = "v1", loss = 0.01'), True),
-        ('network.loss = "40%"', False),  # no period is free of losses
+        ('network.loss = "40%"', True),  # the losses pause for the sample
         (fault("link", 'to = "v1", loss = 0.9'), False),
         (NOT_SKIPPED["triggered"], False),
         (fault("byzantine", 'node = "v1", behaviour = "stale-replay"'), False),
@@ -182,12 +182,12 @@ def test_a_long_run_skips_idle_time_under_false_votes_and_after_a_fork(
 @pytest.mark.usefixtures("_long_at_once")
 def test_a_long_run_skips_only_after_a_period_without_random_events(line: str, skips: bool) -> None:
     world = build(scenario(line)).world
-    world.run(150 * SECOND)
+    world.run(200 * SECOND)
     world.skipper.count(world.now_us)
     assert (world.skipper.skipped_messages > 0) == skips
 
 
-def test_a_lossy_run_skips_only_after_its_first_hour_whatever_its_duration() -> None:
+def test_a_short_lossy_scenario_skips_only_if_it_is_run_beyond_an_hour() -> None:
     world = build(scenario(NOT_SKIPPED["loss"])).world
     world.run(3600 * SECOND)
     assert world.skipper.skipped_messages == 0

@@ -430,7 +430,9 @@ class Network:
         """Tell the checks about a loss that no fault explains."""
         self.lost += 1
         simulated = sum(self.sent.values()) - self.skipped
-        self._recorder.detail(Lost(now_us, "", -(-PPM * self.lost // simulated)))
+        # The liveness check allows time for this share, so pauses of the loss must not lower it.
+        hit = self.lost + self.transmission.spared
+        self._recorder.detail(Lost(now_us, "", -(-PPM * hit // simulated)))
 
     def moved(
         self,

@@ -63,7 +63,7 @@ class Paths(Transmission):
     ) -> int | None:
         """The arrival time of a message that has left the card at ``leaves_ns``; None if lost."""
         (word,) = self._draws.words(*identity)
-        is_lost = word >> LOSS_SHIFT & CHANCE_MASK < self._loss
+        is_lost = word >> LOSS_SHIFT & CHANCE_MASK < self._loss and not self._spare()
         size = message.wire_size
         return self.cross(
             now_us, route, route.rules, message, identity, word, leaves_ns, size, is_lost=is_lost

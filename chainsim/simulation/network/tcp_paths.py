@@ -40,6 +40,8 @@ class TcpPaths(Paths):
         if self._loss and count:
             words = self._draws.words(*identity, count)[1:] if count > 1 else ()
             lost = _below(self._loss, (word, *words))
+            if lost and self._spare():
+                lost.clear()
         for rule in filter(_is_lossy, route.rules):
             words = self._draws.words(*identity, count, rule.salt)
             taken = _below(either(rule.loss, rule.corrupt), words)
@@ -55,7 +57,7 @@ class TcpPaths(Paths):
         """Whether the acknowledgements of ``count`` segments are all lost on the way ``back``."""
         if any(blocking(now_us, back)):
             return True
-        loss = self._loss
+        loss = 0 if self.is_loss_paused() else self._loss
         for rule in back.rules:
             loss = either(loss, either(rule.loss, rule.corrupt))
         acks = min(-(-count // 2), CHANCE_BITS)  # one for every second segment

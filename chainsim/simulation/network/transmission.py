@@ -55,6 +55,17 @@ class Transmission:
         self.duplicated: dict[type[Message], int] = defaultdict(int)
         self.struck: Callable[[int], None] = lambda _now_us: None
         """Called with ``now_us`` when a fault has an effect on its first message."""
+        self.is_loss_paused: Callable[[], bool] = lambda: False
+        """Whether ``network.loss`` has no effect now; see ``loss_pause``."""
+        self.spared = 0
+        """The number of transmissions that would have been lost without such pauses."""
+
+    def _spare(self) -> bool:
+        """Whether a pause saves a transmission that ``network.loss`` has hit; if so, count it."""
+        if not self.is_loss_paused():
+            return False
+        self.spared += 1
+        return True
 
     def carry(
         self,
@@ -92,7 +103,7 @@ class Transmission:
                     ends, flight.bandwidth_bps, message.wire_size, leaves_ns
                 )
                 sender.link_meter.wait(now_us, now_us, leaves_ns // 1000, "link")
-        if word >> LOSS_SHIFT & CHANCE_MASK < self._loss:
+        if word >> LOSS_SHIFT & CHANCE_MASK < self._loss and not self._spare():
             self._drop(now_us, sender.id, target.host.id, message, "loss", event_id)
             return
         leaves_us = (leaves_ns + 999) // 1000

@@ -43,6 +43,7 @@ def crash(nodes: str, timing: str = 'at="1m", for="8h50m"') -> str:
         (("validators=6", crash('["v0", "v3"]')), "324,000 empty blocks"),  # four are a quorum
         (('workload=[{kind="days", start="0s"}]', "calendar.day=24h"), "empty blocks"),
         ((*LATE, "consensus.protocol=raft", "skip_idle=false"), "remove skip_idle = false"),
+        ((*LATE, "consensus.protocol=tests.simulation.idle_nodes:Counting"), "skip_idle = True"),
     ],
 )
 def test_warning_names_the_idle_work_of_a_long_run(settings, expected) -> None:
@@ -61,6 +62,7 @@ def test_warning_names_the_idle_work_of_a_long_run(settings, expected) -> None:
         (*LATE, "consensus.protocol=pbft"),
         (*LATE, "consensus.protocol=pbft", "skip_idle=false"),
         (*LATE, "consensus.protocol=raft"),
+        (*LATE, "consensus.protocol=chainsim.examples.hotstuff:Repaired"),
     ],
 )
 def test_quick_run_gets_no_warning(settings) -> None:
@@ -94,3 +96,14 @@ def test_api_warns_before_a_run_but_not_on_loading() -> None:
     scenario = api.load(MORNING)
     with pytest.warns(UserWarning, match="324,000 empty blocks"), pytest.raises(Started):
         api.run(scenario)
+
+
+@pytest.mark.usefixtures("no_simulation")
+def test_attack_warns_of_the_empty_blocks_of_all_its_runs(chainsim: Chainsim, capsys) -> None:
+    chainsim("new", "bill")
+    for protocol, count in (("pbft", 0), ("besu", 1)):
+        with pytest.raises(Started):
+            chainsim("attack", "bill.toml", "role:exchange", f"--set=consensus.protocol={protocol}")
+        assert capsys.readouterr().err.count("the test may take") == count
+    with pytest.warns(UserWarning, match="the test may take"), pytest.raises(Started):
+        api.attack("bill.toml", "role:exchange", {"consensus.protocol": "besu"})

@@ -24,6 +24,8 @@ consensus.signatures = "fast"
 workload = [{ kind = "transfers", rate = "1/s", start = "6000s", stop = "6002s" }]
 """
 STEADY = ("workload[0].start=0s", "workload[0].stop=600s")
+LOSSY_HOUR = ("duration=1h", "workload[0].start=50m", "workload[0].stop=3002s", "network.loss=0.01")
+IDLE_NODES = "tests.simulation.idle_nodes"
 RANDOM_STATUS = 'faults=[{kind="mangle", at="1s", type="status", probability=0.5, drop=true}]'
 
 
@@ -51,6 +53,9 @@ def clog(length):
         (10, ["consensus.protocol=besu"], "30 min", "consensus.qbft.empty_block_interval"),
         (120, [clog("3000s")], "about 70 s", "during these faults: clog."),
         (120, [RANDOM_STATUS], "about 120 s", "not skipped during these faults: mangle. To save"),
+        (6, [*LOSSY_HOUR, "consensus.protocol=besu"], "25 min", "the network is unreliable"),
+        (120, LOSSY_HOUR, "70 s", "only runs of over an hour skip"),
+        (60, [f"consensus.protocol={IDLE_NODES}:Counting"], "5 min", "declares skip_idle = True"),
         (6, STEADY, "5 min more.", "Its workload has 594 transactions left."),
         (3, [*STEADY, "validators=10"], "10 min more.", "Its 10 validators exchange"),
     ],
@@ -101,7 +106,6 @@ def test_empty_blocks_remain_the_cause_when_their_votes_are_left_out(monkeypatch
     ("until_s", "setting", "reason"),
     [
         (6, 'observers=[{id="o", role="exchange"}]', "there is an observer"),
-        (6, "network.loss=0.001", "during the first hour"),
         (12, clog("3000s"), "while a fault is active"),
         (6, 'faults=[{kind="crash", node="v1", when={event="executed", sequence=999}}]', "trigger"),
         (50, 'network.latency={kind="constant", value="150ms"}', "rounds take over half"),
