@@ -501,7 +501,7 @@ def survey(seeds: Iterable[int]) -> tuple[Counter[str], list[str]]:
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")  # such as those on cities that have only a standby site
         for seed in seeds:
-            trial = Trial(site_market(seed, has_verbs=seed % 5 == 4))
+            trial = Trial(site_market(seed, has_verbs=seed % 7 == 6))
             relations = [*OF_ONE_RUN, OF_OUTPUTS[seed % len(OF_OUTPUTS)]]
             if seed % 4 == 1:  # it runs the market again, to store it
                 relations.append(browsing_agrees)

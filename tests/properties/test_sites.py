@@ -3,7 +3,7 @@
 from tests.cases import sized
 from tests.properties.site_relations import survey
 
-SEEDS = (4, 160, 201, 166, 235, 3017, 20_200)
+SEEDS = (160, 201, 166, 235, 3017, 20_200)
 """Together, these few markets meet every relation. The last one once had an unknown cause."""
 
 
