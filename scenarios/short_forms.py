@@ -13,6 +13,7 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from nodes.ledger.currencies import places_of
+from scenarios.data_files import shipped_calendars
 from scenarios.errors import ScenarioError
 from scenarios.market.genesis import first_business_day
 from scenarios.market.genesis_merge import merged
@@ -22,7 +23,7 @@ from scenarios.schema import Scenario
 from scenarios.sources import Source
 from scenarios.syntax.conversion import entries, whole
 from scenarios.syntax.minor_units import token_decimals
-from scenarios.units import Amount, show_amount
+from scenarios.units import Amount, plain_words, show_amount
 from scenarios.verbs.spec import FIELDS
 
 _HOLDERS: Final = ("mof", "dealer", "vasp", "investor")
@@ -164,6 +165,8 @@ class ShortForms:
     def _series(self, scenario: Scenario) -> tuple[SeriesSpec, ...]:
         """The scenario's series, with defaults for the terms that no included genesis gives."""
         market = merged(scenario)
+        if isinstance(market.calendar, str) and market.calendar not in shipped_calendars():
+            market = replace(market, calendar=None)  # Validation reports it.
         known = {series.id: series for series in market.series}
         issuers = [party.id for party in market.parties if party.role in ("mof", "ministry")]
         accounts = [account.id for account in market.accounts if account.owner in issuers]
@@ -184,6 +187,8 @@ class ShortForms:
             elif series.denomination is None:
                 code = series.currency or RawGenesis(self._document).home
                 defaults["denomination"] = show_amount(Amount(10 ** places_of(code, tokens), code))
+            if len(plain_words(defaults.get("denomination", ""))) != 2:
+                defaults.pop("denomination", None)  # The id or the currency is invalid.
             completed.append(replace(stated, **defaults))
         return tuple(completed)
 

@@ -44,7 +44,8 @@ def _steps_on_closed_days(scenario: Scenario, days: RealWeeks) -> Iterator[str]:
         fields = SENDING_TIMES.get(str(workload.__struct_config__.tag), ())
         times_us = {it: getattr(workload, it) for it in fields}
         if isinstance(workload, Script | Verbs):
-            times_us = {f"steps[{n}].at": step.at for n, step in enumerate(workload.steps)}
+            starts_us = [step.at for step in workload.steps]
+            times_us = {f"steps[{n}].at": at_us for n, at_us in enumerate(starts_us)}
         for field, at_us in times_us.items():
             if at_us is not None and at_us not in days:
                 yield (

@@ -51,6 +51,8 @@ class Planner:
         self._deposits: Final[dict[str, list[tuple[int, int]]]] = defaultdict(list)
         """By commodity series: the time and the weight of each issue so far."""
         self._ids: Final[Counter[str]] = Counter()
+        self._postponed_us = 0
+        """When an issue begins that had to wait for the first day; later verbs stay behind it."""
         self._taken_us: Final[dict[int, int]] = {}
         """For each time that an ordered transaction has, a later one that may be free."""
 
@@ -77,6 +79,10 @@ class Planner:
         self._ids[stem] += 1
         # Without a time, only the order of the list says when the verb is meant.
         wait = True if verb.at is None and verb.wait is None else verb.wait
+        if wait is not False:
+            if parts[0].not_before_us > at_us:
+                self._postponed_us = parts[0].not_before_us
+            at_us = max(at_us, self._postponed_us)
         submissions = []
         for part in parts:
             at_us = max(at_us, part.not_before_us)
@@ -175,8 +181,7 @@ class Planner:
             return [_Part(self._authority(verb), tx.CashMint(account=account.id, amount=money))]
         if not self._days.has_days:
             raise VerbError("", 'an issue needs a business day; add the workload { kind = "days" }')
-        if at_us < self._days.openings_us[0] + FIXINGS_US:
-            at_us = max(at_us, self.ready_us(0))
+        at_us = max(at_us, min(self._days.openings_us[0] + FIXINGS_US, self.ready_us(0)))
         if series.metal:
             first, *rest = self._mint(verb, money, account, at_us)
         elif self._can_bid(series, account):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 from msgspec.structs import replace
 
+from chainsim.results.story.grounds import ledger_reason
 from chainsim.runs.build import build
 from chainsim.runs.live_verbs import LiveVerbs
 from chainsim.runs.recorded import summarise
@@ -138,6 +139,26 @@ def test_wrong_verb_is_refused_at_its_line_with_a_remedy(step, path, remedy):
     (error,) = caught.value.errors
     assert (error.path, error.line) == (f"steps[1]{path}", 2)
     assert remedy in error.message
+
+
+def test_verb_stays_behind_an_issue_that_waits_for_the_first_day():
+    issue = 'at = "0s", issue = "10 USD BOND", to = "bob"'
+    text = with_steps(issue, 'at = "1s", pay = "5 USD BOND", from = "bob", to = "alice"')
+    assert all(line.ok for line in expectations(text, 'duration="6s"'))
+
+
+@pytest.mark.parametrize("setting", ['genesis.calendar="zz"', 'genesis.series[1].id="a b"'])
+def test_defaults_of_a_series_leave_a_wrong_genesis_to_validation(setting):
+    with pytest.raises(ScenarioErrors):
+        load_text(MARKET.replace("calendar =", "#"), overrides=[setting])
+
+
+def test_trade_that_a_redemption_cancels_is_not_blamed_on_an_authority():
+    text = (STORY + MARKET).replace('"99.00 USD"', '"999.00 USD"')
+    scenario = load_text(text.replace('"days" }', '"days" }, { kind = "coupons" }'))
+    money = summarise(scenario, build(scenario, Recorder()).run(), 0).money
+    reasons = [ledger_reason(money, setback) for setback in money.setbacks]
+    assert "the series was redeemed before the trade could settle" in reasons
 
 
 def test_series_that_is_bid_in_yields_needs_a_rate():

@@ -171,9 +171,9 @@ def _membership_changes(scenario: Scenario) -> Iterator[tuple[str, str, int]]:
             continue
         for step in workload.steps:
             if step.tx == "VALIDATOR_UPDATE":
-                yield step.body.get("change"), step.body.get("validator"), step.at
+                yield step.body.get("change", ""), step.body.get("validator", ""), step.at
             elif step.tx == "LICENCE_SET" and step.body.get("state") == "REVOKED":
-                yield "remove", step.body.get("party"), step.at
+                yield "remove", step.body.get("party", ""), step.at
 
 
 def explorable(base: Scenario) -> Scenario:
