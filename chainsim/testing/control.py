@@ -32,7 +32,6 @@ from chainsim.testing.party import Controls, PartySession, SimulatedParty
 from chainsim.testing.predicates import Predicates, name_of
 from chainsim.testing.readings import Readings
 from chainsim.testing.stepper import Stepper
-from chainsim.trace import records
 from chainsim.trace.records import Record
 from nodes.byzantine.users import Attack
 from nodes.ledger.transactions import Transaction
@@ -46,7 +45,6 @@ from scenarios.verbs.spec import Verb
 
 Duration = str | int
 """``"5s"``, ``"20ms"``, or whole microseconds."""
-_ANSWERS: Final = (records.Final, records.Refused)
 
 
 class ClusterFailure(AssertionError):
@@ -173,11 +171,11 @@ class Cluster(Readings):
 
     def _run_to_answer(self, until_us: int) -> None:
         """Run to ``until_us``, or until a client gets a result or gives a request up."""
-        self._stepper.watch = lambda record: isinstance(record, _ANSWERS)
+        self._stepper.stops_at_answer = True
         try:
             self._run(until_us)
         finally:
-            self._stepper.watch = None
+            self._stepper.stops_at_answer = False
 
     # -- faults -----------------------------------------------------------------------
 

@@ -12,6 +12,7 @@ from nodes.ledger.transactions import Transaction, decode
 
 Name = tuple[bytes, str, int]
 """Identifies a request: (operation, party, request number)."""
+_FOLLOWED: Final = frozenset((Executed, Installed, FinalRecord, NodeChanged))
 
 
 class History:
@@ -36,7 +37,8 @@ class History:
     def add(self, record: Record) -> None:
         """Add the next trace record."""
         self.records.append(record)
-        self.follow(record)
+        if type(record) in _FOLLOWED:  # most records are votes and writes
+            self.follow(record)
 
     def follow(self, record: Record) -> None:
         """Update the chains and results, without adding ``record`` to the trace."""

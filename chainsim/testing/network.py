@@ -99,7 +99,7 @@ class AsyncSimulatedParty(Business[Awaitable[Result]]):
             if self._timeout_us is not None:
                 limit_s = (max(0, pending.due_us - self._driver.now_us) + self._timeout_us) / 1e6
             with trio.move_on_after(limit_s):
-                await self._driver.wait(pending)
+                await self._driver.wait(self.id, pending)
             if not pending.done:
                 break
         return [pending.result for pending in sent]

@@ -15,8 +15,9 @@ from chainsim.runs.build import build
 from chainsim.runs.recording import Recording
 from chainsim.simulation.scheduler import END, FAULT
 from chainsim.testing.history import History
+from chainsim.trace import records
 from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import MILESTONES, MessageMoved, Record, Refused
+from chainsim.trace.records import MILESTONES, MessageMoved, Record
 from nodes.validator import Validator
 
 
@@ -31,6 +32,8 @@ class Stepper:
         """The current virtual time; -1 before the first event."""
         self.watch: Callable[[Record], bool] | None = None
         """Ends the step at the first record that it accepts, and is then reset to None."""
+        self.stops_at_answer = False
+        """Whether the step ends when a client gets a result, or gives a request up."""
         self._is_stopping = False
         self._build()
 
@@ -97,7 +100,8 @@ class Stepper:
             kinds += (MessageMoved,)
         for kind in kinds:
             recorder.subscribe(kind, self._on_record)
-        recorder.subscribe(Refused, self._show_watch)
+        for kind in (records.Final, records.Refused):
+            recorder.subscribe(kind, self._on_answer)
         self.simulation = build(self.recording.whole(), recorder, memoise=self._memoise)
         self.recording.attach(self.simulation)
         recorder.after_seal = self._after_seal
@@ -109,11 +113,12 @@ class Stepper:
 
     def _on_record(self, record: Record) -> None:
         self.history.add(record)
-        self._show_watch(record)
-
-    def _show_watch(self, record: Record) -> None:
         if self.watch is not None and self.watch(record):
             self.watch = None
+            self._stop_after(record.at_us)
+
+    def _on_answer(self, record: Record) -> None:
+        if self.stops_at_answer:
             self._stop_after(record.at_us)
 
     def _after_event(self, ends_step: Callable[[int], bool]) -> None:

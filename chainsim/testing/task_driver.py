@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Awaitable, Callable, Coroutine
-from typing import Any, Final, TypeVar
+from typing import Any, Final, NamedTuple, TypeVar
 
 import trio
 import trio.testing
@@ -20,7 +20,7 @@ from chainsim.testing.pending import Pending
 T = TypeVar("T")
 
 STALL_US: Final = 300_000_000
-"""A call has stalled after this time without a result or a change of the faults."""
+"""A call has stalled after this time without a result for its party or a change of the faults."""
 STALL_WAKE_UPS: Final = 1_000
 """A sleeping task may yet repair a stall, but one that has woken this often is taken for a loop."""
 IDLE_WAKE_UPS: Final = 100_000
@@ -35,20 +35,29 @@ def threads_are_working() -> bool:
     return bool(trio.to_thread.current_default_thread_limiter().borrowed_tokens)
 
 
+class _Call(NamedTuple):
+    """A task's wait for a result."""
+
+    party: str
+    pending: Pending
+    since_us: int
+    since_wake_ups: int
+
+
 class TaskDriver:
     """The calls that wait for one cluster."""
 
     def __init__(self, cluster: Controls) -> None:
         self._cluster: Final = cluster
         self.is_open = True
-        self._waiting: Final[dict[trio.Event, Pending]] = {}
+        self._waiting: Final[dict[trio.Event, _Call]] = {}
         self._unawaited: Final[dict[object, Coroutine[Any, Any, Any]]] = {}
-        self._unanswered: Pending | None = None
-        """The first call since a task last got a result. Cancelled retries don't replace it."""
-        self._progress_us = 0
-        """When a task last got a result."""
-        self._wake_ups = 0
-        """The number of trio's deadlines that were reached since then."""
+        self._cancelled: Final[dict[str, _Call]] = {}
+        """The calls that were given up, by their text. A retry continues their wait."""
+        self._answered_us: Final[dict[str, int]] = {}
+        """When each party last got a result."""
+        self._wake_ups = self._idle_wake_ups = 0
+        """How often tasks were woken: in all, and since the last result."""
 
     @property
     def now_us(self) -> int:
@@ -67,20 +76,24 @@ class TaskDriver:
         self._unawaited[call] = party_call()
         return self._unawaited[call]
 
-    async def wait(self, pending: Pending) -> None:
+    async def wait(self, party: str, pending: Pending) -> None:
         """Waits until ``pending`` is done. Raises ``NotReached`` if it stalls."""
-        if self._unanswered is None or self._unanswered.done:
-            self._unanswered, self._wake_ups = pending, 0
+        call = _Call(party, pending, pending.due_us, self._wake_ups)
+        earlier = self._cancelled.pop(str(pending), None)
+        if earlier is not None and not earlier.pending.done:
+            call = earlier._replace(pending=pending)
         event = trio.Event()
-        self._waiting[event] = pending
+        self._waiting[event] = call
         try:
             await event.wait()
+        except trio.Cancelled:
+            self._cancelled[str(pending)] = call
+            raise
         finally:
             del self._waiting[event]
         if not pending.done:
-            raise self._cluster.not_reached(
-                f'"{pending}" wasn\'t final', self.now_us - pending.due_us
-            )
+            waited_us = round(self.now_us - call.since_us, -6)
+            raise self._cluster.not_reached(f'"{pending}" wasn\'t final', waited_us)
 
     async def drive(self) -> None:
         """Runs the simulation whenever all tasks wait. Raises ``NotReached`` if they never end."""
@@ -101,42 +114,38 @@ class TaskDriver:
 
     def _advance(self, left_us: int | None) -> None:
         """Runs until a task can go on. ``left_us`` is the time to trio's next deadline."""
-        if left_us is None:
-            due_us = max(pending.due_us for pending in self._waiting.values())
-            until_us = max(self._stall_us(), due_us + STALL_US)
-        else:
-            until_us = self.now_us + left_us
-        if not self._waiting:
-            self._cluster.run_for(until_us - self.now_us)
-        while not self._wake_answered():
-            if self.now_us >= until_us:
-                self._note_no_progress(may_wake=left_us is not None)
-                return
-            self._cluster.run_to_answer(until_us)
-
-    def _wake_answered(self) -> bool:
-        answered = [event for event, pending in self._waiting.items() if pending.done]
-        for event in answered:
-            event.set()
-            self._progress_us, self._wake_ups = self.now_us, 0
-            self._unanswered = None
-        return bool(answered)
-
-    def _note_no_progress(self, *, may_wake: bool) -> None:
         self._wake_ups += 1
-        if self._waiting and self.now_us >= self._stall_us():
-            if not may_wake or self._wake_ups > STALL_WAKE_UPS:
-                next(iter(self._waiting)).set()  # the oldest call raises the diagnosis
-        elif self._wake_ups > IDLE_WAKE_UPS:
+        self._idle_wake_ups += 1
+        if self._idle_wake_ups > IDLE_WAKE_UPS:
             what = f"the tasks woke {IDLE_WAKE_UPS:,} times without a result, and didn't end"
             raise self._cluster.not_reached(what, self.now_us)
+        if not self._waiting:
+            self._cluster.run_for(left_us or 0)
+            return
+        event, oldest = next(iter(self._waiting.items()))
+        if left_us is None:  # any task that gets its result may still repair the network
+            latest = max(self._waiting.values(), key=lambda call: call.since_us)
+            until_us = max(self._stall_us(oldest), self._stall_us(latest))
+        else:
+            until_us = self.now_us + left_us
+        while not self._wake_answered() and self.now_us < until_us:
+            self._cluster.run_to_answer(until_us)
+        can_go_on = left_us is not None or self._idle_wake_ups == 0
+        is_loop = self._wake_ups - oldest.since_wake_ups > STALL_WAKE_UPS
+        if (is_loop or not can_go_on) and self.now_us >= self._stall_us(oldest):
+            event.set()  # the call raises the diagnosis, in its own task
 
-    def _stall_us(self) -> int:
-        """The time from which the waiting calls count as stalled."""
-        times_us = [
-            self._progress_us,
-            (self._unanswered or next(iter(self._waiting.values()))).due_us,
-        ]
+    def _wake_answered(self) -> bool:
+        answered = [event for event, call in self._waiting.items() if call.pending.done]
+        for event in answered:
+            event.set()
+            self._answered_us[self._waiting[event].party] = self.now_us
+            self._idle_wake_ups = 0
+        return bool(answered)
+
+    def _stall_us(self, call: _Call) -> int:
+        """The time from which a call counts as stalled."""
+        times_us = [call.since_us, self._answered_us.get(call.party, 0)]
         for fault in self._cluster.stepper.recording.faults:
             times_us.append(fault.until or (fault.at or 0) + (fault.length_us() or 0))
         patience_us = self._cluster.stepper.simulation.world.settings.patience_us

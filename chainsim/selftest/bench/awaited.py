@@ -5,6 +5,7 @@ from __future__ import annotations
 from chainsim import wall_clock
 from chainsim.runs.build import build
 from chainsim.selftest.bench.measure import BenchmarkFailed, Work
+from scenarios.loader import load_text, resolved_toml
 
 
 def payments(count: int) -> Work:
@@ -26,9 +27,11 @@ def payments(count: int) -> Work:
     _, idle_ns = trio.run(test, clock, 10, 3600, clock=clock)  # also warms up
     start_ns, start_wall_ns = wall_clock.cpu_ns(), wall_clock.now_ns()
     net, _ = trio.run(test, clock, count, 0, clock=clock)
-    end_ns, wall_ns = wall_clock.cpu_ns(), wall_clock.now_ns() - start_wall_ns
-    script = build(net.scenario, memoise=True).run()
-    cpu_ns, script_ns = end_ns - start_ns, wall_clock.cpu_ns() - end_ns
+    cpu_ns, wall_ns = wall_clock.cpu_ns() - start_ns, wall_clock.now_ns() - start_wall_ns
+    saved = resolved_toml(net.scenario)
+    start_ns = wall_clock.cpu_ns()
+    script = build(load_text(saved), memoise=True).run()  # like the test, it reads each verb
+    script_ns = wall_clock.cpu_ns() - start_ns
     if script.digest != net.digest:
         raise BenchmarkFailed("the script did not repeat the test")
     detail: dict[str, int | str] = {

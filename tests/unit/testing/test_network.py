@@ -84,6 +84,20 @@ async def test_a_payment_without_a_quorum_fails_with_the_diagnosis(network, back
         await play(network, stall)
 
 
+async def test_endless_retries_stall_although_another_party_is_served(network, monkeypatch):
+    monkeypatch.setattr("chainsim.testing.task_driver.STALL_WAKE_UPS", 5)
+
+    async def retry(net):
+        net.isolate("bob")
+        while True:
+            with trio.move_on_after(200):
+                await net.party("bob").pay("1 USD", to="alice", reference="x")
+            assert (await net.party("alice").pay("1 USD", to="bob")).ok
+
+    with pytest.raises(NotReached, match="from bob"):
+        await play(network, retry)
+
+
 async def test_a_payment_outlasts_a_long_fault_that_ends(network):
     async with network(scenario=MARKET) as net:
         net.crash("v0", "v1", for_="20m")

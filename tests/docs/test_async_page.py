@@ -1,0 +1,45 @@
+"""Runs the test of docs/guides/async-tests.md as a user would."""
+
+from __future__ import annotations
+
+import pytest
+
+# pytester unloads modules first imported by a nested run; these must not be imported twice.
+import chainsim.runs.recorded
+import chainsim.testing.clock  # noqa: F401
+from scenarios.loader import load
+from tests.docs.pages import ROOT, blocks
+
+MARKET, BOT = (it.text for it in blocks((ROOT / "docs/guides/async-tests.md").read_text("utf-8")))
+TRIO = ("-p", "pytest_trio.plugin")
+
+
+@pytest.fixture
+def run(pytester, monkeypatch):
+    monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
+    pytester.makefile(".toml", market=MARKET)
+
+    def run_test(text, *options):
+        pytester.makepyfile(test_bot=text)
+        quiet = ("-W", "ignore::pytest.PytestWarning")
+        return pytester.runpytest_inprocess("-p", "chainsim.pytest_plugin", *quiet, *options)
+
+    return run_test
+
+
+def test_the_bot_pays_twice_and_its_run_is_saved(run, pytester):
+    result = run(BOT, *TRIO)
+    result.stdout.fnmatch_lines(["E *assert 48000 == 49000", "*chainsim replay runs/market-*"])
+    result.stdout.no_fnmatch_line("*ExceptionGroup*")
+    result.stdout.no_fnmatch_line("*saved run differs*")
+    (saved,) = pytester.path.glob("runs/market-*/scenario.toml")
+    assert len(load(str(saved)).workload[-1].steps) == 2
+
+
+def test_a_reference_repairs_the_bot(run):
+    run(BOT.replace('"alice")', '"alice", reference=invoice)'), *TRIO).assert_outcomes(passed=1)
+
+
+def test_a_missing_plugin_or_marker_gets_its_remedy(run):
+    run(BOT).stdout.fnmatch_lines(["*pip install pytest-trio*"])
+    run(BOT.replace("@pytest.mark.trio", ""), *TRIO).stdout.fnmatch_lines(["*needs a trio test*"])
