@@ -191,6 +191,7 @@ def load_text(
         document, {} if in_minor else RawGenesis(document).series_places(), imported
     )
     errors += notation.rewrite_bodies()
+    errors += notation.rewrite_verbs()
     notation.add_default_times()
     # A top-level key that the file already has there was not misplaced.
     homes = {key: it for key, it in _HOMES.items() if it[0] or key not in parsed.top_level}

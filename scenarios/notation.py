@@ -38,6 +38,7 @@ from scenarios.syntax.conversion import Converter, entries, whole
 from scenarios.syntax.minor_units import minor_codes, token_decimals
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY
 from scenarios.syntax.toml_writer import Rows, to_document
+from scenarios.typed_verbs import AMOUNT_KEYS, plain_amount
 from scenarios.units import (
     CURRENCIES,
     LOWEST_YIELD_FRACTION,
@@ -56,6 +57,7 @@ from scenarios.units import (
     without_percent_sign,
 )
 from scenarios.validation.closed_days import SENDING_TIMES
+from scenarios.verbs.spec import VerbError
 from scenarios.workload import WORKLOADS, Workload
 from scenarios.workload.bodies import convert_amounts, convert_fields, unit_of
 from scenarios.workload.script import Script
@@ -139,6 +141,17 @@ class Notation:
             if (cls := BODIES.get(str(step.get("tx")))) and isinstance(step.get("body"), dict):
                 step["body"] = convert_fields(cls, step["body"], convert, f"{path}.body")
         return errors
+
+    def rewrite_verbs(self) -> Iterator[ScenarioError]:
+        """Rewrite the amounts of verbs in place, and yield the errors."""
+        for path, step in _steps(self._document):
+            for key in AMOUNT_KEYS:
+                if not isinstance(step.get(key), str):
+                    continue
+                try:
+                    step[key] = plain_amount(self._amounts, step[key], key)
+                except VerbError as error:
+                    yield ScenarioError(f"{path}.{key}", str(error))
 
     def add_default_times(self) -> None:
         """With opening hours, add the times that workloads leave out, in place."""

@@ -20,6 +20,7 @@ from chainsim.processes.deployed.orders import Order, order_of, orders_of, read_
 from chainsim.processes.deployed.shared_client import SharedClient, connected
 from chainsim.processes.deployed.submit import submit
 from scenarios.syntax.minor_units import LATER_CODES
+from scenarios.typed_verbs import amounts_of, plain_amount
 from scenarios.units import UnitError, parse_duration
 from scenarios.verbs.names import Names
 from scenarios.verbs.spec import VerbError
@@ -59,7 +60,8 @@ class _DeployedParty:
             raise Refused('pay: expected two texts, like pay("10.00 USD", to="alice")')
         otherwise = 'use submit("TRANSFER", ...)'
         try:
-            _, transfer = self._names.transfer(amount, self.id, to)
+            plain = plain_amount(amounts_of(self._names), amount, "pay")
+            _, transfer = self._names.transfer(plain, self.id, to)
         except VerbError as error:
             remedy = f"For an account or series that is not in the genesis, {otherwise}"
             raise Refused(f"{error.field}: {error}\n{remedy}") from None

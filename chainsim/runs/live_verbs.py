@@ -17,6 +17,7 @@ from chainsim.simulation.dispatch.steps import Step
 from chainsim.trace import records
 from nodes.ledger.receipts import Receipt
 from scenarios.plan.submissions import context_of
+from scenarios.typed_verbs import amounts_of, plain_verb
 from scenarios.verbs.outcome import MAY_LAPSE, VerbOutcome, judge
 from scenarios.verbs.spec import PlannedVerb, Verb, VerbError
 from scenarios.workload.base import Submission
@@ -47,14 +48,19 @@ class LiveVerbs:
         self._simulation: Final = simulation
         context = context_of(simulation.scenario, simulation.genesis, simulation.keys)
         self._planner: Final = planner_after(context, len(context.workloads))
+        self._amounts: Final = amounts_of(self._planner.names)
         self._pending: Final[dict[PlannedVerb | None, SentVerb]] = {}
         self._settlements: Final[dict[tuple[str, int, int], Receipt]] = {}
         """By sender, request number and height. A reply doesn't say what they delivered."""
         simulation.world.recorder.subscribe(records.Executed, self._on_executed)
         simulation.world.dispatch.on_verb_answer = self._on_answer
 
+    def plain(self, verb: Verb) -> Verb:
+        """A typed verb in the form to add and to save. Raises ``VerbError``."""
+        return plain_verb(self._amounts, verb)
+
     def add(self, verb: Verb, on_done: Callable[[VerbOutcome], None] | None = None) -> SentVerb:
-        """Schedule a verb whose ``at`` is in the future. Raises ``VerbError``."""
+        """Schedule a ``plain`` verb whose ``at`` is in the future. Raises ``VerbError``."""
         assert verb.at is not None
         assert verb.wait is False, "the order of the plan is fixed before the run"
         world, client_of = self._simulation.world, self._simulation.nodes.client_of

@@ -96,6 +96,7 @@ class Recording:
         """Begin a verb at a future time, later than the last one. Raises ``VerbError``."""
         verb = replace(verb, at=at_us, wait=False, expect_code=ANY_CODE)
         self._live = self._live or LiveVerbs(self._simulation)
+        verb = self._live.plain(verb)
         try:
             self.sent.append(self._live.add(verb))
         except NoClient:

@@ -95,7 +95,7 @@ def _rewrite(
     for key, value in parent.items() if isinstance(parent, dict) else enumerate(parent):
         place = f"{path}[{key}]" if isinstance(key, int) else f"{path}.{key}".lstrip(".")
         if isinstance(value, dict) and value.get("kind") == "verbs":
-            continue  # Verbs keep their amounts as they were typed.
+            continue  # The amounts of verbs are always in major units.
         if not isinstance(value, str):
             errors += _rewrite(value, codes, convert, place)
         elif _asset(value) in codes:

@@ -2,18 +2,21 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable
 from typing import Final
 
-from nodes.ledger.currencies import CURRENCIES, commodity_unit, places_of
+from nodes.ledger.currencies import CURRENCIES, OUNCES, commodity_unit, places_of
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.records import MAX_AMOUNT, Account, Series
 from nodes.ledger.transactions import Money, Transfer
 from scenarios.errors import did_you_mean, quoted
-from scenarios.files.quantities.typed import TypedAmounts
 from scenarios.market.genesis_spec import plain_role
 from scenarios.units import Amount, UnitError, parse_amount, parse_face, parse_major, with_point
 from scenarios.verbs.spec import VerbError
+
+WEIGHT: Final = re.compile(r"([0-9]+)(\.[0-9]+)? oz (\S+)")
+"""Ounces of a metal. They count as plain notation, so that messages keep the unit."""
 
 
 class Names:
@@ -22,48 +25,46 @@ class Names:
     def __init__(self, genesis: Genesis, later_series: Iterable[Series] = ()) -> None:
         self.series: Final = {series.id: series for series in (*genesis.series, *later_series)}
         self.roles: Final = {party.id: party.role for party in genesis.parties}
-        self._currencies: Final = genesis.currencies
+        self.currencies: Final = genesis.currencies
         self._accounts: Final = {account.id: account for account in genesis.accounts}
         self._funded: Final = {(balance.account, balance.asset) for balance in genesis.balances}
         self._owned: Final[dict[str, list[str]]] = {party: [] for party in self.roles}
         for account in genesis.accounts:
             self._owned[account.owner].append(account.id)
         tokens = (code for code in genesis.currencies if code not in CURRENCIES)
-        self._tokens: Final = dict.fromkeys(tokens, 0) | dict(genesis.decimals)
-        self._units: Final = {
+        self.tokens: Final = dict.fromkeys(tokens, 0) | dict(genesis.decimals)
+        self.units: Final = {
             id_: commodity_unit(series.metal) or series.currency
             for id_, series in self.series.items()
         }
-        self._typed: Final = TypedAmounts(genesis.currencies, self._tokens, self._units)
 
     def money(self, text: str, field: str) -> Money:
-        """An amount as schema 5 reads it, whatever the scenario's schema is."""
+        """An amount in plain notation; ``scenarios.typed_verbs`` rewrites the others."""
         try:
             amount = self._amount(text)
         except UnitError as error:
             raise VerbError(field, f"{error}, got {quoted(text)}") from None
-        if amount.asset not in self._currencies and amount.asset not in self.series:
-            hint = did_you_mean(amount.asset, [*self._currencies, *self.series])
+        if amount.asset not in self.currencies and amount.asset not in self.series:
+            hint = did_you_mean(amount.asset, [*self.currencies, *self.series])
             raise VerbError(field, f"unknown currency or series {quoted(amount.asset)}{hint}")
         if not 0 < amount.minor <= MAX_AMOUNT:
             raise VerbError(field, "expected an amount above zero, of at most 10^17 minor units")
         return Money(amount.asset, amount.minor)
 
-    def _amount(self, typed: str) -> Amount:
-        text = self._typed.plain(typed)
-        if text == typed and (doubt := self._typed.doubt(text)):
-            raise UnitError(doubt)
-        if face := parse_face(text, self._tokens):
+    def _amount(self, text: str) -> Amount:
+        if (weight := WEIGHT.fullmatch(text)) and self.units.get(weight[3]) == OUNCES:
+            text = f"{weight[1]}{weight[2] or '.0'} {weight[3]}"
+        if face := parse_face(text, self.tokens):
             amount, currency = face
-            if self._units.get(amount.asset, currency) != currency:
-                raise UnitError(f"expected {amount.asset} in {self._units[amount.asset]}")
+            if self.units.get(amount.asset, currency) != currency:
+                raise UnitError(f"expected {amount.asset} in {self.units[amount.asset]}")
             return amount
         asset = text.split()[-1] if text.strip() else ""
-        if asset not in self._units:
-            return parse_amount(text, self._tokens)
+        if asset not in self.units:
+            return parse_amount(text, self.tokens)
         if asset in CURRENCIES and not with_point(text):
             raise UnitError(f"expected a decimal point, because {asset} is a series here")
-        places = {asset: places_of(self._units[asset], self._tokens)}
+        places = {asset: places_of(self.units[asset], self.tokens)}
         return parse_major(text, places) or parse_amount(text)
 
     def owner(self, name: str, field: str) -> str:

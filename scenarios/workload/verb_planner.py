@@ -43,7 +43,7 @@ class Planner:
 
     def __init__(self, context: Context) -> None:
         self._context: Final = context
-        self._names: Final = Names(
+        self.names: Final = Names(
             context.genesis, (definition.series for definition in context.definitions().values())
         )
         self._days: Final = context.planned_days or context.timetable(0)
@@ -116,7 +116,7 @@ class Planner:
         verb = planned.spec
         match verb.kind:
             case "pay":
-                return [_Part(*self._names.transfer(verb.subject, str(verb.from_), str(verb.to)))]
+                return [_Part(*self.names.transfer(verb.subject, str(verb.from_), str(verb.to)))]
             case "sell":
                 return self._sell(verb, planned.id, at_us)
             case "issue":
@@ -124,18 +124,18 @@ class Planner:
             case "redeem":
                 return [self._redeem(verb)]
         order = tx.FreezeOrder if verb.kind == "freeze" else tx.UnfreezeOrder
-        if self._names.owner(verb.subject, verb.kind) == verb.subject:
+        if self.names.owner(verb.subject, verb.kind) == verb.subject:
             return [_Part(self._authority(verb), order(party=verb.subject, order=FREEZE_ORDER))]
         return [_Part(self._authority(verb), order(account=verb.subject, order=FREEZE_ORDER))]
 
     def _authority(self, verb: Verb, role: str = "sbp") -> str:
-        return self._names.with_role(role) if verb.by is None else self._names.owner(verb.by, "by")
+        return self.names.with_role(role) if verb.by is None else self.names.owner(verb.by, "by")
 
     def _issuer(self, verb: Verb, series: Series) -> str:
-        return self._names.owner(verb.by or series.issuer_account, "by")
+        return self.names.owner(verb.by or series.issuer_account, "by")
 
     def _sell(self, verb: Verb, id_: str, at_us: int) -> list[_Part]:
-        names = self._names
+        names = self.names
         goods, cash = names.money(verb.subject, "sell"), names.money(str(verb.for_), "for")
         if cash.asset in names.series or cash.asset == goods.asset:
             raise VerbError("for", "expected cash, and in another currency if cash is sold")
@@ -157,9 +157,9 @@ class Planner:
         ]
 
     def _redeem(self, verb: Verb) -> _Part:
-        money = self._names.money(verb.subject, "redeem")
-        account = self._names.account(str(verb.from_), money.asset, "from")
-        series = self._names.series.get(money.asset)
+        money = self.names.money(verb.subject, "redeem")
+        account = self.names.account(str(verb.from_), money.asset, "from")
+        series = self.names.series.get(money.asset)
         if series is None:
             burn = tx.CashBurn(account=account.id, amount=money)
             return _Part(self._authority(verb), burn, (account.owner,))
@@ -172,9 +172,9 @@ class Planner:
         return _Part(account.owner, body, (self._authority(verb, "vault"),))
 
     def _issue(self, verb: Verb, id_: str, at_us: int) -> list[_Part]:
-        money = self._names.money(verb.subject, "issue")
-        account = self._names.account(str(verb.to), money.asset, "to")
-        series = self._names.series.get(money.asset)
+        money = self.names.money(verb.subject, "issue")
+        account = self.names.account(str(verb.to), money.asset, "to")
+        series = self.names.series.get(money.asset)
         if (series is None or series.metal) and (verb.price, verb.rate) != (None, None):
             raise VerbError("", f"{money.asset} is issued without payment; remove price and rate")
         if series is None:
@@ -191,12 +191,12 @@ class Planner:
         return [first._replace(not_before_us=at_us), *rest]
 
     def _mint(self, verb: Verb, metal: tx.Money, account: Account, at_us: int) -> list[_Part]:
-        series = self._names.series[metal.asset]
+        series = self.names.series[metal.asset]
         body = tx.CommodityMint(series=series.id, account=account.id, amount=metal.amount)
-        mint = _Part(self._issuer(verb, series), body, (self._names.with_role("sbp"),))
+        mint = _Part(self._issuer(verb, series), body, (self.names.with_role("sbp"),))
         if series.id in self._attested:  # Another attestation would replace the scenario's own.
             return [mint]
-        vault = self._names.with_role("vault")
+        vault = self.names.with_role("vault")
         self._deposits[series.id].append((at_us, metal.amount))
         # Redemptions are not deducted: if one fails, its tokens must still be covered.
         weight = sum(units for since_us, units in self._deposits[series.id] if since_us <= at_us)
@@ -205,16 +205,16 @@ class Planner:
 
     def _can_bid(self, series: Series, account: Account) -> bool:
         """Whether debt can be issued by an auction, which, unlike an offer, settles at once."""
-        is_bank = self._names.roles[account.owner] == "dealer"
+        is_bank = self.names.roles[account.owner] == "dealer"
         return is_bank and not series.sealed and self._context.genesis.rules.settlement_days
 
     def _auction(self, verb: Verb, id_: str, face: tx.Money, account: Account) -> list[_Part]:
         series, size, agent = (
-            self._names.series[face.asset],
+            self.names.series[face.asset],
             face.amount,
-            self._names.with_role("sbp"),
+            self.names.with_role("sbp"),
         )
-        issuer = self._names.owner(series.issuer_account, "")
+        issuer = self.names.owner(series.issuer_account, "")
         if verb.by not in (None, agent, issuer):
             raise VerbError("by", f"{series.id} is issued by {issuer}, through {agent}")
         rules = auction_rules(series)
@@ -226,7 +226,7 @@ class Planner:
             amount=size,
             price_e4=None if by_rate else quote_e4,
             rate_e4=quote_e4 if by_rate else None,
-            cash_account=self._names.cash_account(str(verb.to), series.currency, "to").id,
+            cash_account=self.names.cash_account(str(verb.to), series.currency, "to").id,
             securities_account=account.id,
         )
         allotment = tx.Allotment(account.owner, bid.reference, size)
@@ -241,8 +241,8 @@ class Planner:
     def _offer(
         self, verb: Verb, id_: str, face: tx.Money, account: Account, at_us: int
     ) -> list[_Part]:
-        series, agent = self._names.series[face.asset], self._names.with_role("sbp")
-        if not account.custodian and self._names.roles[account.owner] != "dealer":
+        series, agent = self.names.series[face.asset], self.names.with_role("sbp")
+        if not account.custodian and self.names.roles[account.owner] != "dealer":
             raise VerbError(
                 "to",
                 f"debt is issued only to banks and to accounts with a custodian; give {account.id} "
@@ -258,7 +258,7 @@ class Planner:
         order = tx.Subscribe(
             offer=id_,
             amount=face,
-            cash_account=self._names.cash_account(str(verb.to), series.currency, "to").id,
+            cash_account=self.names.cash_account(str(verb.to), series.currency, "to").id,
             securities_account=account.id,
         )
         return [

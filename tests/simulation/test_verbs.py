@@ -83,7 +83,7 @@ def test_verbs_leave_the_balances_that_they_state(old, new):
 
 def test_verbs_without_times_days_or_calendar_run_in_their_order():
     text = with_steps(
-        'issue = "50 USD", to = "carol"',
+        'issue = "$50", to = "carol"',
         'issue = "20 USD BOND", to = "carol"',
         'pay = "20 USD BOND", from = "carol/cash", to = "bob"',
         *['issue = "100 USD BOND", to = "alice", price = 99.5'] * 2,
@@ -122,6 +122,7 @@ def test_verb_whose_business_fails_is_one_failure_with_line_and_reason(step, cod
     ("step", "path", "remedy"),
     [
         ('issue = "100 BOND", to = "bob"', ".issue", '"100.00 USD BOND"'),
+        ('issue = "1,000 USD", to = "bob"', ".issue", "thousands or decimals"),
         ('issue = "100 EUR BOND", to = "bob"', ".issue", "in USD"),
         ('issue = "1 USD", to = "bobb"', ".to", '"bob"'),
         ('issue = "1 USD", to = "vault"', ".to", "balance = []"),

@@ -1,0 +1,49 @@
+"""Rewrites the amounts of verbs, such as "Rs 5 crore", in the plain notation that is planned.
+
+As under schema 5, a misleading amount is an error, whatever the scenario's schema is.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from msgspec.structs import replace
+
+from scenarios.errors import quoted
+from scenarios.files.quantities.typed import TypedAmounts
+from scenarios.units import UnitError
+from scenarios.verbs.names import WEIGHT, Names
+from scenarios.verbs.spec import Verb, VerbError
+
+AMOUNT_KEYS: Final = {
+    "issue": "issue",
+    "pay": "pay",
+    "sell": "sell",
+    "redeem": "redeem",
+    "for": "for_",
+}
+"""The keys of a verb that are amounts, each with its attribute."""
+
+
+def amounts_of(names: Names) -> TypedAmounts:
+    """The reader of the amounts of a market."""
+    return TypedAmounts(names.currencies, names.tokens, names.units)
+
+
+def plain_amount(amounts: TypedAmounts, typed: str, field: str) -> str:
+    """An amount as ``Names.money`` reads it. Raises ``VerbError``."""
+    try:
+        text = amounts.plain(typed)
+        if text == typed and (doubt := amounts.doubt(text)):
+            raise UnitError(doubt)
+    except UnitError as error:
+        raise VerbError(field, f"{error}, got {quoted(typed)}") from None
+    return typed if WEIGHT.fullmatch(typed) else text
+
+
+def plain_verb(amounts: TypedAmounts, verb: Verb) -> Verb:
+    """A verb with all its amounts in plain notation. Raises ``VerbError``."""
+    for key, attribute in AMOUNT_KEYS.items():
+        if (typed := getattr(verb, attribute)) is not None:
+            verb = replace(verb, **{attribute: plain_amount(amounts, typed, key)})
+    return verb
