@@ -62,7 +62,9 @@ async def test_racing_tasks_under_faults_give_one_digest(network):
             await trio.sleep(2)
             net.heal()
 
+    trio._core._run._r.seed("one process")  # the state in which the fixture finds trio
     first = await play(network, race, scenario=sized(MARKET, BUSY))
+    trio._core._run._r.seed("another process")
     second = await play(network, race, scenario=sized(MARKET, BUSY))
     assert first.digest == second.digest == saved_digest(first)
 
