@@ -475,7 +475,6 @@ def done_verbs_explain_the_holdings(trial: Trial) -> Iterator[str]:
 
 
 OF_ONE_RUN = (
-    done_verbs_explain_the_holdings,
     checks_pass,
     divergence_is_told,
     long_waits_are_told,
@@ -501,8 +500,10 @@ def survey(seeds: Iterable[int]) -> tuple[Counter[str], list[str]]:
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")  # such as those on cities that have only a standby site
         for seed in seeds:
-            trial = Trial(site_market(seed, has_verbs=seed % 7 == 6))
+            trial = Trial(site_market(seed, has_verbs=seed % 10 == 4))
             relations = [*OF_ONE_RUN, OF_OUTPUTS[seed % len(OF_OUTPUTS)]]
+            if "steps" in trial.market:
+                relations.append(done_verbs_explain_the_holdings)
             if seed % 4 == 1:  # it runs the market again, to store it
                 relations.append(browsing_agrees)
             for relation in relations:

@@ -1,7 +1,8 @@
 """What generated markets say about parties and outages agrees with their traces."""
 
 from tests.cases import sized
-from tests.properties.site_relations import survey
+from tests.properties.site_relations import Trial, done_verbs_explain_the_holdings, survey
+from tests.properties.sites import site_market
 
 SEEDS = (160, 201, 166, 235, 3017, 20_200)
 """Together, these few markets meet every relation. The last one once had an unknown cause."""
@@ -11,3 +12,8 @@ def test_every_relation_applies_to_some_market_and_holds_in_all():
     applied, breaches = survey(sized(SEEDS, range(60)))
     assert breaches == []
     assert [name for name, count in applied.items() if not count] == []
+
+
+def test_generated_verbs_that_are_reported_as_done_explain_the_holdings():
+    trial = Trial(site_market(4, has_verbs=True))
+    assert list(done_verbs_explain_the_holdings(trial)) == [""] * 6

@@ -99,7 +99,7 @@ async def test_query_uses_an_earlier_common_height_if_validators_are_at_differen
     network, autojump_clock, monkeypatch
 ) -> None:
     await network.start()
-    before, answer_of = cash(network), queries._answer
+    before, answer_of = cash(network), queries.answer_of
     for _ in range(4):
         await network.pay()
     await trio.sleep(1)
@@ -110,7 +110,7 @@ async def test_query_uses_an_earlier_common_height_if_validators_are_at_differen
         asked = msgspec.structs.replace(question, height=height)
         return answer_of(node, party, asked) if height <= tip else None
 
-    monkeypatch.setattr(queries, "_answer", lagging)
+    monkeypatch.setattr(queries, "answer_of", lagging)
     assert await ask(network, "balance", "dealer-a/cash") is None, "it has a result from block 4"
     received = cash(network, "dealer-d/cash")
     answer = await ask(network, "balance", "dealer-d/cash", "dealer-d")
