@@ -25,6 +25,8 @@ from scenarios.syntax.conversion import entries, whole
 from scenarios.syntax.minor_units import token_decimals
 from scenarios.units import Amount, plain_words, show_amount
 from scenarios.verbs.spec import FIELDS
+from scenarios.workload.auction import Auction
+from scenarios.workload.dvp import Dvp
 
 _HOLDERS: Final = ("mof", "dealer", "vasp", "investor")
 """The ledger roles that get an account in a brief genesis, even without a ``balance``."""
@@ -160,7 +162,22 @@ class ShortForms:
             self._written[f"genesis.accounts[{len(accounts)}]"] = path
             accounts.append(account)
         genesis = replace(own, parties=tuple(parties), accounts=tuple(accounts))
-        return replace(scenario, genesis=genesis)
+        scenario = replace(scenario, genesis=genesis)
+        return scenario if existing else self._with_single_accounts(scenario)
+
+    def _with_single_accounts(self, scenario: Scenario) -> Scenario:
+        """Let auctions and trades keep securities in ``ID/cash``, each party's only account."""
+        if not whole(scenario.workload):
+            return scenario
+        workloads = tuple(
+            replace(workload, securities="cash")
+            if isinstance(workload, Auction | Dvp) and "securities" not in written
+            else workload
+            for workload, written in zip(
+                scenario.workload, tables(self._document, "workload"), strict=True
+            )
+        )
+        return replace(scenario, workload=workloads)
 
     def _series(self, scenario: Scenario) -> tuple[SeriesSpec, ...]:
         """The scenario's series, with defaults for the terms that no included genesis gives."""

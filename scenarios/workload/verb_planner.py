@@ -12,7 +12,7 @@ from nodes.ledger import transactions as tx
 from nodes.ledger.instruments.registry import auction_rules
 from nodes.ledger.records import Account, Series
 from scenarios.errors import did_you_mean, quoted
-from scenarios.units import UnitError, show_duration, ten_thousandths
+from scenarios.units import UnitError, ten_thousandths
 from scenarios.verbs.names import Names
 from scenarios.verbs.spec import ANY_CODE, PlannedVerb, Verb, VerbError
 from scenarios.workload.base import HOUR_US, Context, Submission
@@ -50,7 +50,7 @@ class Planner:
         self._attested: Final = [id_ for load in context.workloads for id_ in load.attested()]
         self._deposits: Final[dict[str, list[tuple[int, int]]]] = defaultdict(list)
         """By commodity series: the time and the weight of each issue so far."""
-        self._ids: Final[Counter[str]] = Counter()
+        self._counts: Final[Counter[str]] = Counter()
         self._postponed_us = 0
         """When an issue begins that had to wait for the first day; later verbs stay behind it."""
         self._taken_us: Final[dict[int, int]] = {}
@@ -72,11 +72,9 @@ class Planner:
                 "expect_code", f"unknown code {quoted(code)}{did_you_mean(code, CODES)}"
             )
         at_us = default_us if verb.at is None else verb.at
-        # The id names the time, so that it stays the same when other verbs are removed.
-        stem = f"{verb.kind}-{show_duration(at_us)}"
-        planned = PlannedVerb(f"{stem}-{self._ids[stem] + 1}", verb)
+        planned = PlannedVerb(f"{verb.kind}-{self._counts[verb.kind] + 1}", verb)
         parts = self._parts(planned, at_us)
-        self._ids[stem] += 1
+        self._counts[verb.kind] += 1
         # Without a time, only the order of the list says when the verb is meant.
         wait = True if verb.at is None and verb.wait is None else verb.wait
         if wait is not False:

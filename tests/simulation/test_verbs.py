@@ -207,3 +207,25 @@ def test_verbs_added_to_a_running_simulation_overlap_and_repeat_from_a_file():
     assert running.run().digest == saved.run().digest
     assert codes == ["OK", "OK", "E_FUNDS"]  # the shortest verb ends first
     assert [verb.outcome for verb in added] == [verb.outcome for verb in followed]
+
+
+def test_an_auction_uses_the_only_account_of_a_brief_party():
+    text = """
+    [expect]
+    balance = [{ account = "bob/cash", amount = "100.00 USD BOND" }]
+    [[workload]]
+    kind = "days"
+    [[workload]]
+    kind = "auction"
+    id = "first"
+    series = "BOND"
+    target = "100.00 USD"
+    bids = [{ dealer = "bob", amount = "100.00 USD", price = 99 }]
+    opens = "2s"
+    first_bid = "3s"
+    closes = "8s"
+    allots = "9s"
+    settles = "25s"
+    """
+    lines = expectations(MARKET + text)
+    assert [line.ok for line in lines if "bob/cash" in line.name] == [True]
