@@ -134,3 +134,6 @@ class Expect(Table, frozen=True, kw_only=True):
     failed or late. ``paid``: all that became binding on the ledger must settle, though perhaps
     late. Left out: they are reported, and don't fail the run. Transfers are no obligations; the
     metric ``final_by_value_date_ppm`` covers both."""
+    set_aside: tuple[str, ...] | None = None
+    """The expectations that a change by hand, such as ``--fault``, has removed. If this is given,
+    even empty, the results of steps and verbs don't fail the run either."""

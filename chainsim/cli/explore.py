@@ -15,6 +15,7 @@ from chainsim.cli.scenario_argument import load
 from chainsim.cores import available_cores
 from chainsim.exit_codes import ExitCode, Refused, decisive
 from chainsim.external.commands import flag
+from scenarios.syntax.overrides import split_values
 
 if TYPE_CHECKING:
     from chainsim.explore.sweep.job import Job
@@ -219,7 +220,7 @@ def combinations(vary: tuple[str, ...]) -> list[dict[str, str]]:
     choices: dict[str, list[str]] = {}
     for option in vary:
         path, equals, values = option.partition("=")
-        listed = [value.strip() for value in options.split_values(values)]
+        listed = [value.strip() for value in split_values(values)]
         if not equals or not path.strip() or not listed or not all(listed):
             raise Refused(f'--vary: expected PATH=A,B,C, like network.loss=0,0.1, got "{option}"')
         if path.strip() in choices:

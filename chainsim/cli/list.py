@@ -20,6 +20,7 @@ if TYPE_CHECKING:
 _START: Final = "Start here"
 _STARTERS: Final = {
     "quick": "A first look: four validators and no faults",
+    "sandbox": "A small market to try --validators, --fault and --live",
     "sovereign-day": "A bond is auctioned and traded while things go wrong",
     "sovereign-week": "A market's week in real days, for a stress test",
     "primary-crash": "The leader crashes, and another validator takes over",

@@ -167,24 +167,6 @@ def refuse_other_format(target: Path, suffix: str) -> None:
         )
 
 
-def split_values(text: str) -> list[str]:
-    """Splits ``text`` at commas outside quotes and brackets."""
-    found, depth, quote, start = [], 0, "", 0
-    for place, letter in enumerate(text):
-        if quote:
-            quote = "" if letter == quote else quote
-        elif letter in "\"'":
-            quote = letter
-        elif letter in "[{":
-            depth += 1
-        elif letter in "]}":
-            depth -= 1
-        elif letter == "," and not depth:
-            found.append(text[start:place])
-            start = place + 1
-    return [value for value in (*found, text[start:]) if value]
-
-
 @contextmanager
 def refusing(remedy: str = "Free some space, or write elsewhere") -> Iterator[None]:
     """Context for deployment commands: turns file errors and a full disk into ``Refused``.

@@ -46,6 +46,7 @@ from chainsim.stress_testing.runs import Runs
 from chainsim.stress_testing.selection import leading_rows, quoted_rows
 from chainsim.terminal import layout
 from scenarios.schema import Scenario
+from scenarios.syntax.overrides import split_values
 
 RANGE: Final = ".."
 PAGE: Final = ".html"
@@ -247,7 +248,7 @@ def _split(text: str) -> tuple[str, str]:
 
 def values_of(text: str) -> list[str]:
     """The values of a list with commas."""
-    return [value.strip() for value in options.split_values(text) if value.strip()]
+    return [value.strip() for value in split_values(text) if value.strip()]
 
 
 def _search(request: Request, jobs: int, path: str, values: str) -> Capacity:

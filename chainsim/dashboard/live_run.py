@@ -19,7 +19,6 @@ from chainsim.results.run_result import RunResult
 from chainsim.results.service.periods import Service
 from chainsim.runs.build import Simulation
 from chainsim.runs.legacy import CURRENT, Legacy
-from chainsim.runs.recording import within_fault_budget
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import FaultChanged, Record, Sent
 from chainsim.trace.voting import Voting
@@ -28,6 +27,7 @@ from nodes.ledger.memo import ExecutionMemo
 from nodes.validator import Validator
 from scenarios.faults import Fault
 from scenarios.schema import Scenario, ledger_nodes
+from scenarios.validation.fault_budget import within_fault_budget
 
 SLICE_NS: Final = 8_000_000
 """Target wall-clock duration of one simulation slice."""

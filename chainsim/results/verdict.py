@@ -197,7 +197,8 @@ def _counts(summary: RunSummary) -> str:
         counts += "; expectations are not judged"
     elif asked:
         counts += f", {sum(line.ok for line in asked)} of {len(asked)} expectations are met"
-        if skipped := sum(not line.applicable for line in summary.expectations):
+        stated = (line for line in summary.expectations if line.subject != "set_aside")
+        if skipped := sum(not line.applicable for line in stated):
             counts += f" ({skipped} not applicable)"
     return counts
 

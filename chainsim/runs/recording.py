@@ -20,7 +20,7 @@ from scenarios.market.implied import with_workloads
 from scenarios.plan.attackers import hostile_parties
 from scenarios.plan.submissions import plan_of
 from scenarios.schema import Scenario, is_long, last_planned_us
-from scenarios.validation.fault_budget import budget_problems
+from scenarios.validation.fault_budget import within_fault_budget
 from scenarios.verbs.spec import ANY_CODE, Verb
 from scenarios.workload import Submission
 from scenarios.workload.script import Script, Step, step
@@ -140,13 +140,6 @@ class Recording:
         last_us = last_planned_us(scenario)
         scenario = replace(scenario, faults=tuple(_cut(fault, last_us) for fault in self.faults))
         return within_fault_budget(scenario)
-
-
-def within_fault_budget(scenario: Scenario) -> Scenario:
-    """Stop expecting safety if too many validators are Byzantine, as the loader requires."""
-    if any(budget_problems(scenario)):
-        return replace(scenario, expect=replace(scenario.expect, safety="ignore"))
-    return scenario
 
 
 def _cut(fault: Fault, end_us: int) -> Fault:

@@ -62,6 +62,11 @@ def overview(summary: RunSummary, dot: str, width: int) -> Table:
         "observers": [gap.join(_states(summary, summary.observers, room))]
         if summary.observers
         else [],
+        "set aside": [
+            f"expectations of the unchanged scenario: {line.wanted}"
+            for line in summary.expectations
+            if line.subject == "set_aside"
+        ],
         "warnings": [
             Text(it, "yellow") for it in _capped(list(dict.fromkeys(_warnings(summary))), 5)
         ],

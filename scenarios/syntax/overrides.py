@@ -45,6 +45,24 @@ def parse_value(text: str) -> Any:
     return document["value"] if len(document) == 1 else text
 
 
+def split_values(text: str, separators: str = ",") -> list[str]:
+    """Splits ``text`` at the ``separators`` outside quotes and brackets."""
+    found, depth, quote, start = [], 0, "", 0
+    for place, letter in enumerate(text):
+        if quote:
+            quote = "" if letter == quote else quote
+        elif letter in "\"'":
+            quote = letter
+        elif letter in "[{":
+            depth += 1
+        elif letter in "]}":
+            depth -= 1
+        elif letter in separators and not depth:
+            found.append(text[start:place])
+            start = place + 1
+    return [value for value in (*found, text[start:]) if value]
+
+
 def apply(document: dict[str, Any], overrides: Iterable[str]) -> list[ScenarioError]:
     """Apply ``PATH=VALUE`` overrides to ``document`` in order; return the errors."""
     errors = []

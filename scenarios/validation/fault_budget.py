@@ -8,6 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 
+from msgspec.structs import replace
+
 from consensus.protocol import CLOCK_DRIFT_US
 from consensus.types import max_faulty
 from scenarios.errors import ScenarioError
@@ -48,6 +50,13 @@ def budget_problems(scenario: Scenario) -> Iterator[ScenarioError]:
             message += " (misbehaving, losing synced data, or with a clock beyond the drift bound)"
             yield ScenarioError(path, f"{message}, but {allowed}; {_CONTROL_RUN}")
             return
+
+
+def within_fault_budget(scenario: Scenario) -> Scenario:
+    """Stop expecting safety if too many validators are Byzantine, as the loader requires."""
+    if any(budget_problems(scenario)):
+        return replace(scenario, expect=replace(scenario.expect, safety="ignore"))
+    return scenario
 
 
 def forgets_votes(scenario: Scenario, fault: Fault) -> bool:

@@ -18,6 +18,7 @@ from chainsim.results.expectations.facts import Facts, unjudged
 from chainsim.results.expectations.ledger import receipts_wanted
 from chainsim.results.outcome import SAFETY_KINDS
 from chainsim.results.summary import CheckLine, ExpectationLine, Subject
+from chainsim.results.summary_parts.check_values import IGNORED, OF_WORKLOAD
 from chainsim.results.validators import placement
 from scenarios.expect_spec import Expect
 from scenarios.schema import Scenario
@@ -34,6 +35,8 @@ def evaluate(scenario: Scenario, facts: Facts) -> tuple[ExpectationLine, ...]:
         is_open = facts.interrupted and not is_broken.get(subject)
         for row in rule(scenario, facts):
             judged = unjudged(row, "the run was interrupted") if is_open and row.asked else row
+            if subject in OF_WORKLOAD and not judged.ok and scenario.expect.set_aside is not None:
+                judged = msgspec.structs.replace(row, ok=True, wanted=IGNORED)
             rows.append(msgspec.structs.replace(judged, subject=subject))
     return tuple(rows)
 
@@ -75,6 +78,12 @@ def _downtime(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         yield placement.downtime_within(facts.downtime, bound)
 
 
+def _set_aside(scenario: Scenario, _: Facts) -> Iterator[ExpectationLine]:
+    if names := ", ".join(scenario.expect.set_aside or ()):
+        got = "not judged after a change by hand"
+        yield ExpectationLine(name="set aside", ok=True, wanted=names, got=got, applicable=False)
+
+
 _RULES: Final[dict[Subject, Callable[[Scenario, Facts], Iterator[ExpectationLine]]]] = {
     "safety": properties.safety,
     "liveness": properties.liveness,
@@ -93,4 +102,5 @@ _RULES: Final[dict[Subject, Callable[[Scenario, Facts], Iterator[ExpectationLine
     "verb": verbs.outcomes,
     "step": ledger.steps,
     "refusals": ledger.refusals,
+    "set_aside": _set_aside,
 }

@@ -24,6 +24,7 @@ Subject = Literal[
     "step",
     "refusals",
     "verb",
+    "set_aside",
 ]
 """The key of ``[expect]`` from which an expectation comes; ``step`` for an ``expect_code``, and
 ``verb`` for the outcome of a verb."""

@@ -138,7 +138,7 @@ def test_shipped_scenario_expects_a_nontrivial_event(name: str) -> None:
     if {"crash", "power-loss", "restart", "late-start", "rotate-key"} & timed:
         timed |= {"crash", "restart"}
     nontrivial = set(scenario.expect.sometimes) - timed - CERTAIN
-    assert nontrivial or name in BASES
+    assert nontrivial or name in (*BASES, "sandbox")
     assert scenario.title
     assert len(scenario.description) > len(scenario.title)
 
@@ -255,6 +255,6 @@ def test_shipped_scenario_loads_with_metadata_and_expectations(name: str) -> Non
     assert scenario.title
     assert len(scenario.description) > 40
     assert scenario.tags
-    if "explore" not in scenario.tags:  # judged by its checks alone
+    if "explore" not in scenario.tags and name != "sandbox":  # judged by its checks alone
         assert scenario.expect.min_height
         assert scenario.expect.sometimes

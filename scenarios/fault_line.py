@@ -1,0 +1,128 @@
+"""Reads a fault from a line of text, such as ``crash node=primary at=5s for=10s``.
+
+The line becomes a raw ``[[faults]]`` table, which is then validated like that of a file.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import Any, Final, get_args, get_origin
+
+import msgspec
+
+from nodes.byzantine import BEHAVIOURS
+from scenarios.errors import ScenarioError, ScenarioErrors, did_you_mean, quoted
+from scenarios.faults import FAULTS, Fault
+from scenarios.notation import Notation, written
+from scenarios.schema import Scenario
+from scenarios.syntax.conversion import Converter
+from scenarios.syntax.overrides import parse_value, split_values
+from scenarios.validation.rules import problems
+
+_CLOCK_TIME: Final = re.compile(r"[0-9]{1,2}:[0-9]{2}(:[0-9]{2})?")
+_SELECTING: Final = ("node", "nodes", "from", "to", "groups")
+_SYNONYMS: Final = {"leader": "primary", "all": "all:validators", "random": "random:1"}
+_KEYS: Final = {"behavior": "behaviour", "duration": "for", "nodes": "node"}
+
+
+def read_fault_line(text: str, scenario: Scenario, now_us: int) -> Fault:
+    """Read a fault for a loaded scenario; by default it begins at ``now_us``. The fault budget is
+    left to ``changed_by_hand``. Raises ``ScenarioErrors``."""
+    table = fault_table(text, f"{now_us}us", scenario.calendar.start)
+    converter = Converter({Fault: FAULTS}, Notation(written(scenario), {}, ()).plain)
+    fault = converter.struct(Fault, table, "faults[0]")
+    errors = converter.errors
+    if not errors:
+        expect = msgspec.structs.replace(scenario.expect, safety="ignore")
+        alone = msgspec.structs.replace(scenario, faults=(fault,), workload=(), expect=expect)
+        errors = [error for error in problems(alone) if error.path.startswith("faults")]
+    if errors:
+        kind = table["kind"]
+        named = (ScenarioError(e.path.replace("faults[0]", kind), e.message) for e in errors)
+        raise ScenarioErrors(text, named)
+    assert isinstance(fault, Fault)
+    return fault
+
+
+def fault_table(text: str, default_at: str, first_day: object) -> dict[str, Any]:
+    """The raw table of a line. A clock time without a date is on ``first_day``. Raises
+    ``ScenarioErrors`` for an unknown kind, or a word that belongs to no field."""
+    kind, *words = split_values(re.sub(r"\s*([=,/])\s*", r"\1", text), " \t\n") or [""]
+    kind = kind.removeprefix("kind=").lower()
+    if kind not in FAULTS and kind in BEHAVIOURS:
+        kind, words = "byzantine", [kind, *words]
+    if kind not in FAULTS:
+        hint = did_you_mean(kind, [*FAULTS, *BEHAVIOURS])
+        raise _mistake(text, f"unknown kind of fault {quoted(kind)}{hint}")
+    types = {field.encode_name: field.type for field in msgspec.structs.fields(FAULTS[kind])}
+    table: dict[str, Any] = {"kind": kind}
+    for key, value in _fields(text, words, types).items():
+        outer, _, inner = key.partition(".")
+        if key == "when" and not value.startswith("{"):
+            inner = "event"
+        if inner and isinstance(table.setdefault(outer, {}), dict):
+            table[outer][inner] = _value(inner, value, 0)
+        elif key == "node" and "nodes" in types and ("," in value or value.startswith("[")):
+            table["nodes"] = _value(key, value, 1)
+        elif key in ("at", "until") and _CLOCK_TIME.fullmatch(value):
+            table[key] = f"{first_day} {value}"
+        else:
+            table[key] = _value(key, value, _list_depth(types.get(key)))
+    if "nodes" in types and "nodes" not in table:
+        table.setdefault("node", "primary")
+    if "when" not in table:
+        table.setdefault("at", default_at)
+    return table
+
+
+def _fields(text: str, words: list[str], types: dict[str, Any]) -> dict[str, str]:
+    """The text of each field. Nodes, groups and a behaviour may be given without their key."""
+    fields: dict[str, str] = {}
+    remaining = iter(words)
+    for word in remaining:
+        if "=" in word:
+            key, _, value = word.partition("=")
+        elif word in types:  # as in "at 5s"
+            key, value = word, "true" if types[word] is bool else next(remaining, "")
+        elif word in BEHAVIOURS and "behaviour" in types:
+            key, value = "behaviour", word
+        elif "node" in types or "groups" in types:
+            key, value = "node" if "node" in types else "groups", word
+        else:
+            raise _mistake(text, f"expected FIELD=VALUE, got {quoted(word)}")
+        key = _KEYS.get(key, key)
+        if key == "node" and key in fields:
+            value = f"{fields[key]},{value}"
+        elif key in fields or key == "kind":
+            raise _mistake(text, f"the field `{key}` is given twice")
+        fields[key] = value
+    return fields
+
+
+def _list_depth(type_: Any) -> int:
+    """0 for a single value, 1 for a list, and 2 for a list of lists."""
+    inner = max(map(_list_depth, get_args(type_)), default=0)
+    return inner + 1 if get_origin(type_) is tuple else inner
+
+
+def _value(key: str, text: str, depth: int) -> Any:
+    """Read a value as ``--set`` does, but also ``a,b`` as a list, ``a,b/c,d`` as groups, and
+    tables and arrays whose strings lack quotes."""
+    value = parse_value(text)
+    if isinstance(value, list | dict):
+        return value
+    if text.startswith("{") and text.endswith("}"):
+        pairs = (item.partition("=") for item in split_values(text[1:-1], ", "))
+        return {name: _value(name, item, 0) for name, _, item in pairs}
+    if depth:
+        is_array = text.startswith("[") and text.endswith("]")
+        separators = "/|" if depth > 1 and not is_array else ", "
+        items = split_values(text[1:-1] if is_array else text, separators)
+        return [_value(key, item, depth - 1) for item in items]
+    if key in _SELECTING:  # a node with such an id needs quotes
+        return f"random:{text}" if text.isdigit() else _SYNONYMS.get(text, value)
+    return value
+
+
+def _mistake(text: str, message: str) -> ScenarioErrors:
+    return ScenarioErrors(text, [ScenarioError("fault", message)])
