@@ -46,6 +46,11 @@ class Money:
         for (account, asset, _), minor in opening.items():
             self._move(account, asset, minor)
             self.issued[asset] = self.issued.get(asset, 0) + minor
+        self._opening: Final = dict(self.balances)
+
+    def change(self, account: str, asset: str) -> int:
+        """How much an account has gained since genesis; negative for a loss."""
+        return self.balances.get((account, asset), 0) - self._opening.get((account, asset), 0)
 
     @property
     def open_dvps(self) -> int:
@@ -119,6 +124,11 @@ class LedgerStatus(msgspec.Struct, frozen=True):
         """A rounded amount with its unit, but without the name of its series."""
         unit = next((each.unit for each in self.series if each.id == asset), asset)
         return spoken(minor, unit, decimals=dict(self.decimals))
+
+    def signed(self, minor: int, asset: str) -> str:
+        """A rounded change with its sign, to stand beside a balance that names the unit."""
+        number = self.brief(minor, asset).rpartition(" ")[0]
+        return f"+{number}" if minor > 0 else number
 
     @property
     def coupons_due(self) -> int:

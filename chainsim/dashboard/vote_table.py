@@ -29,8 +29,10 @@ class Column(NamedTuple):
 
 def letters_of(scene: Scene, ballot: Ballot) -> dict[Digest, str]:
     """The letter of each version of a block. After a fork, it is that of the version's branch, so
-    that a letter means one thing on the whole screen."""
+    that a letter means one thing on the whole screen. An undisputed block has an empty letter."""
     block = ballot.block
+    if len(block.versions) == 1 and not scene.fork:
+        return dict.fromkeys(block.versions, "")
     letters: dict[Digest, str] = {}
     for branch in scene.fork.branches if scene.fork else ():
         for node in branch.validators:
@@ -43,8 +45,8 @@ def letters_of(scene: Scene, ballot: Ballot) -> dict[Digest, str]:
     return dict(sorted(letters.items(), key=lambda item: (len(item[1]), item[1])))
 
 
-def _signed(ballot: Ballot, step: str, letters: Mapping[Digest, str]) -> dict[NodeId, str]:
-    """The letters of the versions for which each validator took a step."""
+def _signed(ballot: Ballot, step: str, letters: dict[Digest, str], word: str) -> dict[NodeId, str]:
+    """For each validator that took a step, ``word`` and the letters of its versions."""
     signed: dict[NodeId, list[str]] = {}
     for version, nodes in ballot.steps.get(step, {}).items():
         for node in nodes:
@@ -53,7 +55,7 @@ def _signed(ballot: Ballot, step: str, letters: Mapping[Digest, str]) -> dict[No
         own.sort()
         if len(own) > MAX_TOTALS + 1:  # an attacker can sign a version for each receiver
             own[MAX_TOTALS:] = [f"+{len(own) - MAX_TOTALS}"]
-    return {node: " ".join(own) for node, own in signed.items()}
+    return {node: " ".join([word, *own]).strip() for node, own in signed.items()}
 
 
 def phases(scene: Scene, ballot: Ballot) -> Iterator[Column]:
@@ -62,8 +64,9 @@ def phases(scene: Scene, ballot: Ballot) -> Iterator[Column]:
     proposal, *votes = scene.model.ballots.signed_steps
     letters = letters_of(scene, ballot)
     blank = dict.fromkeys(ballots.committee(sequence).ids, NOTHING)
-    got = {node: f"got {text}" for node, text in _signed(ballot, ACCEPTED, letters).items()}
-    sent = {node: f"sent {text}" for node, text in _signed(ballot, proposal, letters).items()}
+    has_letters = any(letters.values())
+    got = _signed(ballot, ACCEPTED, letters, "got" if has_letters else "accepted")
+    sent = _signed(ballot, proposal, letters, "sent")
     yield Column("proposal", blank | got | sent)
     weights = Counter[Digest]()
     for versions in ballot.steps.values():
@@ -74,9 +77,11 @@ def phases(scene: Scene, ballot: Ballot) -> Iterator[Column]:
         totals = {NEEDED: str(needed)}
         for version, letter in letters.items():
             if version in leading:
-                totals[f"for {letter}"] = _total(ballots.count(ballot, step, version), needed)
+                label = f"for {letter}" if has_letters else "votes"
+                totals[label] = _total(ballots.count(ballot, step, version), needed)
         implied = {ballot.leader: "(leads)"} if ballots.is_implied(step) else {}
-        yield Column(step, blank | implied | _signed(ballot, step, letters), totals)
+        voted = _signed(ballot, step, letters, "" if has_letters else "voted")
+        yield Column(step, blank | implied | voted, totals)
 
 
 def _total(votes: int, needed: int) -> str:
@@ -97,7 +102,7 @@ def wishes(scene: Scene) -> Column:
 def executed(scene: Scene, ballot: Ballot) -> Column:
     """The column of the version that each node has executed."""
     letters = letters_of(scene, ballot)
-    cells = {node: letters[version] for node, version in ballot.block.executed.items()}
+    cells = {node: letters[version] or "yes" for node, version in ballot.block.executed.items()}
     if (
         scene.fork
         and scene.fork.inquiry == "diverged"
@@ -117,19 +122,21 @@ def details(scene: Scene) -> Iterator[Column]:
     """Yields the columns that a wide screen adds, the most useful first."""
     nodes = scene.info.nodes
     yield running(scene, scene.info.say("view"), "view")
-    yield running(scene, "cpu", "cpu_queue")
-    yield running(scene, "disk", "disk_queue")
     if scene.info.names:  # events, filters and breakpoints have ids
         yield Column("id", {node.id: node.id for node in nodes})
     yield Column("role", {node.id: node.role for node in nodes})
     sites = zip(nodes, scene.probe.nodes, strict=True)
     yield Column("city", {node.id: probe.moved_to or node.city for node, probe in sites})
+    yield running(scene, "CPU queue", "cpu_queue")
+    yield running(scene, "disk queue", "disk_queue")
 
 
 def further_block(scene: Scene, ballot: Ballot) -> Column:
-    """Another block in one column: the letters of each validator's votes, phase by phase."""
+    """Another block in one column: the last message that each validator signed for it."""
     letters = letters_of(scene, ballot)
-    steps = [_signed(ballot, step, letters) for step in scene.model.ballots.signed_steps[1:]]
     members = scene.model.ballots.committee(ballot.block.sequence).ids
-    cells = {node: "/".join(step.get(node, NOTHING) for step in steps) for node in members}
+    proposal, *votes = scene.model.ballots.signed_steps
+    cells = dict.fromkeys(members, NOTHING) | _signed(ballot, proposal, letters, "proposal")
+    for step in votes:
+        cells |= _signed(ballot, step, letters, step)
     return Column(f"block {ballot.block.sequence}", cells)

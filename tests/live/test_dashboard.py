@@ -49,7 +49,7 @@ def test_the_dashboard_shows_the_panels_that_fit_each_terminal_size(tmp_path: Pa
         person.resize(80, 24)
         person.sees(*always, unless=("─ Network", "─ Money"))
         person.resize(200, 60)
-        person.sees(*always, "─ Properties", "─ Chain", "─ Finality", "─ Money")
+        person.sees(*always, "─ Checks", "─ Chain", "─ Finality", "─ Money")
         person.resize(30, 5)
         person.sees("too small: 30x5")
         person.press("q")

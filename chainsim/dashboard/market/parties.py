@@ -27,13 +27,16 @@ class Party(NamedTuple):
     """The reason why the party can't send anything, such as ``down``; empty if it is connected."""
     debt: int = 0
     """The credit that the party has drawn and not repaid; ``cash`` includes what is left of it."""
+    change: int = 0
+    """How much ``cash`` has grown since genesis."""
 
 
 def read_parties(
     run: LiveRun, books: Books, table: SettlementTable, held: Iterable[Item], currency: str
 ) -> dict[NodeId, Party]:
     """The parties by their clients, the worst off first."""
-    balances = run.model.money.balances
+    money = run.model.money
+    balances = money.balances
     obstacles = run.simulation.measurement.service.absences.now
     owed: dict[str, list[int | None]] = defaultdict(list)
     for row in (row for item in held if item.asset == currency for row in item.rows):
@@ -46,6 +49,7 @@ def read_parties(
             Sum.of(owed[id_]),
             ABSENCES.get(obstacles[client].kind, "") if client in obstacles else "",
             books.debts[id_, currency],
+            sum(money.change(account, currency) for account in books.accounts_of.get(id_, ())),
         )
         for client, id_ in run.simulation.context.clients.items()
     }

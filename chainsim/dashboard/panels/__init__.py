@@ -72,7 +72,7 @@ PANELS: Final[dict[str, Panel]] = {
     "finality": Panel("Finality and throughput", flow.finality, lambda scene: scene.reading),
     "timeline": Panel("Faults", flow.timeline, _faults_key),
     "log": Panel("Events", events.log, _log_key),
-    "properties": Panel("Properties", events.properties, lambda scene: scene.properties),
+    "properties": Panel("Checks", events.properties, lambda scene: scene.properties),
     "due": Panel("Due", market.due, _market_key),
     "activity": Panel("Activity", market.activity, _market_key),
     "parties": Panel("Parties", market.parties, _market_key),

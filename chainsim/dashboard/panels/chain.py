@@ -51,7 +51,7 @@ def chain(scene: Scene, _width: int, height: int) -> list[Row]:
     blocks = [block for block in model.blocks if block.height <= (selected or model.height)]
     blocks = blocks[-1:-height:-1]
     times = scene.stamps([block.at_us for block in blocks], 1 if scene.info.clock.is_real else 2)
-    at = scene.info.say("at view" if scene.info.clock.is_real else "at s view")
+    at = scene.info.say("time view")
     at = at.rjust(max(map(len, times), default=8) + 5)
     rows = [row(span(f" height {at} hash     txs refused executed", "head"))]
     for block, time in zip(blocks, times, strict=True):

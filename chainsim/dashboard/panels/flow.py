@@ -41,8 +41,8 @@ def finality(scene: Scene, width: int, height: int) -> list[Row]:
     waiting = len(requests.open)
     totals = row(
         f" {sum(finals):,} final, ",
-        span(f"{waiting:,} open", "warn" if waiting > MANY_OPEN else "dim"),
-        span(f"; {seconds(step_us)}/column", "dim"),
+        span(f"{waiting:,} waiting", "warn" if waiting > MANY_OPEN else "dim"),
+        span(f"; {seconds(step_us)} per bar", "dim"),
     )
     return [*rows, totals][:height]
 
@@ -58,7 +58,7 @@ def timeline(scene: Scene, width: int, height: int) -> list[Row]:
     if not faults:
         return [row(span(" none planned: inject one with c, i, b or f", "dim"))]
     label = min(34, max(16, width * 2 // 5))
-    chart = max(10, width - label - 3)
+    chart = max(10, width - label - len("   inactive"))
     clock, duration_us = scene.info.clock, scene.info.duration_us
     axis = (
         clock.span(0, duration_us) if clock.is_real else f"0 s{seconds(duration_us):>{chart - 3}}"
@@ -114,13 +114,15 @@ def _fault(scene: Scene, fault: PlannedFault, acted: list[FaultLine], form: tupl
         draw(each.from_us, each.until_us or scene.now_us, "█")
     active = _active(acted)
     now = place(scene.now_us)
-    name = cells(f"{'*' if fault.live else ''}{fault.kind} {fault.what}", label)
+    name = cells(f"{'your ' if fault.live else ''}{fault.kind} {fault.what}", label)
+    state = "inactive" if acted or scene.now_us > until_us else "planned"
     style = "live" if fault.live else "fault"
     return row(
-        span("!" if active else " ", "bad"),
+        " ",
         span(name, style if active else "" if not acted else "dim"),
         " ",
         span("".join(marks[:now]), style),
         span("│", "strong"),
         span("".join(marks[now + 1 :]), "dim"),
+        span(" active", "bad") if active else span(f" {state}", "dim"),
     )

@@ -96,7 +96,7 @@ def _votes(protocol: Declaration) -> str:
 
 MARKS = (
     "★ primary   ▸ selected   ✓ enough votes were signed   - nothing signed",
-    "A, B: the versions of a block. A proposal is sent, and got once it is accepted.",
+    "A, B: conflicting versions of one block",
     "SERVICE: ▁ serving  ░ saturated  ▒ stalled  ▓ changing leader  █ no quorum",
 )
 LEGEND = (

@@ -182,8 +182,8 @@ def _money(scene: Scene, width: int) -> list[Row]:
     unequal = money.unequal()
     broken = [p for p in scene.properties if p.breaches and p.kind in ("money", "safety")]
     if unequal or money.half_settled or money.overdrawn or broken:
-        words = [f"supply of {', '.join(unequal)} unequal"] if unequal else []
-        words += [f"{money.half_settled} half-settled DvPs"] if money.half_settled else []
+        words = [f"balances of {', '.join(unequal)} don't add up"] if unequal else []
+        words += [f"{money.half_settled} half-settled trades"] if money.half_settled else []
         words += [f"{money.overdrawn} overdrawn"] if money.overdrawn else []
         if broken:
             names = first_few(p.name for p in sorted(broken, key=lambda p: p.kind != "money"))
@@ -194,14 +194,11 @@ def _money(scene: Scene, width: int) -> list[Row]:
             return _paragraph("MONEY", "alarm", f"✗ {harm}", width, "bad")
         return _paragraph("MONEY", "warn", f"! {harm}", width, "warn")
     ledger = scene.ledger
-    words_ = ": supply equal, no overdrafts"
+    words_ = ": balances add up, no overdrafts"
     if money.dvp["proposed"]:
-        words_ = f": supply equal, 0 of {money.dvp['settled']:,} DvPs half-settled"
-    if ledger.cap_cents and ledger.series:
-        tenths = ledger.cap_used_cents * 1000 // ledger.cap_cents
-        words_ += (
-            f", cap {tenths // 10}.{tenths % 10} %, {plural(ledger.coupons_due, 'coupon')} due"
-        )
+        words_ = ": balances add up, no trade is half-settled"
+    if ledger.coupons_due:
+        words_ += f", {plural(ledger.coupons_due, 'coupon')} due"
     return _paragraph("MONEY", "calm", f"✓ safe{words_}", width)
 
 

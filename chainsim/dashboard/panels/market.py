@@ -142,6 +142,9 @@ def parties(scene: Scene, width: int, height: int) -> list[Row]:
         credit = ""
         if party.debt and (not to_pay or width >= WIDE):
             credit = f"  credit {amounts.rounded(market.money, party.debt, currency):>{AMOUNT}}"
+        change = ""
+        if party.change and not (to_pay or credit):  # they need the same space, and matter more
+            change = f"  change {scene.ledger.signed(party.change, currency):>{AMOUNT}}"
         rows.append(
             row(
                 "▸" if is_selected else " ",
@@ -150,7 +153,7 @@ def parties(scene: Scene, width: int, height: int) -> list[Row]:
                 span(" cash ", "dim"),
                 f"{amounts.rounded(market.money, party.cash, currency):>{AMOUNT}}",
                 span(to_pay and f"  to pay {to_pay:>{AMOUNT}}", "warn"),
-                span(credit, "dim"),
+                span(credit or change, "dim"),
             )
         )
     return rows

@@ -7,13 +7,14 @@ from typing import Final
 
 from chainsim.dashboard.market import wording as market_wording
 from chainsim.dashboard.market.reader import Market
-from chainsim.dashboard.money import LedgerStatus, SeriesStatus
+from chainsim.dashboard.money import LedgerStatus, Money, SeriesStatus
 from chainsim.dashboard.rows import Row, cells, row, span
 from chainsim.dashboard.scene import Scene
 from chainsim.dashboard.wording import bar
 from chainsim.results.money.summary import row_wording as wording
 from chainsim.results.money.summary.obligations import BREACHES, FAILURES
 from chainsim.text.parties import labelled
+from chainsim.text.quantities import plural
 
 FREE_TO_TRADE: Final = "LICENSED"
 
@@ -27,33 +28,39 @@ def money(scene: Scene, width: int, height: int) -> list[Row]:
         balance = books.total.get(asset, 0)
         name, held = f" {cells(asset, names)}", f" {ledger.brief(balance, asset)}"
         if balance == issued:
-            fits = len(f"{name} ✓{held} = issued") <= width
-            rows.append(row(name, span(" ✓", "ok"), held + " = issued" * fits))
+            fits = len(f"{name} ✓{held}, as issued") <= width
+            rows.append(row(name, span(" ✓", "ok"), held + ", as issued" * fits))
         else:
             words = f"{held} held, {ledger.brief(issued, asset)} issued"
             rows.append(row(name, span(" ✗ UNEQUAL", "alarm"), words))
-    rows.append(_dvp(scene))
+    rows += _counts(books)
     if scene.info.has_assets:
         rows += _totals(scene.market)
-    if ledger.cap_cents:
+    if ledger.cap_cents and ledger.series:
         rows.append(_cap(ledger))
     rows += [_series(each, ledger) for each in ledger.series]
     rows += [_licence(firm, state) for firm, state in ledger.licences]
     space = height - len(rows)
     if space > 1:
-        rows.append(row(span(" largest accounts", "head")))
-        series = {each.id for each in ledger.series}
-        ranked = sorted(books.balances.items(), key=lambda item: (-item[1], item[0]))
-        rows += [
-            row(
-                f" {cells(labelled(account, scene.info.party_names), 18)} "
-                f"{ledger.brief(balance, asset):>18}",
-                span(f" of {asset}" if asset in series else "", "dim"),
-            )
-            for (account, asset), balance in ranked[: space - 1]
-            if balance
-        ]
+        rows.append(row(span(" largest balances, and change since the start", "head")))
+        rows += _balances(scene, width, space - 1)
     return rows[:height]
+
+
+def _balances(scene: Scene, width: int, count: int) -> Iterator[Row]:
+    """The largest balances with their changes, which rounding would otherwise hide."""
+    books, ledger = scene.model.money, scene.ledger
+    series = {each.id for each in ledger.series}
+    ranked = sorted(books.balances.items(), key=lambda item: (-item[1], item[0]))
+    for (account, asset), balance in ranked[:count]:
+        change = books.change(account, asset)
+        if balance or change:
+            name = cells(labelled(account, scene.info.party_names), min(18, max(13, width - 37)))
+            yield row(
+                f" {name} {ledger.brief(balance, asset):>18}",
+                span(f" of {asset}" if asset in series else "", "dim"),
+                span(f" {ledger.signed(change, asset)}" if change else "", "strong"),
+            )
 
 
 def _totals(market: Market) -> Iterator[Row]:
@@ -85,22 +92,19 @@ def _harmed(scene: Scene, limit: int) -> list[Row]:
     return rows
 
 
-def _dvp(scene: Scene) -> Row:
-    books = scene.model.money
-    steps = f" DvP {books.dvp['settled']:,} settled, {books.open_dvps:,} open, "
-    half = books.half_settled
-    mark = span(f"✗ {half} HALF", "alarm") if half else span("0 half ✓", "ok")
-    refused = f"; {books.refused:,} refused" if books.refused else ""
-    return row(steps, mark, span(refused, "dim"))
+def _counts(books: Money) -> Iterator[Row]:
+    if books.half_settled:
+        yield row(span(f" ✗ only one side of {plural(books.half_settled, 'trade')} moved", "alarm"))
+    if books.dvp["proposed"]:
+        yield row(f" trades: {books.dvp['settled']:,} settled, {books.open_dvps:,} open")
+    if books.refused:
+        yield row(span(f" {plural(books.refused, 'transaction')} refused", "dim"))
 
 
 def _cap(ledger: LedgerStatus) -> Row:
     tenths = ledger.cap_used_cents * 1000 // ledger.cap_cents
     gauge = bar(ledger.cap_used_cents, ledger.cap_cents, 10)
-    used = f" cap {gauge} {tenths // 10}.{tenths % 10} %"
-    due = ledger.coupons_due
-    coupon = span(f"; coupons due {due}", "warn" if due else "dim")
-    return row(used, coupon)
+    return row(f" issuance limit {gauge} {tenths // 10}.{tenths % 10} % used")
 
 
 def _series(each: SeriesStatus, ledger: LedgerStatus) -> Row:

@@ -9,6 +9,16 @@ from chainsim.dashboard.scene import Scene
 
 MAX_MATRIX_NODES: Final = 24
 STYLES: Final = {"·": "dim", "✗": "alarm", "~": "warn", " ": ""}
+LOSSES: Final = {
+    "down": "as a node was down",
+    "disconnected": "without a connection",
+    "reset": "as a connection broke",
+    "overflow": "as a queue was full",
+    "coalesced": "as a copy was already queued",
+    "unknown": "as the receiver was unknown",
+    "loss": "on unreliable links",
+}
+"""Why messages were lost. Any other cause is the kind of a fault."""
 
 
 def network(scene: Scene, width: int, height: int) -> list[Row]:
@@ -20,10 +30,10 @@ def network(scene: Scene, width: int, height: int) -> list[Row]:
         rows += _matrix(scene, step)
     rows += _sides(scene, width)
     probe = scene.probe
-    lost = ", ".join(f"{cause} {count:,}" for cause, count in probe.causes[:4])
-    rows.append(row(span(f" {probe.messages:,} sent, {probe.dropped:,} lost", "dim")))
-    if lost:
-        rows.append(row(span(f" lost by {lost}", "dim")))
+    rows.append(row(span(f" {probe.messages:,} messages sent, {probe.dropped:,} lost", "dim")))
+    for cause, count in probe.causes:
+        reason = LOSSES.get(cause, f"to the {cause} fault")
+        rows.append(row(span(f" {count:,} lost {reason}", "dim")))
     return rows[:height]
 
 

@@ -94,8 +94,8 @@ def _title(scene: Scene) -> str:
     else:
         text += scene.info.say(", final in view {}", block.decided_in)
     if ballot.steps:
-        first, *others = vote_table.letters_of(scene, ballot).values()
-        return f"{text}: who signed {'which version' if others else f'version {first}'}"
+        has_letters = any(vote_table.letters_of(scene, ballot).values())
+        return f"{text}: who voted for {'which version' if has_letters else 'it'}"
     if scene.info.protocol.opaque:
         return f"{text}: this protocol shows no votes"
     return f"{text}: the trace has no votes for it"

@@ -150,6 +150,8 @@ class Audit:
             self.counts["cells"] += 1
             sent = self._sent[ballot.block.sequence, ballot.view, step, node]
             shown = [] if cell.startswith("got") else re.findall(r"[A-Z]+", cell)
+            if cell in ("sent", "voted"):  # the only version has no letter
+                shown = [""]
             if shown != sorted(letters.get(digest, "?") for digest in sent):
                 yield f"{node} sent {len(sent)} versions of {step}, but its cell is {cell!r}"
 

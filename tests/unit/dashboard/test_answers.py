@@ -88,10 +88,10 @@ def test_money_line_reports_a_safety_violation() -> None:
     text = screen(app, 120, 40)
     assert label(text, "MONEY").startswith("✗ NOT SAFE: ")
     assert re.search(r"agreement.* violated", label(text, "MONEY"))
-    assert "─ Properties: " in text
+    assert "─ Checks: " in text
     assert "VIOLATED" in text
     app.run.model.money.total["PKR"] += 1  # corrupt the books directly
-    assert "supply of PKR unequal" in screen(app, 120, 40)
+    assert "balances of PKR don't add up" in screen(app, 120, 40)
 
 
 @pytest.mark.parametrize(

@@ -109,7 +109,7 @@ def test_crash_of_a_removed_validator_does_not_lower_the_margin() -> None:
     assert label(text, "NOW").startswith("v1 leads view 0. Block 115 became final")
     assert label(text, "QUORUM").startswith("3 of 4 validators take part; 3 needed. One more")
     assert label(text, "OUT") == "v0 and v3 are down."
-    assert table_row(text, "for A") == ["2 ✓", "3 ✓"]
+    assert table_row(text, "votes") == ["2 ✓", "3 ✓"]
     press(app, "c", "down", "c")
     until(app.run, 19_500_000)
     assert label(screen(app, 80, 24), "QUORUM").startswith("3 of 4 validators take part")
