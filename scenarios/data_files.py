@@ -26,6 +26,7 @@ def shipped() -> tuple[str, ...]:
     return _names("library", "", ".toml")
 
 
+@cache
 def shipped_text(name: str) -> str:
     """The TOML text of a shipped scenario. Raises ``FileNotFoundError``."""
     return resources.files(PACKAGE).joinpath("library", f"{name}.toml").read_text(encoding="utf-8")

@@ -38,6 +38,9 @@ KEYS: Final = {
 }
 """The field that identifies the entries of each genesis array when merging."""
 
+_LATEST_MERGE: Final[list[tuple[GenesisSpec, GenesisSpec]]] = []
+"""The latest genesis section with its merged form, for which one validation asks many times."""
+
 S = TypeVar("S", bound=msgspec.Struct)
 
 
@@ -90,10 +93,16 @@ def stated_fields(table: msgspec.Struct) -> dict[str, Any]:
 
 def merged(scenario: Scenario) -> GenesisSpec:
     """The scenario's genesis section merged over the one that it includes."""
-    include = scenario.genesis.include
-    below = shipped_genesis(include if include in shipped_geneses() else NOTHING)
-    spec = overlay(below, scenario.genesis)
-    return _with_balances(spec, scenario.genesis.balances) if scenario.genesis.balances else spec
+    own = scenario.genesis
+    for section, spec in _LATEST_MERGE:
+        if section is own:
+            return spec
+    below = shipped_genesis(own.include if own.include in shipped_geneses() else NOTHING)
+    spec = overlay(below, own)
+    if own.balances:
+        spec = _with_balances(spec, own.balances)
+    _LATEST_MERGE[:] = [(own, spec)]
+    return spec
 
 
 def _with_balances(spec: GenesisSpec, balances: tuple[BalanceSpec, ...]) -> GenesisSpec:
