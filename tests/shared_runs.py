@@ -17,24 +17,29 @@ from chainsim.runs import build
 from chainsim.simulation.swaps import code_is_unpatched
 from chainsim.stress_testing.screening.probe import Probe
 
-_LATEST: deque[tuple[object, Any]] = deque(maxlen=32)
+Results = deque[tuple[object, Any]]
 """Pairs of arguments and result. Scenarios can be compared, but not all can be hashed."""
+_BASELINES: Results = deque(maxlen=32)
+_PROBES: Results = deque(maxlen=128)
 
 
-def _shared(arguments: object, run: Callable[[], Any]) -> Any:
+def _shared(latest: Results, arguments: object, run: Callable[[], Any]) -> Any:
     if not code_is_unpatched():  # a mutant changes the result
         return run()
-    for known, result in _LATEST:
+    for index, (known, result) in enumerate(latest):
         if known == arguments:
+            del latest[index]  # it moves to the front, so that results in use stay
+            latest.appendleft((known, result))
             return result
     result = run()
-    _LATEST.appendleft((arguments, result))
+    latest.appendleft((arguments, result))
     return result
 
 
 def forget_shared_runs() -> None:
     """Makes the next baselines and probes run, whichever tests came before."""
-    _LATEST.clear()
+    _BASELINES.clear()
+    _PROBES.clear()
 
 
 @pytest.fixture
@@ -43,14 +48,16 @@ def shared_runs(monkeypatch: pytest.MonkeyPatch) -> None:
     run_undisturbed, run_probe = build.run_undisturbed, Probe._run
 
     def baseline(scenario, progress, *, memoise=True):
-        return _shared(scenario, lambda: run_undisturbed(scenario, progress, memoise=memoise))
+        return _shared(
+            _BASELINES, scenario, lambda: run_undisturbed(scenario, progress, memoise=memoise)
+        )
 
     def probe(self, faults, times_us, duration_us):
         # A probe sends requests of its own, so markets with different business share it.
         market = self._market
         network = replace(market.scenario, workload=()), market.genesis, [*market.clients.items()]
         arguments = faults, tuple(times_us), duration_us
-        return _shared((network, arguments), lambda: run_probe(self, *arguments))
+        return _shared(_PROBES, (arguments, network), lambda: run_probe(self, *arguments))
 
     monkeypatch.setattr(build, "run_undisturbed", baseline)
     monkeypatch.setattr(Probe, "_run", probe)

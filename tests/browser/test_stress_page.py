@@ -13,6 +13,7 @@ pytest.importorskip("playwright.sync_api", reason="Playwright is in the extra `b
 
 @pytest.mark.needs_installed("Chromium")
 @pytest.mark.skipif(CHROMIUM is None, reason="no Chromium here")
+@pytest.mark.usefixtures("shared_runs")
 def test_the_first_sheet_with_a_remedy_and_two_currencies_fits_a_phone_and_a4(tmp_path):
     remedy = {"validators[1].city": ["north", "west"]}
     test = chainsim.stress(MARKET, targets=["city"], every="6h", vary=remedy, out=tmp_path)

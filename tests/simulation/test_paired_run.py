@@ -85,6 +85,7 @@ def steady_with(name):
 
 
 @pytest.mark.parametrize("name", DISTURBANCES)
+@pytest.mark.usefixtures("shared_runs")
 def test_each_temporary_fault_gives_the_results_of_separate_runs(branches, name):
     assert branches(steady_with(name)) == (name not in SEPARATE)
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import shlex
 import shutil
 from pathlib import Path
@@ -18,6 +19,8 @@ from tests.cases import sized
 from tests.stored.archives import unpack
 from tests.stored.releases import RELEASES, STORED
 
+OTHER_FILE = re.compile(rb"\b(extends|file)\s*=|\.(csv|xlsx|ics)\b")
+"""Matches a scenario's reference to another file, which may differ between releases."""
 NODE_SWEEPS = ("dfea528", "e9ebb4c", "d26e56b")
 """The releases whose stored sweep is of a ``chainsim.Node``."""
 PLAIN_SWEEPS = [release for release in RELEASES if release not in (*NODE_SWEEPS, "c971011")]
@@ -37,12 +40,24 @@ def without_new_fields(value, stored):
     return value
 
 
-def test_every_released_scenario_file_loads(release: Path, tmp_path: Path) -> None:
+@pytest.fixture(scope="module")
+def loaded_texts() -> set[bytes]:
+    """The self-contained scenarios that have loaded; most files are equal in several releases."""
+    return set()
+
+
+def test_every_released_scenario_file_loads(
+    release: Path, tmp_path: Path, loaded_texts: set[bytes]
+) -> None:
     unpack(release / "scenarios.tar.xz", tmp_path)
     files = sorted(tmp_path.rglob("*.toml"))
     assert len(files) >= 65
     for file in files:
-        load(str(file))
+        text = file.read_bytes()
+        if text not in loaded_texts:
+            load(str(file))
+        if not OTHER_FILE.search(text):
+            loaded_texts.add(text)
 
 
 def test_a_released_sweep_journal_decodes_without_loss(release: Path) -> None:

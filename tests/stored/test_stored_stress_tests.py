@@ -21,6 +21,8 @@ from tests.stored.releases import STORED, releases_with
 from tests.stored.runs import flat
 from tests.unit.cli.conftest import Chainsim
 
+pytestmark = pytest.mark.usefixtures("shared_runs")
+
 FINISHED, INTERRUPTED = "stress-test", "interrupted-stress-test"
 ARGUMENTS = {
     "dfea528": "credit-day.toml --targets bank-a,bank-b",

@@ -42,6 +42,14 @@ BRIEF = QUICK.replace("260ms", "110ms")
 ASKED = ("explore", "./base.toml", "--kinds", "partition,crash", "--no-shrink", "--json")
 SHORT = ("--set", "expect.within=40ms", "--fail-late")
 """Too short to recover in: many seeds fail."""
+UNMONITORED = {
+    "DASK_DISTRIBUTED__WORKER__PROFILE__ENABLED": "False",
+    "DASK_DISTRIBUTED__ADMIN__TICK__INTERVAL": "1s",
+    "DASK_DISTRIBUTED__ADMIN__SYSTEM_MONITOR__INTERVAL": "10s",
+    "DASK_DISTRIBUTED__SCHEDULER__HTTP__ROUTES": "[]",
+    "DASK_DISTRIBUTED__WORKER__HTTP__ROUTES": "[]",
+}
+"""Turns off the profilers and status pages of dask, which no sweep uses."""
 
 Process = subprocess.Popen[bytes]
 
@@ -49,7 +57,6 @@ Process = subprocess.Popen[bytes]
 class Cluster(NamedTuple):
     address: str
     worker: Process
-    """The last of its workers."""
     scheduler: Process
 
 
@@ -61,8 +68,8 @@ def started(
     path = f"{root}:{modules}" if modules else str(root)
     with (folder / "log").open("ab") as log:
         process = subprocess.Popen(
-            [sys.executable, "-m", *command], cwd=root, env=environment(PYTHONPATH=path),
-            stdout=log, stderr=log,
+            [sys.executable, "-m", *command], cwd=root, stdout=log, stderr=log,
+            env=environment(PYTHONPATH=path, **UNMONITORED),
         )  # fmt: skip
     try:
         yield process
@@ -72,9 +79,7 @@ def started(
 
 
 @contextmanager
-def cluster(
-    folder: Path, threads: str = "1", workers: int = 2, modules: Path | None = None
-) -> Iterator[Cluster]:
+def cluster(folder: Path, threads: str = "1", modules: Path | None = None) -> Iterator[Cluster]:
     file = folder / "scheduler.json"
     file.unlink(missing_ok=True)
     with ExitStack() as stack:
@@ -82,13 +87,11 @@ def cluster(
             started("distributed.cli.dask_scheduler", "--host", "tcp://127.0.0.1", "--port", "0",
                     "--no-show", *_quiet(folder), folder=folder)
         )  # fmt: skip
-        several = [
-            stack.enter_context(a_worker(folder, threads, modules=modules)) for _ in range(workers)
-        ]
+        worker = stack.enter_context(a_worker(folder, threads, modules=modules))
         wait_for(lambda: file.exists() and file.stat().st_size > 0)
-        wait_for(lambda: registered(folder) >= workers)
+        wait_for(lambda: registered(folder))
         address = str(json.loads(file.read_text())["address"])
-        yield Cluster(address, several[-1], scheduler)
+        yield Cluster(address, worker, scheduler)
 
 
 def a_worker(
@@ -119,6 +122,28 @@ def _watchful(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(cluster_workers, "POLL_S", 0.1)
 
 
+@pytest.fixture(scope="module")
+def shared_folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    return tmp_path_factory.mktemp("cluster")
+
+
+@pytest.fixture(scope="module")
+def address(shared_folder: Path) -> Iterator[str]:
+    """A cluster of one worker, for the tests that kill only the workers that they add."""
+    with cluster(shared_folder) as shared:
+        yield shared.address
+
+
+@contextmanager
+def second_worker(folder: Path, root: Path = ROOT) -> Iterator[Process]:
+    """Adds a worker to the shared cluster, which has forgotten it again on exit."""
+    before = registered(folder)
+    with a_worker(folder, root=root) as worker:
+        wait_for(lambda: registered(folder) > before)
+        yield worker
+    wait_for(lambda: (folder / "log").read_text().count("Remove worker") >= before)
+
+
 @pytest.fixture
 def base(tmp_path: Path) -> Path:
     (tmp_path / "base.toml").write_text(BRIEF)
@@ -126,12 +151,12 @@ def base(tmp_path: Path) -> Path:
 
 
 def test_a_cluster_sweep_equals_a_local_one_despite_a_killed_worker(
-    chainsim: Chainsim, base: Path
+    chainsim: Chainsim, base: Path, address: str, shared_folder: Path
 ) -> None:
     seeds = ("--seeds", str(3 * CHUNK), *SHORT)
     local = json.loads(chainsim(*ASKED, *seeds, "--out", "local").stdout)["sweeps"][0]
     assert 0 < local["failures"] < local["runs"]
-    with cluster(base) as (address, worker, _):
+    with second_worker(shared_folder) as worker:
         asked = (*ASKED, *seeds, "--out", "far", "--executor", f"dask:{address}")
         sweep = subprocess.Popen(
             [sys.executable, "-m", "chainsim", *asked],
@@ -178,7 +203,9 @@ def _plain(group: dict[str, object]) -> dict[str, object]:
     return {name: value for name, value in group.items() if name != "run_dir"}
 
 
-def test_a_late_worker_with_other_code_gets_no_seeds(tmp_path: Path) -> None:
+def test_a_late_worker_with_other_code_gets_no_seeds(
+    tmp_path: Path, address: str, shared_folder: Path
+) -> None:
     other = tmp_path / "other"
     for package in PACKAGES:
         shutil.copytree(ROOT / package, other / package)
@@ -187,9 +214,8 @@ def test_a_late_worker_with_other_code_gets_no_seeds(tmp_path: Path) -> None:
     said: list[str] = []
     job = a_job(base=load_text(BRIEF))
     with (
-        cluster(tmp_path, workers=1) as (address, *_),
         opened(f"dask:{address}", 1, say=said.append) as (executor, _),
-        a_worker(tmp_path, root=other),
+        second_worker(shared_folder, root=other),
     ):
         wait_for(lambda: said)
         found = sweep(job, 0, CHUNK + 1, executor, jobs=2)  # one for each, if both may run them
@@ -204,7 +230,7 @@ def test_a_late_worker_takes_over_and_losing_all_workers_suggests_resume(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with (
-        cluster(tmp_path, workers=1) as (address, first, _),
+        cluster(tmp_path) as (address, first, _),
         opened(f"dask:{address}", 1) as (executor, room),
         ExitStack() as stack,
     ):
@@ -229,7 +255,7 @@ def test_a_late_worker_takes_over_and_losing_all_workers_suggests_resume(
 
 
 def test_a_killed_scheduler_exits_70_without_a_traceback(base: Path) -> None:
-    with cluster(base, workers=1) as (address, _, scheduler):
+    with cluster(base) as (address, _, scheduler):
         asked = ("explore", "./base.toml", "--seeds", "9999", "--executor", f"dask:{address}")
         process = subprocess.Popen(
             [sys.executable, "-m", "chainsim", *asked, "--kinds", "crash", "--out", "far"],
@@ -276,7 +302,7 @@ def test_a_worker_runs_the_current_code_of_a_node_or_check_or_is_refused(
     asked = ("explore", "explore-protocol", *own, "--no-shrink", "--json")
     install(here, NODE)
     install(there, NODE)
-    with cluster(tmp_path, workers=1, modules=there) as (address, *_):
+    with cluster(tmp_path, modules=there) as (address, *_):
         far = (*asked, "--executor", f"dask:{address}")
         local, remote = (json.loads(chainsim(*it).stdout)["sweeps"][0] for it in (asked, far))
         assert (remote["exit_code"], remote["digest"]) == (0, local["digest"])
@@ -299,7 +325,7 @@ def test_a_worker_runs_the_current_code_of_a_node_or_check_or_is_refused(
 
 
 def test_a_cluster_of_multithreaded_workers_is_refused(chainsim: Chainsim, base: Path) -> None:
-    with cluster(base, threads="2", workers=1) as (address, *_):
+    with cluster(base, threads="2") as (address, *_):
         done = chainsim(*ASKED, "--executor", f"dask:{address}")
     assert done.returncode == 2
     assert "more than one thread" in done.stderr
@@ -329,11 +355,14 @@ def test_a_missing_dask_package_gives_an_install_hint(monkeypatch: pytest.Monkey
         pass
 
 
-def test_a_stress_test_on_two_workers_gives_the_rows_of_a_local_one(chainsim, tmp_path):
+@pytest.mark.usefixtures("shared_runs")
+def test_a_stress_test_on_two_workers_gives_the_rows_of_a_local_one(
+    chainsim, tmp_path, address, shared_folder
+):
     (tmp_path / "market.toml").write_text(MARKET)
     asked = ("stress", "market.toml", "--targets", "city:north,birch", "--csv")
     local = chainsim(*asked, "--jobs", "1")
-    with cluster(tmp_path) as (address, _, _):
+    with second_worker(shared_folder):
         remote = chainsim(*asked, "--executor", f"dask:{address}")
     assert (remote.returncode, remote.stdout) == (0, local.stdout), remote.stderr
     assert len(remote.stdout.splitlines()) == 1 + 8 + 3  # the header, the grid and the worst starts
