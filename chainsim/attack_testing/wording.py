@@ -48,7 +48,7 @@ UNTRIED: Final = {
     Untried.QUORUM: "a quorum can certify any state",
     Untried.ROLE: "their roles permit it; see below",
     Untried.OTHER_SET: "their roles can change the validators",
-    Untried.OPERATOR: "days or auctions open through their node",
+    Untried.OPERATOR: "they could block a day's or auction's start",
     Untried.NO_TOLERANCE: "the protocol trusts every validator",
     Untried.FAILS_ANYWAY: "the request fails even without an attack",
     Untried.INTERRUPTED: "the test stopped before this attack",

@@ -213,9 +213,11 @@ def finality(observed: Observed) -> Any:
 
 
 def throughput(observed: Observed) -> Any:
-    """Plots offered, sent and final requests per second."""
+    """Plots offered, sent and final requests per second, or per hour if they are rare."""
     work, rows = observed.workload, observed.requests.rows
-    drawn = style.timed(210, "requests/s", observed.summary, name="throughput")
+    is_rare = 10 * len(rows) < seconds(observed.summary.virtual_time_us)
+    unit, unit_s = ("hour", 3600) if is_rare else ("second", 1)
+    drawn = style.timed(210, f"requests per {unit}", observed.summary, name="throughput")
     # Merge bins to a readable width, because single bins are mostly empty.
     merge = max(1, -(-work.bins // 80))
     width = seconds(work.bin_us) * merge
@@ -226,7 +228,7 @@ def throughput(observed: Observed) -> Any:
     ):
         if label == "offered" and not observed.summary.transactions.offered:
             continue  # the first releases didn't record it
-        rates = [sum(bins[at : at + merge]) / width for at in range(0, len(bins), merge)]
+        rates = [sum(bins[at : at + merge]) * unit_s / width for at in range(0, len(bins), merge)]
         times = [number * width for number in range(len(rates) + 1)]
         style.steps(drawn, times, [*rates, rates[-1]], label, colour, dash, line_width=2)
     drawn.y_range.start = 0

@@ -37,6 +37,7 @@ from chainsim.report.style import DASHES, STATES, Strokes
 from chainsim.report.templates import environment
 from chainsim.results.changes import wording as changes_wording
 from chainsim.results.fork.wording import scope, side
+from chainsim.results.measures import REASONS
 from chainsim.results.money.summary import row_wording as wording
 from chainsim.results.money.summary import wording as money_wording
 from chainsim.results.money.summary.market_values import auction_overview
@@ -171,6 +172,7 @@ def page(observed: Observed) -> str:
             command=reproduce(observed),
             figures=drawn.keys(),
             seconds=seconds,
+            wait_reasons=REASONS,
             sentences=sentences,
             bokeh=Markup("\n").join(Markup(code) for code in _bokeh()),
             document=embedded(document),

@@ -8,6 +8,7 @@ from typing import Any, Final
 from bokeh.core.properties import value
 from bokeh.models import (
     AdaptiveTicker,
+    BasicTickFormatter,
     ColumnDataSource,
     CompositeTicker,
     CustomJSHover,
@@ -111,6 +112,7 @@ def plot(height: int, label: str, **options: Any) -> Any:
         **options,
     )
     drawn.toolbar.logo = None
+    drawn.select(BasicTickFormatter).use_scientific = False
     drawn.outline_line_color = None
     drawn.grid.grid_line_color = GRID
     for axis in drawn.axis:

@@ -25,8 +25,14 @@ from consensus.lazy import lazy
 
 STAGES: Final = ("wait and propose", "prepare", "commit and execute", "reply")
 """The steps of an ordered transaction, from a client's first send to f+1 equal replies."""
-REASONS: Final = ("earlier-steps", "client-down", "request_window", "client-cpu", "pool")
-"""The keys of ``load.waits_us``: the reasons why a request waited before it was proposed."""
+REASONS: Final = {
+    "earlier-steps": "for an earlier step or an absent party",
+    "client-down": "while the client was down",
+    "request_window": "for the client's earlier requests",
+    "client-cpu": "for the client's CPU",
+    "pool": "to be proposed in a block",
+}
+"""The keys of ``load.waits_us``, with words for why a request waited before it was proposed."""
 
 
 class Measures:

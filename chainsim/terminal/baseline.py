@@ -23,7 +23,7 @@ MAX_SHOWN: Final = 20
 
 def baseline_table(baseline: Baseline, throughput_ratio: str, protocol: Declaration) -> Table:
     """A table of the run's figures, the fault-free baseline's, and their ratios."""
-    table = grid("", ">this run", ">undisturbed", ">")
+    table = grid("", ">this run", ">no faults", ">")
     table.columns[0].style = "dim"
     one, other = baseline.disturbed, baseline.undisturbed
     rates = one.throughput_per_hour, other.throughput_per_hour
@@ -52,7 +52,7 @@ def change_lists(changes: Changes, clock: Clock) -> Iterator[RenderableType]:
     """The effects on each party, and the balances and receipts that differ, with their causes."""
     yield from map(Text, change_lines(changes, MAX_SHOWN))
     if changes.balances:
-        table = grid("balance", ">this run", ">undisturbed", "cause")
+        table = grid("balance", ">this run", ">no faults", "cause")
         for it in changes.balances[:MAX_SHOWN]:
             name = it.account + ("" if it.partition == "free" else f" ({it.partition})")
             amounts = (wording.money(changes, n, it.asset) for n in (it.disturbed, it.undisturbed))
@@ -61,7 +61,7 @@ def change_lists(changes: Changes, clock: Clock) -> Iterator[RenderableType]:
             )
         yield Group("", table, *_rest(changes.balance_count - MAX_SHOWN))
     if changes.receipts:
-        table = grid("planned", "receipt", "this run", "undisturbed", "cause")
+        table = grid("planned", "receipt", "this run", "no faults", "cause")
         for receipt in changes.receipts[:MAX_SHOWN]:
             step, cause = f"{receipt.type} of {receipt.party}", wording.cause(receipt.cause)
             results = wording.results(receipt)

@@ -100,7 +100,9 @@ def _needless_rows(summary: RunSummary) -> Iterator[str]:
     states = {period.state for period in summary.service.periods}
     if states == {"serving"}:
         yield from ("service", "opening hours")
-    if summary.clock.is_real and "saturated" not in states:
+    # Rates mean little for business that follows a calendar or a list of steps.
+    has_verbs = any(line.subject == "verb" for line in summary.expectations)
+    if (summary.clock.is_real or has_verbs) and "saturated" not in states:
         yield from ("load", "main load")
     if summary.money.is_only_unsold:
         yield "unsold"

@@ -140,9 +140,9 @@ def _coalitions(scenario: Scenario) -> Iterator[RenderableType]:
 
 def _expected(scenario: Scenario) -> Iterable[str]:
     expect = scenario.expect
-    yield f"safety {expect.safety}" if expect.safety != IGNORED else "safety not asked for"
+    yield f"safety {expect.safety}" if expect.safety != IGNORED else "safety not required"
     within = f", within {show_duration(expect.within)} of the last heal" if expect.within else ""
-    liveness = expect.liveness if expect.liveness != IGNORED else "not asked for"
+    liveness = expect.liveness if expect.liveness != IGNORED else "not required"
     yield f"liveness {liveness}{within}"
     if expect.checks:
         yield f"own checks {', '.join(expect.checks)}"

@@ -15,13 +15,13 @@ from rich.table import Table
 from rich.text import Text
 
 from chainsim.results.fork.wording import scope, side
+from chainsim.results.measures import REASONS
 from chainsim.results.outcome import outcome_of
 from chainsim.results.schedule_wording import ending
 from chainsim.results.story.facts import story_of
 from chainsim.results.story.names import Names, party_names
 from chainsim.results.story.wording import sentences_of
 from chainsim.results.summary import (
-    OF_WORKLOAD,
     CheckLine,
     ExpectationLine,
     FaultLine,
@@ -314,7 +314,9 @@ def _traffic(summary: RunSummary, marks: Marks) -> Table:
     if work.failed or work.repeats:
         table.add_row("by code", _counts(work.by_code, first=("OK",)))
     if summary.settlement.dvp:
-        table.add_row("DvP", _counts(summary.settlement.dvp, first=tuple(summary.settlement.dvp)))
+        table.add_row(
+            "DvP trades", _counts(summary.settlement.dvp, first=tuple(summary.settlement.dvp))
+        )
     if summary.settlement.queues:
         for row in queue_rows(summary.settlement.queues, gap, summary.obligations.decimals):
             table.add_row(*row)
@@ -324,8 +326,11 @@ def _traffic(summary: RunSummary, marks: Marks) -> Table:
         it: wait for it, wait in summary.load.waits_us.items() if wait.max >= MIN_SHOWN_WAIT_US
     }
     if waits.keys() - {"pool"}:
-        words = (f"{name} {w.requests:,}, up to {seconds(w.max)}" for name, w in waits.items())
-        table.add_row("waited for", gap.join(words))
+        lines = (
+            f"{wait.requests:,} waited up to {seconds(wait.max)} {REASONS.get(name, name)}"
+            for name, wait in waits.items()
+        )
+        table.add_row("requests", "\n".join(lines))
     if summary.finality_stages_us:
         stages = [f"{name} {seconds(us)}" for name, us in summary.finality_stages_us.items()]
         table.add_row("median steps", Columns(stages, padding=(0, 3)))
@@ -424,8 +429,7 @@ def _expectations(lines: Iterable[ExpectationLine], marks: Marks) -> Table:
             table.add_row(Text(marks.open, style="dim"), found)
             continue
         if not line.asked:
-            says = "the ledger says" if line.subject in OF_WORKLOAD else "the checks say"
-            found = Text(f"{line.name}: not asked for; {says}: {line.got}")
+            found = Text(f"{line.name}: {line.got}; this doesn't fail the run")
             table.add_row(Text(marks.dot, style="dim"), found)
             continue
         words = Text(line.name)

@@ -41,11 +41,11 @@ def long_duration(us: int) -> str:
 
 
 def per_second(per_hour: int) -> str:
-    """Formats an hourly rate as ``19.8/s``, or as ``12/m`` or ``7/h`` if it is low."""
+    """Formats an hourly rate as ``19.8/s``, or as ``12/min`` or ``7/h`` if it is low."""
     if per_hour < 60:
         return f"{per_hour}/h" if per_hour else "under 1/h"
     if per_hour < 3000:
-        return f"{_tenths(per_hour, 60)}/m"
+        return f"{_tenths(per_hour, 60)}/min"
     if per_hour < 36_000:
         return f"{_tenths(per_hour, 3600, places=2)}/s"
     return f"{_tenths(per_hour, 3600)}/s"

@@ -59,8 +59,11 @@ REFUSALS: Final = {
     REPEAT: "the same transaction had been submitted before",
 }
 """The phrase for each code with which the ledger refuses a transaction."""
+_REDUNDANT: Final = ("", "the deadline has passed", "not the sender's registered key")
+"""The details of receipts that add nothing to the phrase for their code."""
 
 
-def refusal(code: str) -> str:
-    """Says in words why the ledger refused a transaction."""
-    return REFUSALS.get(code, f"a rule of the ledger forbade it ({code})")
+def refusal(code: str, detail: str = "") -> str:
+    """Says in words why the ledger refused a transaction, with the detail if that says more."""
+    reason = REFUSALS.get(code, f"a rule of the ledger forbade it ({code})")
+    return reason if detail in _REDUNDANT else f"{reason}: {detail}"

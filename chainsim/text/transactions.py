@@ -219,5 +219,4 @@ def refusal_line(code: str, detail: str, body: tx.Body | None, subjects: Subject
     """Why the ledger refused a transaction, with the detail in major units; empty for OK."""
     if code == OK:
         return ""
-    reason = refusal(shown_code(code, detail))
-    return one_line(f"{reason}: {explained(detail, body, subjects)}" if detail else reason)
+    return one_line(refusal(shown_code(code, detail), explained(detail, body, subjects)))

@@ -97,7 +97,7 @@ def test_money_is_spent_twice_as_far_as_the_payments_exceed_the_funds(amount, tw
 
 def test_a_blocked_removal_is_no_idle_fault():
     summary, story = attack("veto", 3, pay("b", minute=2), fault=REMOVAL)
-    assert "amber for a removal that a coalition blocked." in story
+    assert "needs attention because of a removal that a coalition blocked." in story
     assert "received no transaction" not in str(summary.faults[0].what_each_did(summary.clock))
 
 

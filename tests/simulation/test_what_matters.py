@@ -89,7 +89,7 @@ def test_an_unnoticed_divergence_is_amber_although_the_validator_crashes(until):
     faults = '{ kind = "diverge", node = "v1", at = "30s" }', down("v1", "5m", until)
     summary, _ = run(PAYMENTS, *faults, settings=["consensus.protocol=raft"])
     assert (summary.outcome.tone, summary.outcome.concerns) == ("warning", ("diverged",))
-    assert "amber for a miscalculated ledger" in banner(summary)
+    assert "needs attention because of a miscalculated ledger" in banner(summary)
 
 
 @pytest.mark.parametrize(("amount", "offsets"), [(150, 0), (151, 1)])

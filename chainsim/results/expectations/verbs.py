@@ -44,7 +44,5 @@ def _reason(outcome: VerbOutcome, step: Submission, details: Refusals) -> str:
         return "no delivery"
     if outcome.receipt.code == OK:
         return f"{outcome.code} (nothing was delivered, because {refusal(outcome.code)})"
-    why = refusal(outcome.code)
-    if outcome.detail:
-        why += f": {details.readable(outcome.detail, step)}"
+    why = refusal(outcome.code, details.readable(outcome.detail, step))
     return f"{outcome.code} ({why})"

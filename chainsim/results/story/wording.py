@@ -174,7 +174,8 @@ def _objectives(story: Story) -> Iterator[str]:
         return
     if recovery.resumed_in_time is not None:
         verdict = "met" if recovery.resumed_in_time else "missed"
-        yield f"the objective of resuming within two hours was {verdict}"
+        source = "the international standard for settlement systems (PFMI)"
+        yield f"the two-hour recovery objective of {source} was {verdict}"
     breaches = money.details.totals
     has_only_failures = {it.outcome for it in breaches} == {"failed"} and not money.count("late")
     if recovery.completed is False and has_only_failures:
@@ -196,4 +197,4 @@ def _amber(story: Story) -> str:
     if story.outcome.tone != "warning" or story.alarms or not story.outcome.concerns:
         return ""
     reasons = [AMBER[concern] for concern in story.outcome.concerns]
-    return f"the result is marked amber for {listed(reasons)}"
+    return f"the result needs attention because of {listed(reasons)}"

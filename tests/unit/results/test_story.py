@@ -59,7 +59,8 @@ def test_an_unsold_issue_names_both_absent_bidders_and_the_issuer():
             "value). The shortfall fell on treasury."
         ),
         (
-            "The result is marked amber for failed settlements, changed balances, missed bids "
+            "The result needs attention because of failed settlements, changed balances, "
+            "missed bids "
             "and business that waited without service."
         ),
     )
@@ -150,7 +151,8 @@ def test_late_receipts_are_given_for_each_party_and_currency():
     summary = run("faults[0].node=city:north", "faults[0].for=150m")
     assert (
         "The late payments went to cedar (3,500.00 EUR) and birch (8,000.00 USD and 3,000.00 EUR). "
-        "The objective of resuming within two hours was missed. Settlement on the day of the "
+        "The two-hour recovery objective of the international standard for settlement systems "
+        "(PFMI) was missed. Settlement on the day of the "
         "outage was not completed on time. An extension of 31 min would have been needed."
     ) in banner(summary)
     assert cells(summary)["birch", "USD"] == ("none", "8,000.00", "none")

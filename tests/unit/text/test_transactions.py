@@ -105,3 +105,9 @@ def test_a_refusal_gives_its_reason_and_amounts_in_major_units() -> None:
     assert line.startswith(REFUSALS[receipt.code])
     assert "has 20,000,000,000.00 PKR free" in line
     assert refusal_line("OK", "", body, desk.subjects) == ""
+
+
+def test_refusal_omits_a_detail_that_repeats_its_reason(desk) -> None:
+    details = ("the deadline has passed", "t1 expired")
+    lines = [refusal_line("E_DEADLINE", detail, None, desk.subjects) for detail in details]
+    assert lines == ["the deadline had passed", "the deadline had passed: t1 expired"]
