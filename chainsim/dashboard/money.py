@@ -17,7 +17,7 @@ from chainsim.checks.results import all_receipts
 from chainsim.results.money.summary.market import DVP_STEPS, cancelled_by
 from chainsim.results.transactions.request_log import Position, refusals_in
 from chainsim.text.amounts import unit_of
-from chainsim.text.scales import spoken
+from chainsim.text.scales import scale_of, spoken
 from nodes.block import Block
 from nodes.ledger.closed_days import ClosedDays
 from nodes.ledger.execution import Ledger
@@ -120,14 +120,17 @@ class LedgerStatus(msgspec.Struct, frozen=True):
     series: tuple[SeriesStatus, ...] = ()
     decimals: tuple[tuple[str, int], ...] = ()
 
+    def _unit(self, asset: str) -> str:
+        return next((each.unit for each in self.series if each.id == asset), asset)
+
     def brief(self, minor: int, asset: str) -> str:
         """A rounded amount with its unit, but without the name of its series."""
-        unit = next((each.unit for each in self.series if each.id == asset), asset)
-        return spoken(minor, unit, decimals=dict(self.decimals))
+        return spoken(minor, self._unit(asset), decimals=dict(self.decimals))
 
     def signed(self, minor: int, asset: str) -> str:
         """A rounded change with its sign, to stand beside a balance that names the unit."""
-        number = self.brief(minor, asset).rpartition(" ")[0]
+        scale = scale_of([minor], self._unit(asset), decimals=dict(self.decimals))
+        number = f"{scale.number(minor)} {scale.multiple}".rstrip()
         return f"+{number}" if minor > 0 else number
 
     @property

@@ -21,6 +21,8 @@ class Scale(msgspec.Struct, frozen=True):
     minor: int
     """The minor units that a displayed 1 stands for."""
     places: int
+    multiple: str = ""
+    """The label without the asset: ``million``, or empty."""
 
     def number(self, minor: int) -> str:
         """An amount without its label, rounded half up. Only zero is shown as zero."""
@@ -43,7 +45,7 @@ def scale_of(
     for size, name in _NAMES.items():
         # An amount that would be rounded to 1,000.00 million is 1.00 billion.
         if largest + scale.minor // (2 * 10**scale.places) >= size * 10**places:
-            scale = Scale(f"{name} {label}", size * 10**places, 2)
+            scale = Scale(f"{name} {label}", size * 10**places, 2, name)
     return scale
 
 

@@ -107,7 +107,8 @@ def test_a_refusal_gives_its_reason_and_amounts_in_major_units() -> None:
     assert refusal_line("OK", "", body, desk.subjects) == ""
 
 
-def test_refusal_omits_a_detail_that_repeats_its_reason(desk) -> None:
+def test_refusal_omits_a_detail_that_repeats_its_reason() -> None:
+    desk = LearningDesk()
     details = ("the deadline has passed", "t1 expired")
     lines = [refusal_line("E_DEADLINE", detail, None, desk.subjects) for detail in details]
     assert lines == ["the deadline had passed", "the deadline had passed: t1 expired"]
