@@ -24,6 +24,7 @@ from consensus.external import DiskRecord, command_of, declaration_in
 from consensus.idle import Idle, Skip
 from consensus.messages import CertifiedState, Message, Request
 from consensus.parameters import CLOCK_DRIFT_US, Parameters, QbftOptions
+from consensus.rejections import Rejection, ignore
 from consensus.types import Committee, NodeId, Sequence, View
 
 __all__ = [
@@ -175,6 +176,8 @@ class Environment(msgspec.Struct, frozen=True, kw_only=True):
     """The protocol's own settings, of the type ``Declaration.tuning``."""
     execute_us: int = 0
     """The time that this machine takes to execute a transaction; 0 if unknown."""
+    reject: Callable[[Rejection], None] = ignore
+    """Tells the host that the message being handled is a forgery; used only for statistics."""
 
 
 class ConsensusProtocol(Protocol):

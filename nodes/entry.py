@@ -13,6 +13,7 @@ from typing import Final
 from msgspec.structs import astuple
 
 from consensus.messages import Request
+from consensus.rejections import DAMAGED
 from nodes.chain_spec import EntryNodes
 
 
@@ -29,7 +30,10 @@ class EntryRequest(Request, frozen=True, dict=True, tag="entry"):
 
     def unwrapped(self) -> Request:
         """The request as validators pass it on and order it."""
-        return Request(*astuple(self))
+        request = Request(*astuple(self))
+        if DAMAGED in self.__dict__:
+            request.__dict__[DAMAGED] = True
+        return request
 
 
 class Customers:

@@ -51,6 +51,7 @@ class Responder:
         self._id: Final = environment.id
         self._chain: Final = environment.chain
         self._verify: Final = environment.verifier.verify
+        self._reject: Final = environment.reject
         self._replica: Final = replica
         self._ledger: Final = ledger
         held = (environment.signer, environment.next_signer, *environment.later_signers)
@@ -92,6 +93,7 @@ class Responder:
             return [Send(request.sender, sent)]
         payload = request.signing_bytes
         if not self._verify(request.public_key, payload, request.signature):
+            self._reject("bad-signature")
             return [Compute(verifications=1)]
         return [*self.replies((request,), (result,)), Compute(signatures=1, verifications=1)]
 

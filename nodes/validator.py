@@ -28,10 +28,11 @@ from consensus.effects import (
 )
 from consensus.events import Boot, Event, Executed, Installed, Receive
 from consensus.idle import Idle, Skip
-from consensus.messages import Batch, Certificate, CertifiedBatch, Request
+from consensus.messages import Batch, Certificate, CertifiedBatch, Message, Request
 from consensus.parameters import DEFAULT_LIMITS
 from consensus.protocol import Environment, completed, find_protocol
 from consensus.records import ExecutedBlock
+from consensus.rejections import Rejection
 from consensus.types import Committee, NodeId, Sequence, View
 from nodes.block import Block, block_of
 from nodes.chain import Chain
@@ -98,6 +99,10 @@ class Validator:
             self._acceptable, parameters=parameters, is_used=self.ledger.is_stale
         )
         self._genesis_hash: Final = genesis.hash
+        self.on_rejected: Callable[[Message, Rejection], None] | None = None
+        """Called once for each received message that turns out to be a forgery."""
+        self._event: Event | None = None
+        """The event being handled, unless its message is already rejected."""
         signer, *further = signers
         environment = Environment(
             id=id_,
@@ -114,6 +119,7 @@ class Validator:
             directory=spec.directory,
             tuning=spec.tuning,
             execute_us=execute_us,
+            reject=self._reject,
         )
         self.replica: Final = (spec.replica or find_protocol(spec.protocol))(environment)
         self.full: Final = completed(self.replica)
@@ -199,6 +205,7 @@ class Validator:
 
     def handle(self, event: Event) -> list[Effect]:
         """Handle one event and return its effects, in the order in which they must happen."""
+        self._event = event
         if type(event) is Receive:
             answer = self._responder.table.get(type(event.message))
             if answer is not None:
@@ -213,6 +220,12 @@ class Validator:
         if not effects or _OWN_EFFECTS.isdisjoint(map(type, effects)):
             return effects
         return self.consume(event.now_us, effects)
+
+    def _reject(self, reason: Rejection) -> None:
+        event, self._event = self._event, None
+        if type(event) is Receive and self.on_rejected is not None:
+            is_request = isinstance(event.message, Request)
+            self.on_rejected(event.message, "forged-request" if is_request else reason)
 
     # -- requests ---------------------------------------------------------------------
 

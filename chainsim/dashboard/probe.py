@@ -12,6 +12,7 @@ import msgspec
 from chainsim.simulation.host import Host
 from chainsim.simulation.links import CHANCE_BITS, LinkRule
 from chainsim.simulation.world import World
+from consensus.rejections import Rejection
 from consensus.types import NodeId
 from nodes.touched import Deeds
 from scenarios.rng import PPM
@@ -61,6 +62,8 @@ class Probe(msgspec.Struct, frozen=True):
     """(cause, count) of dropped messages, most frequent first."""
     deeds: dict[int, tuple[Deeds, ...]] = {}
     """By the index of a fault, what its Byzantine validators have done in its latest period."""
+    rejected: dict[Rejection, int] = {}
+    """The forgeries that validators have rejected so far, by reason."""
 
 
 def take_probe(world: World) -> Probe:
@@ -74,6 +77,7 @@ def take_probe(world: World) -> Probe:
         sum(causes.values()),
         tuple(ranked),
         world.faults.deeds(),
+        dict(world.rejected),
     )
 
 

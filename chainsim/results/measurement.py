@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Final, NamedTuple
 
+from msgspec import UNSET
 from msgspec.structs import asdict, replace
 
 from chainsim.checks import CheckContext, CheckResult, CheckSuite
@@ -49,6 +50,7 @@ from chainsim.simulation.world import World
 from chainsim.text.moments import clock_of
 from chainsim.trace.recorder import Recorder
 from consensus.crypto import Scheme
+from consensus.protocol import PROTOCOLS
 from consensus.types import NodeId
 from scenarios.market.genesis import decimals_of, has_assets
 from scenarios.plan.openings import hours_of
@@ -272,6 +274,7 @@ class Measurement:
         )
         rows = evaluate(scenario, facts)
         lines = tuple(log_lines(scenario, tables, chain))
+        counts_forgeries = world.KIND == "simulated" and scenario.consensus.protocol in PROTOCOLS
         return RunResult(
             ended=ended,
             scenario=None if self._plan is None else scenario,
@@ -290,6 +293,7 @@ class Measurement:
             world=world.KIND,
             calendar=self.settlements.calendar,
             obligations=obligations,
+            rejected=dict(sorted(world.rejected.items())) if counts_forgeries else UNSET,
             resources=world.resources() if world.KIND == "simulated" else (),
             virtual_time_us=at_us,
             height=len(chain),

@@ -38,6 +38,7 @@ from chainsim.simulation.meter import ResourceUse
 from chainsim.simulation.status import MessageCounts, WorldKind
 from chainsim.text.moments import Clock, clock_of
 from consensus.lazy import lazy
+from consensus.rejections import Rejection
 from consensus.types import Committee
 from consensus.types import Sequence as Height
 from nodes.block import Block
@@ -87,6 +88,8 @@ class RunResult(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """Only in a run of the protocol alone, whose ``chain`` is empty."""
     warnings: tuple[str, ...] = ()
     """Warnings that a schedule's steps may no longer fit the protocol."""
+    rejected: dict[Rejection, int] | msgspec.UnsetType = msgspec.UNSET
+    """The forgeries that nodes rejected, by reason; unset if they were not counted."""
 
     @property
     def has_untested_order(self) -> bool:

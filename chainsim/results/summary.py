@@ -56,6 +56,7 @@ from chainsim.text.json_input import decode_json
 from chainsim.text.moments import Clock
 from chainsim.text.quantities import percent, seconds
 from consensus.protocol import DEFAULT
+from consensus.rejections import Rejection
 from scenarios.metrics import METRICS
 from scenarios.units import PPM
 
@@ -188,6 +189,9 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
     """The fingerprint of each user's class; unset without any, and up to release 0.11.0."""
     hash_seed: int | msgspec.UnsetType = msgspec.UNSET
     """``PYTHONHASHSEED``, if it was fixed in a run of a ``Node`` or an external process."""
+    rejected: dict[Rejection, int] | msgspec.UnsetType = msgspec.UNSET
+    """The forgeries that nodes rejected, by reason; unset if they were not counted: up to release
+    0.11.0, with real processes, and under a user's protocol."""
 
     @property
     def has_unrecorded_fork(self) -> bool:

@@ -303,6 +303,7 @@ def summarise(
         finality_over=measures.finality_over,
         world=result.world,
         resources=result.resources,
+        rejected=result.rejected,
         notes=tuple(note for check in result.checks for note in check.notes),
         service=result.service,
         view_changes_attempted=measures.history.views_attempted,

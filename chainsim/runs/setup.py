@@ -117,6 +117,7 @@ class Setup:
         """Maps each client node to its party."""
         self.world.adversary = self._adversary
         self.world.intruder = self._intruder
+        self.world.signer_of = self.keys.validator
 
     @cached_property
     def places(self) -> tuple[Place | None, ...]:

@@ -7,7 +7,10 @@ from chainsim.simulation.environment import Environment
 from chainsim.simulation.host import Host
 from chainsim.simulation.network.datagrams import Network
 from chainsim.trace.records import Record
+from consensus.crypto import Signer
+from consensus.declaration import Declaration
 from consensus.effects import TimerKey
+from consensus.messages import Proposal
 from consensus.misbehaviour import Misbehaviour
 from consensus.types import Committee, FaultBound, NodeId
 from nodes.byzantine import Disguise, Options
@@ -37,6 +40,9 @@ class Cluster(Environment[Host], Protocol):
     adversary: Adversary | None
     intruder: Intruder | None
     council: Council | None
+    protocol: Declaration
+    signer_of: Callable[[NodeId], Signer] | None
+    last_proposal: Proposal | None
 
     @property
     def network(self) -> Network: ...

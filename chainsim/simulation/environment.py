@@ -1,5 +1,6 @@
 """The interfaces through which a host, of type ``H``, reaches the rest of the simulation."""
 
+from collections import Counter
 from collections.abc import Callable, Container
 from typing import Any, Final, Protocol, TypeVar
 
@@ -10,6 +11,7 @@ from chainsim.trace.recorder import Recorder
 from consensus.effects import Effect, TimerKey
 from consensus.events import Event
 from consensus.messages import Message
+from consensus.rejections import Rejection
 from nodes.block import Block
 from nodes.host import Write
 
@@ -75,6 +77,7 @@ class Environment(Protocol[H]):
     scheduler: Scheduler
     hosts: list[H]
     plain: bool
+    rejected: Counter[Rejection]
 
     @property
     def network(self) -> Transport[H]: ...

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Iterable
+from functools import partial
 from typing import ClassVar, Final
 
 from chainsim.simulation.devices.clock import Clock
@@ -17,6 +19,8 @@ from consensus import effects as do
 from consensus.causes import Cause
 from consensus.effects import TimerKey
 from consensus.events import Boot, Event, Receive, Submit
+from consensus.messages import Message
+from consensus.rejections import DAMAGED, Rejection
 from nodes.durable import Found
 from nodes.effects import SubmissionRefused
 from nodes.validator import Validator
@@ -91,6 +95,7 @@ class Host(Processor):
         self.node = self.factory()
         if isinstance(self.node, Validator):
             self.promised.follow(self.node.replica)
+            self.node.on_rejected = partial(_count_forgery, self._world.rejected)
             if self._world.recorder.inspects:
                 self.violations = getattr(self.node.replica, "violations", None)
         self.work_watched = self._world.recorder.work
@@ -241,6 +246,11 @@ class Host(Processor):
             self._work(now_us, Submit(self.local(now_us), *event))
         elif self.node is not None:
             self._queue_own(now_us, (Submit, event_id, event))
+
+
+def _count_forgery(counts: Counter[Rejection], message: Message, reason: Rejection) -> None:
+    if DAMAGED not in message.__dict__:
+        counts[reason] += 1
 
 
 def _recovered(now_us: int, validator: Validator) -> Recovered:

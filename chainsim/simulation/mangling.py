@@ -7,6 +7,7 @@ from typing import Any, Final
 import msgspec
 
 from consensus.messages import Batch, Message
+from consensus.rejections import DAMAGED
 from scenarios.faults.primitives import Mangle, Priorities
 from scenarios.rng import PPM
 
@@ -133,7 +134,9 @@ def corrupted(message: Message, field: str) -> Message:
     its last item.
     """
     value = _damaged(getattr(message, field))
-    return msgspec.structs.replace(message, **{field: value})
+    copy = msgspec.structs.replace(message, **{field: value})
+    copy.__dict__[DAMAGED] = True
+    return copy
 
 
 def corrupted_by(message: Message, draw: int) -> Message:

@@ -201,6 +201,8 @@ class Processor(HostBase):
 
     def lose(self, now_us: int, event_id: int, message: Message, cause: str) -> None:
         """Count a message as dropped after its arrival."""
+        if not event_id >> INSTANCE_SHIFT:  # an outsider's message is no part of the traffic
+            return
         world = self._world
         sender = world.hosts[event_id >> INSTANCE_SHIFT].id
         world.network.drop(now_us, sender, self.id, message, cause, event_id)

@@ -105,7 +105,8 @@ class Repetition:
         network = self._world.network
         effects = (it.touched.counts for it in self._faults.active)
         deeds = (it.counts for each in self._faults.active for it in each.touched.nodes.values())
-        return [network.sent, network.dropped, network.transmission.duplicated, *effects, *deeds]
+        traffic = network.sent, network.dropped, network.transmission.duplicated
+        return [*traffic, self._world.rejected, *effects, *deeds]
 
     def _meters(self) -> list[Meter]:
         return [meter for host in self._world.validators for meter in host.meters()]

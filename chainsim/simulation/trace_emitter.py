@@ -59,8 +59,10 @@ class TraceEmitter:
         ):
             return  # relayed
         self._recorder.record(self._messages.record(now_us, host.id, message))
-        if kind is self._proposal and self._world.faults.is_hostile(host):
-            self._recorder.detail(Proposed(now_us, host.id, message))  # type: ignore[arg-type]
+        if kind is self._proposal:
+            self._world.last_proposal = message  # type: ignore[assignment]
+            if self._world.faults.is_hostile(host):
+                self._recorder.detail(Proposed(now_us, host.id, message))  # type: ignore[arg-type]
         elif kind is self._messages.view_change:
             shown = self._messages.shown(now_us, host.id, message)
             if shown is not None:

@@ -14,6 +14,7 @@ One seed gives one run. The parts are ``scheduler`` (event order), ``draws`` (ra
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Sequence
 from typing import ClassVar, Final, cast
 
@@ -38,10 +39,13 @@ from chainsim.simulation.status import MessageCounts, Progress, WorldKind
 from chainsim.simulation.trace_emitter import TraceEmitter
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Record
+from consensus.crypto import Signer
 from consensus.cycles import break_cycles
 from consensus.declaration import Declaration
+from consensus.messages import Proposal
 from consensus.misbehaviour import Misbehaviour
 from consensus.protocol import DEFAULT, declaration_of
+from consensus.rejections import Rejection
 from consensus.types import Committee, FaultBound, NodeId
 from nodes.node import Node
 from nodes.touched import SLOW_FSYNCS
@@ -74,6 +78,7 @@ class World:
     ) -> None:
         self.settings = settings
         self.recorder = recorder
+        self.protocol = protocol or declaration_of(DEFAULT)
         self.scheduler = Scheduler()
         self.draws: Final = Draws(settings.seed)
         self.reseeded = ""
@@ -81,7 +86,7 @@ class World:
         self.network: Final = self._network(protocol is not None and protocol.links == "ordered")
         self.faults: Final[FaultScheduler] = FaultScheduler(self)
         self.emitter: Final[TraceEmitter] = TraceEmitter(
-            self, protocol or declaration_of(DEFAULT), self.faults.miscalculations.record
+            self, self.protocol, self.faults.miscalculations.record
         )
         self.fault_bound: FaultBound = protocol.fault_bound if protocol else FaultBound()
         self.plain = False
@@ -98,6 +103,12 @@ class World:
         """Builds the attacks of Byzantine clients."""
         self.council: Council | None = None
         """Builds the co-signed transaction that rotates a validator's key."""
+        self.signer_of: Callable[[NodeId], Signer] | None = None
+        """Derives the key of an outsider from its name."""
+        self.last_proposal: Proposal | None = None
+        """The proposal that was sent last, which an outsider overhears."""
+        self.rejected: Counter[Rejection] = Counter()
+        """The forgeries that nodes have rejected, once per receiver; not part of the digest."""
         self.prosecutors: Final[list[Prosecutor]] = []
         """Callbacks that build parties' transactions with evidence of misbehaviour."""
         self.dispatch: Final = DispatchDriver(self)

@@ -13,6 +13,8 @@ from chainsim.testing.orders import Labels, Order
 from chainsim.testing.stepper import Stepper
 from chainsim.testing.transcript import transcript
 from chainsim.trace.records import Record
+from consensus.protocol import PROTOCOLS
+from consensus.rejections import Rejection
 from nodes.block import Block
 from nodes.ledger import kinds
 from nodes.ledger.codes import E_NONCE
@@ -73,6 +75,14 @@ class Readings:
     def dropped(self) -> Counter[str]:
         """Messages lost so far, by cause: the kind of a fault, ``loss``, ``down`` …"""
         return Counter(self._simulation.world.messages().dropped_by_cause)
+
+    @property
+    def rejected(self) -> Counter[Rejection]:
+        """Forgeries rejected so far, per receiver, by reason: ``not-a-member``, ``bad-signature``
+        or ``forged-request``. Raises ``WrongUse`` under a user's protocol."""
+        if self._simulation.scenario.consensus.protocol not in PROTOCOLS:
+            raise WrongUse(f"rejections are counted only under {', '.join(PROTOCOLS)}")
+        return self._simulation.world.rejected.copy()
 
     @property
     def final(self) -> tuple[str, ...]:

@@ -41,8 +41,8 @@ class Ballot(Generic[V]):
     def take_quietly(self, vote: V, core: Core, needed: int, now_us: int) -> int:
         """Fast path: record a peer's vote, unless that would bring the count up to ``needed``.
 
-        Return 1, the number of signatures checked (a forged vote is dropped), or ``MORE`` if the
-        vote was not looked at and needs the full handler.
+        Return 1, the number of signatures checked, or ``MORE`` if the vote needs the full handler,
+        as a forged one does.
         """
         votes = self.votes
         if needed and len(votes) + 1 >= needed:
@@ -62,7 +62,7 @@ class Ballot(Generic[V]):
         key = committee.members[position].public_key
         if vote.__dict__.get(_PROVEN) is not key:
             if not core.carries_signature(vote):
-                return 1
+                return MORE
             vote.__dict__[_PROVEN] = key
         votes[position] = vote
         return 1

@@ -90,6 +90,7 @@ class Core(ABC):
         known = (environment.signer, environment.next_signer, *environment.later_signers)
         self._own_keys = tuple(signer for signer in known if signer is not None)
         self._verify: Final = environment.verifier.verify
+        self.reject: Final = environment.reject
         self.guard: Final = guard
         self.pacer: Final = Pacer(environment.parameters)
         self.set_committee(environment.committee)
@@ -254,7 +255,12 @@ class Core(ABC):
         if key is None or message.epoch != self.committee.epoch or message.chain != self.chain:
             return False
         self._verifications += 1
-        return self._verify(key, message.signing_bytes, message.signature)  # type: ignore[attr-defined]
+        signature = message.signature  # type: ignore[attr-defined]
+        if self._verify(key, message.signing_bytes, signature):
+            return True
+        if signature:  # an honest member that has lost its key sends unsigned messages
+            self.reject("bad-signature")
+        return False
 
     def carries_signature(self, message: Message) -> bool:
         """Whether a message of this chain and epoch carries its member's valid signature. The
@@ -265,7 +271,10 @@ class Core(ABC):
     def verify(self, public_key: bytes, payload: bytes, signature: bytes) -> bool:
         """Whether the signature is valid; the check is counted as CPU work."""
         self._verifications += 1
-        return self._verify(public_key, payload, signature)
+        if self._verify(public_key, payload, signature):
+            return True
+        self.reject("bad-signature")
+        return False
 
     def authentic_of(self, committee: Committee) -> Authentic:
         """Return a function that checks a message's signature against ``committee``'s keys."""

@@ -20,6 +20,7 @@ from consensus.messages import (
     FetchState,
     Message,
     State,
+    Statement,
     StateProof,
     Status,
 )
@@ -132,6 +133,8 @@ class Membership:
         elif message.epoch > core.committee.epoch:
             core.catch_up.behind_epoch()
             self._keep_early(message)
+        elif message.epoch == core.committee.epoch and isinstance(message, Statement):
+            core.reject("not-a-member")
 
     def _keep_early(self, message: Message) -> None:
         coming = self._coming

@@ -65,6 +65,8 @@ class Submitter:
         verify, payload = self._env.verifier.verify, request.signing_bytes
         if all(verify(signer.public_key, payload, signer.signature) for signer in signers):
             self._pool.add(request)
+        else:
+            self._env.reject("bad-signature")
         return [Compute(verifications=len(signers)), *self._watch()]
 
     def executed(self, batch: Batch) -> None:

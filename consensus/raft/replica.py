@@ -119,7 +119,10 @@ class Replica:
         if rpc.chain != env.chain or rpc.sender not in self.core.peers:
             return False
         key = self.committee.public_key(rpc.sender)
-        return env.verifier.verify(key, rpc.signing_bytes, rpc.signature)
+        if env.verifier.verify(key, rpc.signing_bytes, rpc.signature):
+            return True
+        env.reject("bad-signature")
+        return False
 
     def _on_rpc(self, rpc: Rpc) -> None:
         """Adopt a higher term (rules 1 and 5), and drop replies of a lower one (rule 2)."""

@@ -7,7 +7,17 @@ from __future__ import annotations
 
 from typing import Final
 
-from scenarios.faults import byzantine, client, clock, disk, membership, network, process, stage
+from scenarios.faults import (
+    byzantine,
+    client,
+    clock,
+    disk,
+    membership,
+    network,
+    outsider,
+    process,
+    stage,
+)
 from scenarios.faults.base import Fault, NodeFault, When, by_kind
 
 __all__ = ["FAULTS", "Fault", "NodeFault", "When", "traits_of"]
@@ -20,6 +30,7 @@ FAULTS: Final = by_kind(
     clock.FAMILY,
     membership.FAMILY,
     client.FAMILY,
+    outsider.FAMILY,
     byzantine.FAMILY,
 )
 """The fault class for each ``kind`` in ``[[faults]]``."""

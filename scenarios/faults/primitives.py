@@ -299,6 +299,17 @@ class HostileClient(Primitive, frozen=True, kw_only=True):
     receivers: tuple[str, ...]
 
 
+class Intrude(Primitive, frozen=True, kw_only=True):
+    """Sends the validators proposals and votes that are signed with no member's key."""
+
+    IDLE = "no validator was there to receive its messages"
+
+    impersonates: str | None
+
+    def simulated_only(self) -> str:
+        return "real nodes refuse a stranger's connection before it can send a message"
+
+
 class Hostile(Primitive, frozen=True, kw_only=True, omit_defaults=True):
     """Wraps the validators among ``nodes`` in a behaviour of ``nodes.byzantine``.
 

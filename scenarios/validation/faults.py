@@ -12,6 +12,7 @@ from scenarios.faults import Fault, When
 from scenarios.faults.base import EVENTS
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.membership import MembershipFault, ProactiveRecovery, RotateKey
+from scenarios.faults.outsider import Outsider
 from scenarios.faults.process import Diverge
 from scenarios.market.genesis import has_assets
 from scenarios.market.genesis_merge import merged
@@ -29,6 +30,7 @@ def fault_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     yield from _users_attacks(scenario)
     yield from _byzantine_targets(scenario)
     yield from _divergences(scenario)
+    yield from _outsiders(scenario)
     yield from _known_clients(scenario)
     yield from budget_problems(scenario)
     yield from _membership(scenario)
@@ -108,6 +110,17 @@ def _divergences(scenario: Scenario) -> Iterator[ScenarioError]:
             if selector in others:
                 message = f'"{selector}" keeps no ledger, so it cannot diverge; name a validator'
                 yield ScenarioError(path, message)
+
+
+def _outsiders(scenario: Scenario) -> Iterator[ScenarioError]:
+    """Report outsiders that don't speak the protocol, or that use the name of no validator."""
+    for path, fault in entries("faults", scenario.faults, Outsider):
+        if scenario.consensus.protocol not in PROTOCOLS or declared(scenario).opaque:
+            problem = "an outsider can forge only the messages of pbft and qbft"
+            yield ScenarioError(path, f"{problem}; choose one of them, or remove the fault")
+        if whole(fault) and fault.impersonates is not None:
+            names = ["primary", *(node.id for node in ledger_nodes(scenario))]
+            yield from unknown(f"{path}.impersonates", "validator", fault.impersonates, names)
 
 
 def _known_clients(scenario: Scenario) -> Iterator[ScenarioError]:

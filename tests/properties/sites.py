@@ -59,6 +59,8 @@ def site_market(seed: int, *, has_verbs: bool = False) -> Table:
     market["faults"] = _faults(draw, market, has_slow_timers=has_slow_timers)
     _extend_to_standbys(Stream(seed, "both sites"), market["faults"])
     market["faults"] += _divergence(Stream(seed, "sites/diverge"), market)
+    if protocol != "raft":
+        market["faults"] += _outsider(Stream(seed, "sites/outsider"))
     if seed % 2:
         market["expect"]["checks"] = ["tests.own_checks:Bookkeeper"]
     if seed % 4 < 2:
@@ -123,6 +125,14 @@ def _divergence(draw: Stream, market: Table) -> list[Table]:
         return []
     node = draw.pick(market["validators"])["id"]
     return [{"kind": "diverge", "node": node, "at": f"{draw.between(OPENS, CLOSES - 60)}m"}]
+
+
+def _outsider(draw: Stream) -> list[Table]:
+    """Sometimes an outsider, which stays until the end."""
+    if draw.below(4):
+        return []
+    name = draw.pick(({}, {"impersonates": "primary"}))
+    return [{"kind": "outsider", "at": f"{draw.between(OPENS, CLOSES - 60)}m"} | name]
 
 
 def _network(draw: Stream) -> Table:

@@ -34,6 +34,7 @@ DISTURBANCES = {
     "replay": 'node = "mallory"\nrate = "50/s"',
     "wrong-signature": 'node = "mallory"\nrate = "50/s"',
     "partial-send": 'node = "mallory"\nrate = "50/s"',
+    "outsider": 'impersonates = "primary"',
     "byzantine": 'node = "v0"\nbehaviour = "equivocate"',
     "byzantine/twins": 'kind = "byzantine"\nnode = "v0"\nbehaviour = "twins"',
 }

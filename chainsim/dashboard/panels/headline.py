@@ -19,12 +19,13 @@ from chainsim.results.money.summary.values import Column
 from chainsim.results.service.periods import LABELS, OUTAGE_STATES, Service, State
 from chainsim.text.prose import first_few, listed, sentences
 from chainsim.text.quantities import plural, seconds
+from chainsim.text.rejections import rejected
 
 LABEL: Final = 8
 """Width of the label of a status line."""
 ORDER: Final = (
-    "fork", "guilt", "leader", "progress", "censorship", "quorum", "attacks", "outages", "money",
-    "figures", "verdict", "remarks",
+    "fork", "guilt", "leader", "progress", "censorship", "quorum", "attacks", "rejected", "outages",
+    "money", "figures", "verdict", "remarks",
 )  # fmt: skip
 """The statements of the top lines, from top to bottom."""
 MIN_ROWS: Final = 8
@@ -90,6 +91,7 @@ def status(scene: Scene, width: int, height: int) -> list[Row]:
     margin_style = "alarm" if scene.margin.halted else "warn" if scene.margin.more == 1 else "calm"
     forked = scene.fork_account().heading if scene.fork else ""
     culprits = sentences(guilt(scene.fork, (), scene.info.name)) if scene.fork else ""
+    forgeries = sentences([rejected(scene.probe.rejected)])
     by_importance = {
         "fork": _paragraph("FORK", "alarm", forked, width, "bad"),
         "leader": _paragraph(
@@ -104,6 +106,7 @@ def status(scene: Scene, width: int, height: int) -> list[Row]:
         "quorum": _paragraph("QUORUM", margin_style, situation.quorum(scene), width),
         "attacks": _paragraph("ATTACK", "warn", situation.attacks(scene), width),
         "outages": _paragraph("OUT", "warn", situation.outages(scene), width),
+        "rejected": _paragraph("FORGED", "warn", forgeries, width),
     }
     panel_rows = FORK_PANEL_ROWS if scene.fork else PANEL_ROWS
     space = max(height - 2 - panel_rows, min(height - 6, MIN_ROWS))

@@ -6,7 +6,7 @@ from msgspec.structs import replace
 
 from chainsim.explore.generate.budget import CantDraw
 from chainsim.explore.generate.faults.drawing import COSTLY, NEED_CRASH, drawn_kinds
-from chainsim.explore.generate.faults.rare_faults import DIVERGE, rare_kinds
+from chainsim.explore.generate.faults.rare_faults import DIVERGE, OUTSIDER, rare_kinds
 from chainsim.explore.generate.fixed_set import has_fixed_set
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, behaviours_of, possible
 from consensus.declaration import Declaration
@@ -35,6 +35,7 @@ def excluded_kinds(protocol: Declaration) -> dict[str, str]:
         excluded |= dict.fromkeys((BYZANTINE, *COSTLY, *ATTACKS), "it tolerates only crashes")
     if protocol.opaque or protocol not in map(declaration_of, PROTOCOLS):
         excluded[DIVERGE] = "only PBFT and QBFT are held to compare their states"
+        excluded[OUTSIDER] = "an outsider can forge only the messages of PBFT and QBFT"
     if not protocol.has_disk:
         rebooting = [kind for kind, fault in FAULTS.items() if fault.REBOOTS and kind != "crash"]
         excluded |= dict.fromkeys((*rebooting, *NEED_CRASH), "it has no disk")

@@ -23,6 +23,7 @@ from scenarios.faults.base import several
 from scenarios.faults.byzantine import ALTER
 from scenarios.faults.clock import Drift, Jump, Skew
 from scenarios.faults.network import Link, Mangle, Partition
+from scenarios.faults.outsider import Outsider
 from scenarios.faults.process import Crash, Restart
 from scenarios.schema import Scenario, conduct
 from scenarios.units import PPM
@@ -79,7 +80,7 @@ def _simultaneous(lines: Iterable[FaultLine]) -> Iterator[FaultLine]:
         key = (line.kind, line.behaviour, line.from_us, line.until_us, line.groups)
         hits_both = line.standbys is not UNSET
         # Faults on messages differ in their settings, and not only in their nodes.
-        own = line.index if line.kind in ("mangle", "link") else None
+        own = line.index if line.kind in ("mangle", "link", "outsider") else None
         groups.setdefault((key, own, hits_both), []).append(line)
     return map(_merged, groups.values())
 
@@ -196,6 +197,10 @@ def _deed(line: FaultLine, names: Names, scenario: Scenario | None) -> str:
             return f"{_messages(fault, line, names)} were {fate}"
         case Partition(asymmetric=True):
             detail = ", in one direction only"
+        case Outsider(impersonates="primary"):
+            detail = " in the leader's name"
+        case Outsider(impersonates=str(member)):
+            detail = f" in the name of {names.of([member])}"
         case Skew() | Jump():
             detail = f" ({seconds(abs(fault.by))} {'ahead' if fault.by > 0 else 'behind'})"
         case Drift():

@@ -14,6 +14,7 @@ from chainsim.results.summary_parts.highlight_values import Highlights, Reconfig
 from chainsim.results.validators.tolerance import shielding, voters_of, worst_coalition
 from chainsim.text.prose import MAX_NAMED, first_few, listed
 from chainsim.text.quantities import long_duration, plural
+from chainsim.text.rejections import rejected
 from nodes.byzantine import traits_of
 from scenarios.units import PPM
 
@@ -52,6 +53,8 @@ def defences(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[st
             f"{plural(len(faulty), 'validator')} could not be relied on, and this network "
             f"tolerates {validators.tolerated or 'none'}"
         )
+    if summary.rejected:
+        yield f"{rejected(summary.rejected)}, counted at each receiver"
     yield from _attacks(summary, highlights, names)
 
 

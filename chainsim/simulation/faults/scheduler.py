@@ -13,6 +13,7 @@ from chainsim.simulation.environment import STEPPED
 from chainsim.simulation.faults.interpreter import Interpreter
 from chainsim.simulation.faults.miscalculations import Miscalculations
 from chainsim.simulation.faults.orders import Orders
+from chainsim.simulation.faults.outsiders import Outsiders
 from chainsim.simulation.faults.processes import ENDS_PROCESSES, ProcessFaults
 from chainsim.simulation.faults.selectors import Selection
 from chainsim.simulation.faults.stages import CUES, ActiveStage, Cues
@@ -29,7 +30,7 @@ from consensus.types import NodeId
 from nodes.touched import Deeds
 from scenarios.faults import Fault
 from scenarios.faults.base import SENT, STAGE_ENDED
-from scenarios.faults.primitives import EVERYBODY, Gate, Hold, Miscalculate, Slow, SlowDisk
+from scenarios.faults.primitives import EVERYBODY, Gate, Hold, Intrude, Miscalculate, Slow, SlowDisk
 from scenarios.validation.fault_budget import is_foreseen
 
 _BEGIN_BIT: Final = 1 << 34
@@ -62,6 +63,7 @@ class FaultScheduler:
             world, self.active, self.interpreter, self.processes, self._announce
         )
         self.miscalculations: Final = Miscalculations(world)
+        self._outsiders: Final = Outsiders(world, self._announce)
         self.awaited: Final[dict[str, list[Planned]]] = {}
         """The faults that wait for each trigger event."""
         self._duplicates: dict[bytes, int] = {}
@@ -251,7 +253,7 @@ class FaultScheduler:
         for planned in self._planned:
             planned.latest = None
         self._stage = self.watcher = None
-        break_cycles(self.miscalculations, self.processes, self.standbys, self)
+        break_cycles(self.miscalculations, self.processes, self.standbys, self._outsiders, self)
 
     # Scheduling
 
@@ -308,6 +310,8 @@ class FaultScheduler:
         if any(window.of(Miscalculate)):
             nodes = [host.id for host in window.hosts if host.kind == "validator"]
             self.miscalculations.begin(nodes, window.touched)
+        if any(window.of(Intrude)):
+            self._outsiders.schedule(now_us, window)
         self.standbys.review(now_us)
 
     def end(self, index: int, ended: Fault) -> bool:
@@ -368,6 +372,8 @@ class FaultScheduler:
         self._record(now_us, window, False)
         self.interpreter.change(now_us, window)
         self.processes.release(now_us, window)
+        if any(window.of(Intrude)):
+            self._outsiders.stop(window)
         self.standbys.review(now_us)
         self._emit(now_us, window)
         window.links = window.links and window.links[:1]  # only emptiness matters now

@@ -1,4 +1,4 @@
-"""Draws occasional extra faults: clock errors, malicious clients and a diverged validator.
+"""Draws occasional extra faults: clock errors, malicious clients, divergence and outsiders.
 
 They are drawn last, from a stream of their own. So they don't change the other faults of a seed,
 and most seeds have none of them.
@@ -14,11 +14,12 @@ import msgspec
 from chainsim.explore.generate.budget import Budget
 from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.model import FaultModel, cast_of
-from consensus.protocol import CLOCK_DRIFT_US
+from consensus.protocol import CLOCK_DRIFT_US, PROTOCOLS
 from nodes.hostile_clients import ATTACKS
 from nodes.ledger.compliance.claims import SUPERVISORS
 from scenarios.faults import FAULTS, Fault
 from scenarios.faults.client import FASTEST_US, ClientFault
+from scenarios.faults.outsider import Outsider
 from scenarios.faults.process import Diverge
 from scenarios.market.genesis import home_currency
 from scenarios.market.genesis_merge import merged
@@ -78,7 +79,8 @@ CLOCKS: Final[dict[str, Callable[[Draw], dict[str, Any]]]] = {
     "drift": _drift,
 }
 DIVERGE: Final = "diverge"
-RARE: Final = (*CLOCKS, *ATTACKS, DIVERGE)
+OUTSIDER: Final = "outsider"
+RARE: Final = (*CLOCKS, *ATTACKS, DIVERGE, OUTSIDER)
 """All kinds that are drawn here."""
 
 
@@ -104,12 +106,26 @@ def draw_rare(draw: Draw, scenario: Scenario) -> list[Fault]:
 
 def with_divergence(draw: Draw, base: Scenario, faulty: Scenario) -> Scenario:
     """Occasionally let one validator of ``faulty`` diverge, if the budget of ``base`` allows it."""
-    is_named = DIVERGE in draw.model.kinds and set(draw.model.kinds) <= set(RARE)
-    if DIVERGE not in rare_kinds(draw.model) or not draw.stream.chance(PPM if is_named else CHANCE):
+    if not _is_drawn(draw, DIVERGE):
         return faulty
     fault = Diverge(node=draw.stream.pick(draw.cast.ids), at=draw.moment_us())
     diverged = msgspec.structs.replace(faulty, faults=(*faulty.faults, fault))
     return diverged if Budget(base).allows(diverged) else faulty
+
+
+def with_outsider(draw: Draw, faulty: Scenario) -> Scenario:
+    """Occasionally add an outsider, which takes nothing from the fault budget."""
+    if faulty.consensus.protocol not in PROTOCOLS or not _is_drawn(draw, OUTSIDER):
+        return faulty
+    name = draw.stream.pick((None, "primary"))
+    fault = Outsider(impersonates=name, at=draw.moment_us(), for_=draw.length_us())
+    return msgspec.structs.replace(faulty, faults=(*faulty.faults, fault))
+
+
+def _is_drawn(draw: Draw, kind: str) -> bool:
+    """Whether a seed gets a fault of a rare kind; always, if the model has only rare kinds."""
+    is_named = kind in draw.model.kinds and set(draw.model.kinds) <= set(RARE)
+    return kind in rare_kinds(draw.model) and draw.stream.chance(PPM if is_named else CHANCE)
 
 
 def draw_clock(draw: Draw, kind: str) -> Fault:

@@ -19,7 +19,13 @@ from chainsim.explore.generate.faults.byzantine import draw_behaviour
 from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.faults.drawing import draw_faults, drawn_kinds
 from chainsim.explore.generate.faults.fault_changes import changed_fault
-from chainsim.explore.generate.faults.rare_faults import CLOCKS, DIVERGE, draw_clock, rare_kinds
+from chainsim.explore.generate.faults.rare_faults import (
+    CLOCKS,
+    DIVERGE,
+    OUTSIDER,
+    draw_clock,
+    rare_kinds,
+)
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, behaviours_of, cast_of, possible
 from chainsim.explore.generate.strategies.business import business_of
 from chainsim.text.quantities import plural
@@ -32,7 +38,7 @@ from scenarios.faults.process import Crash
 from scenarios.rng import PPM, Stream
 from scenarios.schema import Scenario
 
-NO_ATTACKS: Final = (*sorted(LASTING), *ATTACKS, DIVERGE)
+NO_ATTACKS: Final = (*sorted(LASTING), *ATTACKS, DIVERGE, OUTSIDER)
 """Fault kinds that change the validator set or the parties, or that are nobody's choice."""
 MAX_FAULTS: Final = 4
 OVERRUN: Final = 6

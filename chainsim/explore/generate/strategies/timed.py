@@ -25,6 +25,7 @@ from chainsim.explore.generate.faults.rare_faults import (
     rare_kinds,
     with_divergence,
     with_intruder,
+    with_outsider,
     with_own_stream,
 )
 from chainsim.explore.generate.faults.reconfiguration import with_joiner, with_licences
@@ -131,7 +132,8 @@ def _drawn(
     wider = draw_other_nodes(with_own_stream(draw, seed, "other-nodes", full), scenario, faulty)
     if wider == faulty or budget.allows(wider):
         faulty = wider
-    return with_divergence(with_own_stream(draw, seed, "divergence", full), scenario, faulty)
+    faulty = with_divergence(with_own_stream(draw, seed, "divergence", full), scenario, faulty)
+    return with_outsider(with_own_stream(draw, seed, "outsider", full), faulty)
 
 
 def _faults(draw: Draw) -> list[Fault]:
