@@ -436,8 +436,16 @@ def long_waits_are_told(trial: Trial) -> Iterator[str]:
         yield _unless(summary.outcome.tone != "good", "the verdict is green")
 
 
+def only_forgeries_are_rejected(trial: Trial) -> Iterator[str]:
+    """Validators reject no more than an outsider has sent, and nothing without one."""
+    lines = [line for line in trial.summary.faults if line.kind == "outsider"]
+    sent = sum(count for line in lines for count in line.touched.values())
+    rejected = sum(trial.summary.rejected.values())
+    yield _unless(rejected <= sent, f"{rejected} rejections of {sent} forgeries")
+
+
 def checks_pass(trial: Trial) -> Iterator[str]:
-    """All faults end, apart from one divergence, and no node is Byzantine."""
+    """All faults end, apart from one divergence and an outsider, and no node is Byzantine."""
     for check in trial.summary.checks:
         yield _unless(check.ok, f"{check.name}: {check.detail}")
 
@@ -475,6 +483,7 @@ def done_verbs_explain_the_holdings(trial: Trial) -> Iterator[str]:
 
 
 OF_ONE_RUN = (
+    only_forgeries_are_rejected,
     checks_pass,
     divergence_is_told,
     long_waits_are_told,

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from unittest.mock import patch
+
 import msgspec
 import pytest
 from msgspec.structs import replace
 
-from chainsim import api
+from chainsim import open_run
 from chainsim.processes.local.feasibility import Impossible, possible
 from chainsim.results.story.facts import story_of
 from chainsim.results.story.wording import sentences_of
@@ -68,15 +70,21 @@ def test_outsider_changes_no_balance_and_gets_no_member_blamed(protocol):
 def test_mutant_without_the_check_of_membership_is_caught_only_with_an_outsider(protocol):
     take = Ballot.take
 
+    def admit(membership, message):
+        committee = membership.core.committee
+        with patch.dict(committee.positions, {message.sender: committee.n}):
+            membership.core.route(message)
+
     def take_any(ballot, vote, core):
-        if vote.sender in core.committee:
+        if vote.sender in core.committee.ids:
             return take(ballot, vote, core)
         ballot.votes[core.committee.n] = vote
         return True
 
-    attacked = intruder(protocol)
+    no_quorum = 'kind = "crash", nodes = ["v2", "v3"], at = "1s"'
+    attacked = replace(scenario(protocol, BARE, no_quorum), duration=3_000_000)
     with swapped(
-        (Membership, "other_epoch", lambda self, message: self.core.route(message)),
+        (Membership, "other_epoch", admit),
         (Ballot, "take", take_any),
     ):
         calm = build(replace(attacked, faults=attacked.faults[1:2])).run()
@@ -106,6 +114,7 @@ def test_outsider_added_to_a_running_cluster_is_counted_and_reproduces(protocol)
 def test_fast_paths_change_neither_the_counts_nor_the_digest():
     stops = 'kind = "pause", node = "v5", at = "1s"', 'kind = "crash", node = "v5", at = "2s"'
     large = scenario("pbft", BARE, f'{BARE}, impersonates = "v3"', *stops, validators=16)
+    large = replace(large, duration=2_100_000)
     fast, plain = build(large), build(large)
     fast.world.enable_look_ahead()
     assert fast.world.validators[0].inbox
@@ -159,4 +168,4 @@ def test_raft_and_real_processes_refuse_an_outsider():
 
 
 def test_run_of_an_earlier_release_has_no_counts():
-    assert api.open_run(RUNS[DIVERGED]).summary.rejected is msgspec.UNSET
+    assert open_run(RUNS[DIVERGED]).summary.rejected is msgspec.UNSET

@@ -5,6 +5,7 @@ from __future__ import annotations
 import msgspec
 import pytest
 
+from chainsim.dashboard.app import App
 from chainsim.dashboard.live_faults import (
     CRASH,
     ISOLATE,
@@ -18,7 +19,16 @@ from chainsim.dashboard.scene import properties
 from chainsim.runs.build import build
 from chainsim.trace.records import Executed, Reached
 from scenarios.faults import FAULTS
-from tests.unit.dashboard.support import arrive, baseline, finish, live, small, until, unwatched
+from tests.unit.dashboard.support import (
+    arrive,
+    baseline,
+    finish,
+    live,
+    screen,
+    small,
+    until,
+    unwatched,
+)
 
 ALL = {choice.label.partition(":")[0]: choice for choice in (*LIVE_FAULTS, *LIVE_BEHAVIOURS)}
 TRIED = sorted({choice.label.partition(":")[0] for choice in LIVE_FAULTS} | {"equivocate", "twins"})
@@ -59,6 +69,17 @@ def test_timeline_shows_start_and_end_of_a_live_fault_immediately() -> None:
     run.end_live(len(run.given))
     row = run.model.info.faults[-1]
     assert (row.kind, row.live, row.until_us) == ("isolate", True, run.now_us + 1)
+
+
+def test_live_outsider_is_shown_as_rejected_and_gives_the_saved_digest() -> None:
+    app = App(live(), 1_000)
+    until(app.run, 500_000)
+    assert "FORGED" not in screen(app, 80, 24)
+    app.run.inject(FAULTS["outsider"](at=600_000))
+    until(app.run, 700_000)
+    assert "The validators rejected 12 messages from a non-member." in screen(app, 80, 24)
+    result, alone = finish(app.run), unwatched(app.run.scenario)
+    assert (result.digest, result.rejected) == (alone.digest, alone.rejected)
 
 
 def test_step_executes_one_event() -> None:
