@@ -1,4 +1,4 @@
-"""The fault ``outsider``: an attack by a node that was never admitted."""
+"""A node outside the validator set proposes and votes, under its own name or a member's."""
 
 from __future__ import annotations
 

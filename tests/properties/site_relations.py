@@ -509,7 +509,8 @@ def survey(seeds: Iterable[int]) -> tuple[Counter[str], list[str]]:
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")  # such as those on cities that have only a standby site
         for seed in seeds:
-            trial = Trial(site_market(seed, has_verbs=seed % 10 == 4))
+            market = site_market(seed, has_verbs=seed % 10 == 4, has_outsider=seed % 10 in (3, 4))
+            trial = Trial(market)
             relations = [*OF_ONE_RUN, OF_OUTPUTS[seed % len(OF_OUTPUTS)]]
             if "steps" in trial.market:
                 relations.append(done_verbs_explain_the_holdings)

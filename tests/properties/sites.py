@@ -20,7 +20,7 @@ OPENS, CLOSES = 9 * HOUR, 12 * HOUR
 STOPPING = ("crash", "crash", "isolate", "partition")
 
 
-def site_market(seed: int, *, has_verbs: bool = False) -> Table:
+def site_market(seed: int, *, has_verbs: bool = False, has_outsider: bool = False) -> Table:
     """The scenario file of a seed, as tables. The protocols take turns by seed."""
     draw = Stream(seed, "sites")
     # Faults that act on single messages keep idle time from being skipped, so they are cheap only
@@ -59,8 +59,8 @@ def site_market(seed: int, *, has_verbs: bool = False) -> Table:
     market["faults"] = _faults(draw, market, has_slow_timers=has_slow_timers)
     _extend_to_standbys(Stream(seed, "both sites"), market["faults"])
     market["faults"] += _divergence(Stream(seed, "sites/diverge"), market)
-    if protocol != "raft":
-        market["faults"] += _outsider(Stream(seed, "sites/outsider"))
+    if has_outsider and protocol != "raft":
+        market["faults"].append(_outsider(Stream(seed, "sites/outsider")))
     if seed % 2:
         market["expect"]["checks"] = ["tests.own_checks:Bookkeeper"]
     if seed % 4 < 2:
@@ -127,12 +127,10 @@ def _divergence(draw: Stream, market: Table) -> list[Table]:
     return [{"kind": "diverge", "node": node, "at": f"{draw.between(OPENS, CLOSES - 60)}m"}]
 
 
-def _outsider(draw: Stream) -> list[Table]:
-    """Sometimes an outsider, which stays until the end."""
-    if draw.below(4):
-        return []
+def _outsider(draw: Stream) -> Table:
+    """An outsider that stays until the end."""
     name = draw.pick(({}, {"impersonates": "primary"}))
-    return [{"kind": "outsider", "at": f"{draw.between(OPENS, CLOSES - 60)}m"} | name]
+    return {"kind": "outsider", "at": f"{draw.between(OPENS, CLOSES - 60)}m"} | name
 
 
 def _network(draw: Stream) -> Table:
