@@ -1,23 +1,49 @@
 """Changes by hand: ``--validators``, ``--fault`` and commands typed into the dashboard.
 
 A scenario's expectations were written for the unchanged run, so such a change sets them aside.
+The two options reach the loader among the overrides, as ``--validators=10`` and ``--fault=LINE``,
+so that everything that passes overrides on supports them.
 """
 
 from __future__ import annotations
 
-from typing import Final
+import shlex
+from collections.abc import Iterator
+from itertools import count, cycle, islice
+from typing import Any, Final
 
 from msgspec.structs import replace
 
+from scenarios.errors import ScenarioError, quoted
 from scenarios.expect_spec import Expect
+from scenarios.fault_line import EXAMPLES, fault_table
+from scenarios.faults import Fault
+from scenarios.market.genesis import USUAL_START
+from scenarios.plan.clients import fault_selectors
 from scenarios.schema import Scenario
+from scenarios.short_lists import listed
+from scenarios.syntax.shorthands import items_at, node_ids
 from scenarios.validation.fault_budget import within_fault_budget
+from scenarios.workload.transfers import Transfers
 
 SANDBOX: Final = "sandbox"
 """The shipped market for runs that name no scenario."""
 
+VALIDATORS: Final = "--validators"
+FAULT: Final = "--fault"
+DEFAULT_AT: Final = "5s"
+
+_RECOVERY_US: Final = 60_000_000
+"""The time that a run has left after the last fault. It ends sooner once all work is done."""
+_LOAD_MARGIN_US: Final = 5_000_000
+"""The sandbox sends payments for this long before and after each start and end of a fault."""
+
 _KEPT: Final = ("safety", "liveness", "checks", "beside", "set_aside")
 _SET_ASIDE: Final = tuple(key for key in Expect.__struct_fields__ if key not in _KEPT)
+
+
+class Note(str):
+    """A message of the loader that says what an option did, and is no warning."""
 
 
 def changed_by_hand(scenario: Scenario) -> Scenario:
@@ -27,3 +53,143 @@ def changed_by_hand(scenario: Scenario) -> Scenario:
     names = tuple(dict.fromkeys((*(expect.set_aside or ()), *stated)))
     expect = replace(expect, set_aside=names, **{key: getattr(default, key) for key in stated})
     return within_fault_budget(replace(scenario, expect=expect))
+
+
+def as_option(override: str) -> str:
+    """An override as the command line has it."""
+    option, _, value = override.partition("=")
+    return shlex.join((option, value) if option in (VALIDATORS, FAULT) else ("--set", override))
+
+
+class HandChanges:
+    """Applies the options to a raw document, and then fits the run to the added faults."""
+
+    def __init__(self, document: dict[str, Any]) -> None:
+        self._document: Final = document
+        self._is_changed = False
+        self._kinds: Final[dict[str, str]] = {}
+        self._removed: list[Any] = []
+        self.lines: Final[dict[str, str]] = {}
+        """The line of each added fault, by its path."""
+        self.notes: Final[list[str]] = []
+
+    def apply(self, override: str) -> bool:
+        """Apply an override if it is one of the options. Raises ``ScenarioErrors``."""
+        option, _, value = override.partition("=")
+        if option == FAULT:
+            self._add_fault(value)
+        elif option == VALIDATORS and value.isdecimal():
+            self._resize(int(value))
+        else:
+            return False
+        expect = self._document.setdefault("expect", {})
+        if isinstance(expect, dict):  # the loader reports anything else
+            stated = [key for key in _SET_ASIDE if expect.pop(key, None) is not None]
+            expect["set_aside"] = [*items_at(expect, str, "set_aside"), *stated]
+        self._is_changed = True
+        return True
+
+    def _add_fault(self, line: str) -> None:
+        calendar = self._document.get("calendar")
+        start = calendar.get("start") if isinstance(calendar, dict) else None
+        validators = [node.get("id") for node in items_at(self._document, dict, "validators")]
+        table = fault_table(line, DEFAULT_AT, start or USUAL_START, validators)
+        self._kinds[line] = table["kind"]
+        faults = self._document.setdefault("faults", [])
+        if isinstance(faults, list):
+            self.lines[f"faults[{len(faults)}]"] = line
+            faults.append(table)
+        known = (*node_ids(self._document), "primary", None)
+        if table["kind"] == "add-validator" and table.get("node") not in known:
+            # Only an observer can become a validator.
+            observers = items_at(self._document, dict, "observers")
+            self._document["observers"] = [*observers, *self._placed([{"id": table["node"]}])]
+
+    def _resize(self, size: int) -> None:
+        """Drop the last validators, or add some. These get no role: as exchanges, for example,
+        they would change what the exchanges can do together."""
+        validators = items_at(self._document, dict, "validators")
+        parties = items_at(self._document, dict, "genesis", "parties")
+        taken = [*node_ids(self._document), *(party.get("id") for party in parties)]
+        free = (f"v{number}" for number in count(len(validators)) if f"v{number}" not in taken)
+        added = self._placed([{"id": id_} for id_ in islice(free, max(0, size - len(validators)))])
+        self._document["validators"] = [*validators[:size], *added]
+        self._removed = [node.get("id") for node in validators[size:]]
+        for verb, nodes in (("adds", added), ("removes", validators[size:])):
+            if nodes:
+                names = listed([str(node.get("id")) for node in nodes], 8)
+                self.notes.append(f"{VALIDATORS} {size} {verb} {names}.")
+
+    def _placed(self, nodes: list[dict[str, Any]]) -> list[dict[str, Any]]:
+        """Put new nodes into the validators' cities in turn."""
+        validators = items_at(self._document, dict, "validators")
+        cities = dict.fromkeys(str(node["city"]) for node in validators if "city" in node)
+        for node, city in zip(nodes, cycle(cities)):
+            node["city"] = city
+        return nodes
+
+    def problems(self, scenario: Scenario) -> Iterator[ScenarioError]:
+        """Report the faults of removed validators, which would hit only a party's client."""
+        for path, name in fault_selectors(scenario):
+            if name in self._removed:
+                remedy = "keep more validators"
+                if path.partition(".")[0] not in self.lines:
+                    remedy += ", or drop the scenario's faults with --set 'faults=[]'"
+                yield ScenarioError(path, f'{VALIDATORS} removes "{name}"; {remedy}')
+
+    def located(self, errors: list[ScenarioError]) -> Iterator[ScenarioError]:
+        """Redirect errors in added faults to their options; the last of each gets an example."""
+        last = {error.path.partition(".")[0]: error for error in errors}
+        for error in errors:
+            path, _, field = error.path.partition(".")
+            if (line := self.lines.get(path)) is None:
+                yield error
+                continue
+            message, kind = error.message, self._kinds[line]
+            if error is last[path]:
+                message += f'\n  This works in {SANDBOX}: {FAULT} "{kind} {EXAMPLES[kind]}"'
+            yield ScenarioError(f"{FAULT} {quoted(line)} {field}".strip(), message)
+
+    def fit(self, scenario: Scenario, *, is_sandbox: bool, may_extend: bool) -> Scenario:
+        """Let the run outlast the added faults, and let them exceed the fault budget."""
+        if not self._is_changed:
+            return scenario
+        moments: list[int] = []
+        for index, fault in enumerate(scenario.faults):
+            if f"faults[{index}]" in self.lines:
+                moments += _start_and_end(fault)
+                if not is_sandbox and (fault.at or 0) >= scenario.duration:
+                    self.notes.append(f"The {fault.kind} comes after all of the scenario's load.")
+        if moments and may_extend and max(moments) + _RECOVERY_US > scenario.duration:
+            if not is_sandbox:  # a longer run must not plan other business
+                scenario = replace(scenario, plan_until=scenario.plan_until or scenario.duration)
+            scenario = replace(scenario, duration=max(moments) + _RECOVERY_US)
+        if is_sandbox:
+            scenario = _with_load_around(scenario, moments)
+        allowed = within_fault_budget(scenario)
+        if allowed is not scenario:
+            self.notes.append(
+                "More validators are Byzantine than the protocol tolerates, so a violation of "
+                "safety is shown, but does not fail the run."
+            )
+        return allowed
+
+
+def _start_and_end(fault: Fault) -> list[int]:
+    """The times at which a fault begins and ends. An event is assumed to come at once."""
+    start_us = fault.at or 0
+    return [start_us, fault.until or start_us + (fault.length_us() or 0)]
+
+
+def _with_load_around(sandbox: Scenario, moments: list[int]) -> Scenario:
+    """Continue the payments past each moment. They pause in long gaps, which are then cheap."""
+    first = sandbox.workload[0] if sandbox.workload else None
+    if not isinstance(first, Transfers) or first.stop is None:  # replaced with --set
+        return sandbox
+    loads, stop_us = [first], first.stop
+    for at_us in sorted(moment for moment in moments if moment < sandbox.duration):
+        if at_us > stop_us + _RECOVERY_US:
+            loads.append(replace(first, start=at_us - _LOAD_MARGIN_US))
+        stop_us = max(stop_us, min(at_us + _LOAD_MARGIN_US, sandbox.duration))
+        loads[-1] = replace(loads[-1], stop=stop_us)
+    return replace(sandbox, workload=(loads[0], *sandbox.workload[1:], *loads[1:]))

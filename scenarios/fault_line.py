@@ -11,15 +11,38 @@ from typing import Any, Final, get_args, get_origin
 import msgspec
 
 from nodes.byzantine import BEHAVIOURS
-from scenarios.errors import ScenarioError, ScenarioErrors, did_you_mean, quoted
-from scenarios.faults import FAULTS, Fault
+from scenarios.errors import ScenarioError, ScenarioErrors, nearest, quoted
+from scenarios.faults import FAULTS, Fault, client
 from scenarios.notation import Notation, written
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import Converter
 from scenarios.syntax.overrides import parse_value, split_values
 from scenarios.validation.rules import problems
 
+EXAMPLES: Final = {
+    **dict.fromkeys(FAULTS, "node=exchange-a at=5s for=10s"),
+    **{str(fault.__struct_config__.tag): "node=mallory rate=5/s for=5s" for fault in client.FAMILY},
+    **dict.fromkeys(("restart", "late-start", "diverge", "bit-rot"), "node=exchange-a at=5s"),
+    **dict.fromkeys(("remove-validator", "rotate-key", "revoke-licence"), "node=exchange-a at=5s"),
+    **dict.fromkeys(("slow", "slow-fsync"), "node=primary factor=20 for=10s"),
+    **dict.fromkeys(("skew", "jump"), "node=exchange-a by=2s"),
+    "partition": "groups=ministry,central-bank/exchange-a,exchange-b for=10s",
+    "link": "loss=10% latency=200ms for=10s",
+    "clog": "from=ministry to=exchange-a for=10s",
+    "flapping": "from=ministry down=1s up=2s for=10s",
+    "mangle": "from=primary type=commit drop=true for=10s",
+    "priorities": "order=exchange-a,ministry step=50ms for=10s",
+    "stage": "isolated=primary for=10s",
+    "drift": "node=exchange-a rate=1.1 for=10s",
+    "add-validator": "node=newcomer at=5s",
+    "proactive-recovery": "at=5s every=10s until=30s",
+    "byzantine": "node=primary behaviour=equivocate",
+}
+"""Fields with which each kind of fault is valid in the scenario ``sandbox``."""
+
 _CLOCK_TIME: Final = re.compile(r"[0-9]{1,2}:[0-9]{2}(:[0-9]{2})?")
+_SPACED: Final = re.compile(r"\s*([=/]|,(?!\s+[\w.]+\s*=))\s*")
+"""A separator within a field, with its spaces. A comma before the next field is none."""
 _SELECTING: Final = ("node", "nodes", "from", "to", "groups")
 _SYNONYMS: Final = {"leader": "primary", "all": "all:validators", "random": "random:1"}
 _KEYS: Final = {"behavior": "behaviour", "duration": "for", "nodes": "node"}
@@ -28,7 +51,8 @@ _KEYS: Final = {"behavior": "behaviour", "duration": "for", "nodes": "node"}
 def read_fault_line(text: str, scenario: Scenario, now_us: int) -> Fault:
     """Read a fault for a loaded scenario; by default it begins at ``now_us``. The fault budget is
     left to ``changed_by_hand``. Raises ``ScenarioErrors``."""
-    table = fault_table(text, f"{now_us}us", scenario.calendar.start)
+    validators = [validator.id for validator in scenario.validators]
+    table = fault_table(text, f"{now_us}us", scenario.calendar.start, validators)
     converter = Converter({Fault: FAULTS}, Notation(written(scenario), {}, ()).plain)
     fault = converter.struct(Fault, table, "faults[0]")
     errors = converter.errors
@@ -44,15 +68,18 @@ def read_fault_line(text: str, scenario: Scenario, now_us: int) -> Fault:
     return fault
 
 
-def fault_table(text: str, default_at: str, first_day: object) -> dict[str, Any]:
+def fault_table(
+    text: str, default_at: str, first_day: object, validators: list[str]
+) -> dict[str, Any]:
     """The raw table of a line. A clock time without a date is on ``first_day``. Raises
     ``ScenarioErrors`` for an unknown kind, or a word that belongs to no field."""
-    kind, *words = split_values(re.sub(r"\s*([=,/])\s*", r"\1", text), " \t\n") or [""]
+    kind, *words = split_values(_SPACED.sub(r"\1", text), " \t\n") or [""]
+    words = [word.removesuffix(",") for word in words]
     kind = kind.removeprefix("kind=").lower()
     if kind not in FAULTS and kind in BEHAVIOURS:
         kind, words = "byzantine", [kind, *words]
     if kind not in FAULTS:
-        hint = did_you_mean(kind, [*FAULTS, *BEHAVIOURS])
+        hint = nearest(kind, [*FAULTS, *BEHAVIOURS]) or f"; known: {', '.join(FAULTS)}"
         raise _mistake(text, f"unknown kind of fault {quoted(kind)}{hint}")
     types = {field.encode_name: field.type for field in msgspec.structs.fields(FAULTS[kind])}
     table: dict[str, Any] = {"kind": kind}
@@ -70,7 +97,12 @@ def fault_table(text: str, default_at: str, first_day: object) -> dict[str, Any]
             table[key] = _value(key, value, _list_depth(types.get(key)))
     if "nodes" in types and "nodes" not in table:
         table.setdefault("node", "primary")
-    if "when" not in table:
+    if kind == "partition":
+        half = len(validators) // 2
+        table.setdefault("groups", [validators[:half], validators[half:]])
+    if kind == "link" and "to" not in table:
+        table.setdefault("from", validators)
+    if "when" not in table and kind != "stage":  # a stage follows the previous one
         table.setdefault("at", default_at)
     return table
 
@@ -125,4 +157,4 @@ def _value(key: str, text: str, depth: int) -> Any:
 
 
 def _mistake(text: str, message: str) -> ScenarioErrors:
-    return ScenarioErrors(text, [ScenarioError("fault", message)])
+    return ScenarioErrors(f"fault {quoted(text)}", [ScenarioError("", message)])

@@ -19,6 +19,7 @@ from typing import Any, Final
 import msgspec
 
 from nodes.ledger.versions import RULES_V1
+from scenarios.by_hand import SANDBOX, HandChanges, Note
 from scenarios.calendar.calendar_gaps import warn_of_calendar_gaps
 from scenarios.calendar.timetable import timetable_of
 from scenarios.data_files import shipped, shipped_text
@@ -43,7 +44,7 @@ from scenarios.market.raw_genesis import RawGenesis
 from scenarios.meanings import Meanings
 from scenarios.misleading import judge_amounts, price_warnings
 from scenarios.notation import Notation, rewrite_early, written
-from scenarios.overridden import override_warnings
+from scenarios.overridden import lost_city_warnings, override_warnings
 from scenarios.places.city_names import unify_cities
 from scenarios.plan.selectors import with_owners_resolved
 from scenarios.plan.submissions import context_of
@@ -158,8 +159,12 @@ def load_text(
     document = parsed.document
     settings = [*overrides, *([f"seed={seed}"] if seed is not None else [])]
     errors: list[ScenarioError] = []
+    by_hand = HandChanges(document)
+    read: list[FileSummary | str] = []
     for override in settings:
-        errors += setting.apply(document, [override])
+        read += lost_city_warnings(document, override)
+        if not by_hand.apply(override):
+            errors += setting.apply(document, [override])
         shorthands.expand_validator_count(document)
     errors += expand_preset(document)
     short = ShortForms(document)
@@ -178,7 +183,6 @@ def load_text(
     in_minor = stored and not Meanings.of(document).explicit_amounts
     places = {} if in_minor else RawGenesis(document).series_places()
     errors += from_minor(document, minor_codes(document.get("genesis")), places)
-    read: list[FileSummary | str] = []
     unread, located = expand(document, folder or Path(), read.append, earlier)
     errors += unread
     if not_text := setting.undecodable(document, settings):
@@ -206,6 +210,10 @@ def load_text(
         scenario = programmes.expand(scenario, is_sound=not errors)
         errors += (*programmes.errors, *notation.problems(scenario))
         scenario = scenario if errors else with_owners_resolved(scenario)
+        if not errors:
+            is_timed = any(override.startswith("duration=") for override in settings)
+            scenario = by_hand.fit(scenario, is_sandbox=source == SANDBOX, may_extend=not is_timed)
+            errors += by_hand.problems(scenario)
         conflicts = problems(scenario, {error.path for error in errors})
         errors += conflicts
         if not errors:
@@ -221,7 +229,8 @@ def load_text(
     if errors:
         errors = [msgspec.structs.replace(it, path=short.written_path(it.path)) for it in errors]
         errors = [*_likely_causes(errors, read), *errors]
-        raise ScenarioErrors(source, _with_lines(errors, parsed, settings, set(conflicts)))
+        errors = _with_lines(errors, parsed, [*settings, *by_hand.lines], set(conflicts))
+        raise ScenarioErrors(source, by_hand.located(errors))
     assert isinstance(scenario, Scenario)
     if report is not None:
         _add_remarks(scenario, read)
@@ -244,6 +253,8 @@ def load_text(
         read += behaviour_warnings(scenario)
         timetable = timetable_of(scenario, drawn=False)
         read += closed_day_warnings(scenario, timetable)
+        for note in by_hand.notes:
+            report(Note(note))
         for item in read:
             if isinstance(item, FileSummary):
                 last = timetable.date_at(scenario.duration)

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Any
 
 from scenarios.plan.clients import fault_selectors
 from scenarios.schema import Scenario
 from scenarios.sources import Source
+from scenarios.syntax.shorthands import items_at
 
 
 def override_warnings(scenario: Scenario, source: Source) -> Iterator[str]:
@@ -28,3 +30,11 @@ def override_warnings(scenario: Scenario, source: Source) -> Iterator[str]:
                 f'{path} has no effect, because genesis.balances also lists "{account.id}"; '
                 "change the amount there, or leave that row out"
             )
+
+
+def lost_city_warnings(document: dict[str, Any], override: str) -> Iterator[str]:
+    """Warn if an override is about to replace validators that have cities with a number."""
+    path, _, value = (part.strip() for part in override.partition("="))
+    is_placed = any("city" in node for node in items_at(document, dict, "validators"))
+    if path == "validators" and value.isdecimal() and is_placed:
+        yield "validators=N discards the nodes' names and cities; run --validators N keeps them"

@@ -6,6 +6,7 @@ from importlib import import_module
 from typing import Any, Final
 
 import rich_click as click
+from click import NoSuchOption
 
 from chainsim import __version__
 from chainsim.exit_codes import Refused
@@ -102,6 +103,13 @@ class LazyGroup(click.RichGroup):
             code = super().invoke(ctx)
         except Refused as error:
             raise click.UsageError(str(error)) from None
+        except NoSuchOption as error:
+            if error.option_name not in ("--validators", "--fault"):
+                raise
+            raise click.UsageError(
+                f"{error.option_name} is an option of `chainsim run`. Run that first, and give "
+                "this command the run's folder, or the scenario.toml in it"
+            ) from None
         if code:
             ctx.exit(code)
 

@@ -27,7 +27,15 @@ if TYPE_CHECKING:
 LEVELS = ("off", "milestones", "messages")
 
 OPTION_GROUPS = {
-    "Change the scenario": ["--set", "--seed", "--seeds", "--exec"],
+    "Change the scenario": [
+        "--validators",
+        "--fault",
+        "--protocol",
+        "--set",
+        "--seed",
+        "--seeds",
+        "--exec",
+    ],
     "Choose the output": ["--verbose", "--json", "--junit", "--out", "--trace", "--help"],
     "Choose how it runs": ["--live", "--speed", "--spec", "--real", "--skip-faults"],
     "Compare settings": ["--vary", "--rank", "--screen", "--csv", "--chart", "--strict", "--jobs"],
@@ -35,15 +43,27 @@ OPTION_GROUPS = {
 }
 """The options of each purpose, in the order of ``--help``."""
 
+NO_SCENARIO = """Error: name a scenario, or say what to try on a small market:
+  {chainsim} run --validators 10 --fault "crash node=primary at=5s for=10s"
+  {chainsim} run --live
+  {chainsim} run quick    (`list` shows all shipped scenarios)"""
+
 # The decorator option_panel would be simpler, but needs rich-click 1.9.
 _PANELS = [{"name": purpose, "options": names} for purpose, names in OPTION_GROUPS.items()]
 
 
 @click.command("run")
 @click.rich_config({"option_groups": {"*": _PANELS}})
-@click.argument(
-    "scenario", metavar="NAME|FILE...", nargs=-1, required=True, shell_complete=complete
+@click.argument("scenario", metavar="[NAME|FILE]...", nargs=-1, shell_complete=complete)
+@click.option("--validators", metavar="N", help="Add or remove validators. 4,7,10 compares sizes.")
+@click.option(
+    "--fault",
+    "faults",
+    metavar="FAULT",
+    multiple=True,
+    help='Add a fault, as "KIND FIELD=VALUE ...". Repeatable. --fault help lists kinds and nodes.',
 )
+@click.option("--protocol", metavar="NAME", help="pbft, qbft or raft. pbft,raft compares them.")
 @click.option("--seed", type=int, metavar="N", help="Use this seed instead of the scenario's.")
 @options.overrides("Override a scenario value, such as faults[0].at=3s. Repeatable; the last wins.")
 @options.out("Parent directory of the run folder.")
@@ -139,17 +159,48 @@ def command(
     time: str | None = None,
     rank: str | None = None,
     screen: bool = False,
+    validators: str | None = None,
+    faults: tuple[str, ...] = (),
+    protocol: str | None = None,
 ) -> int:
     """Run a scenario and print a summary.
 
     NAME is a shipped scenario; an argument with a / or ending in .toml is a file. A folder
     stands for its .toml files. Several scenarios or seeds print one line per run.
+    Without a scenario, --validators, --fault, --protocol and --live use the market "sandbox":
+
+    \b
+    chainsim run --validators 10 --fault "crash node=primary at=5s for=10s"
+    chainsim run --validators 10 --fault "crash nodes=v8,v9"
+    chainsim run --fault "partition groups=ministry,exchange-a for=10s"
+    chainsim run --fault "byzantine node=primary behaviour=equivocate"
+    chainsim run --live
     """
     from chainsim.api.junit import of_run
-    from chainsim.cli import batch
+    from chainsim.cli import batch, by_hand
     from chainsim.cli.junit_file import collecting
+    from scenarios.by_hand import SANDBOX
 
-    with collecting(junit, " ".join(scenario)) as suites:
+    with collecting(junit, " ".join(scenario) or SANDBOX) as suites:
+        sizes = [] if validators is None else by_hand.sizes_of(validators)
+        if not (scenario or sizes or faults or protocol or live):
+            raise Refused(NO_SCENARIO.format(chainsim=output.invocation()))
+        scenario = scenario or (SANDBOX,)
+        by_hand.refuse_unquoted(scenario, faults)
+        if {"help", "list"}.intersection(faults):
+            by_hand.print_fault_help(scenario[0], by_hand.with_options(overrides, sizes, ()))
+            return 0
+        if protocol and "," in protocol:
+            vary = (f"consensus.protocol={protocol}", *vary)
+        elif protocol:
+            overrides = (f"consensus.protocol={protocol}", *overrides)
+        if len(sizes) > 1:
+            vary = (f"validators={validators}", *vary)
+        if live and scenario == (SANDBOX,) and not as_json:
+            overrides = by_hand.for_dashboard(overrides)
+            if speed is None and not real:
+                speed = "1"  # the automatic speed of real days would rush through the session
+        overrides = by_hand.with_options(overrides, sizes, faults)
         several = len(scenario) > 1 or batch.is_folder(scenario[0])
         if (burst or time is not None) and limit is None:
             raise Refused(f"{'--burst' if burst else '--time'} requires --limit")
@@ -161,7 +212,10 @@ def command(
                 problem = f"--vary takes only one scenario, but got {' and '.join(scenario)}"
                 raise Refused(problem + hint * (as_csv or as_json))
             if live or spec or real:
-                raise Refused("--vary can't be combined with --live, --spec or --real")
+                raise Refused(
+                    "--vary can't be combined with --live, --spec or --real, and nor can "
+                    "several values of --validators or --protocol"
+                )
             if as_json and as_csv:
                 raise Refused("--json and --csv exclude each other")
             if limit is not None and (strict or junit):
@@ -170,6 +224,7 @@ def command(
                 scenario=scenario[0],
                 overrides=overrides,
                 vary=vary,
+                resizes=len(sizes) > 1,
                 limit=limit,
                 rank=rank,
                 screen=screen,

@@ -39,6 +39,7 @@ def load(
     Without it, only the warnings that concern the run are printed.
     """
     from chainsim.api import loading
+    from scenarios.by_hand import Note
 
     own_protocol.allow_local_imports()
     if to_run:
@@ -50,7 +51,9 @@ def load(
     )
     previews = _previews(scenario, read) if preview else {}
     for index, item in enumerate(read):
-        if isinstance(item, str):
+        if isinstance(item, Note):
+            _warn_once(item)
+        elif isinstance(item, str):
             _warn_once(f"warning: {argument}: {item}")
         elif files is not None:
             files("\n".join((str(item), *previews.get(index, ()))))

@@ -16,6 +16,7 @@ from chainsim.api import junit, variation_export
 from chainsim.api.capacity import Capacity, SearchInterrupted, search
 from chainsim.api.varying import rank_cells
 from chainsim.cli import options, output
+from chainsim.cli.by_hand import with_options
 from chainsim.cli.progress import interruptible, until_stopped
 from chainsim.cli.ranking_table import ranking_view
 from chainsim.cli.report import needs_extra
@@ -73,6 +74,15 @@ class Request(msgspec.Struct, frozen=True, kw_only=True):
     limit_s: float | None = None
     rank: str | None = None
     screen: bool = False
+    resizes: bool = False
+    """Whether the varied ``validators`` are those of ``--validators``."""
+
+    def settings(self, point: Point) -> Point:
+        """All overrides of one combination."""
+        if not self.resizes:
+            return (*self.overrides, *point)
+        size, *others = point
+        return with_options((*self.overrides, *others), [size.removeprefix("validators=")], ())
 
 
 def command(request: Request, suites: list[junit.Suite]) -> int:
@@ -190,7 +200,7 @@ def _print_in_order(
 def _print_ranked(request: Request, variants: Variants, ranking: Ranking) -> None:
     start = f"{output.invocation()} run {shlex.quote(request.scenario)}"
     is_seeded = request.seed is not None or request.seeds > 1
-    repeat = partial(variants.command, start, request.overrides, seeded=is_seeded)
+    repeat = partial(variants.command, start, (), seeded=is_seeded, complete=request.settings)
     rows, further = rank_cells(ranking, repeat)
     if request.as_csv:
         output.write(variation_export.as_csv(rows, None, further))
@@ -273,7 +283,7 @@ def _search(request: Request, jobs: int, path: str, values: str) -> Capacity:
 
 def _load(request: Request, seed: int | None, point: Point) -> Scenario:
     seed = request.seed if seed is None else seed
-    return load(request.scenario, (*request.overrides, *point), seed, to_run=True)
+    return load(request.scenario, request.settings(point), seed, to_run=True)
 
 
 def _show(rows: Sequence[Row], answer: Capacity | None) -> None:

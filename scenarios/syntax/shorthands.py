@@ -35,7 +35,7 @@ def expand_validator_count(document: dict[str, Any]) -> None:
 
 def default_to_clients(document: dict[str, Any]) -> None:
     """Include the genesis ``clients`` if none is named and all workloads are plain requests."""
-    kinds = [workload.get("kind") for workload in _items(document, dict, "workload")]
+    kinds = [workload.get("kind") for workload in items_at(document, dict, "workload")]
     is_plain = kinds and all(kind == "requests" for kind in kinds)
     if is_plain and isinstance(genesis := document.setdefault("genesis", {}), dict):
         genesis.setdefault("include", "clients")
@@ -43,7 +43,7 @@ def default_to_clients(document: dict[str, Any]) -> None:
 
 def node_ids(document: dict[str, Any]) -> list[Any]:
     """The ids of the validators and observers of an unvalidated document."""
-    nodes = (*_items(document, dict, "validators"), *_items(document, dict, "observers"))
+    nodes = (*items_at(document, dict, "validators"), *items_at(document, dict, "observers"))
     return [node.get("id") for node in nodes]
 
 
@@ -57,16 +57,16 @@ def spell_cities(document: dict[str, Any]) -> None:
     of nodes and parties."""
     placed = (("validators",), ("observers",), ("genesis", "parties"))
     cities: list[Any] = [str(DEFAULT_NODE_CITY)]
-    cities += [one.get("city") for path in placed for one in _items(document, dict, *path)]
-    standbys = [one.get("standby") for path in placed for one in _items(document, dict, *path)]
+    cities += [one.get("city") for path in placed for one in items_at(document, dict, *path)]
+    standbys = [one.get("standby") for path in placed for one in items_at(document, dict, *path)]
     cities[:0] = [standby.get("city") for standby in standbys if isinstance(standby, dict)]
-    cities += _items(document, str, "cities")
+    cities += items_at(document, str, "cities")
     spelled = {city_key(city): city for city in cities if isinstance(city, str)}
-    for pair in _items(document, dict, "network", "latency", "pairs"):
+    for pair in items_at(document, dict, "network", "latency", "pairs"):
         for end in ("from", "to"):
             if isinstance(pair.get(end), str):
                 pair[end] = spelled.get(city_key(pair[end]), pair[end])
-    nodes = [one.get("city") for path in placed[:2] for one in _items(document, dict, *path)]
+    nodes = [one.get("city") for path in placed[:2] for one in items_at(document, dict, *path)]
     spell_selectors(document.get("faults"), [it for it in nodes if isinstance(it, str)])
 
 
@@ -82,7 +82,7 @@ def spell_selectors(value: Any, cities: list[str]) -> None:
             value[key] = f"city:{next(like, name)}"
 
 
-def _items(value: Any, kind: type, *path: str) -> list[Any]:
+def items_at(value: Any, kind: type, *path: str) -> list[Any]:
     """The items of type ``kind`` in the array at ``path`` of an unvalidated document."""
     for key in path:
         value = value.get(key) if isinstance(value, dict) else None

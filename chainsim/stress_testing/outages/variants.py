@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import shlex
 from collections import ChainMap
 from collections.abc import Callable, Iterator, Sequence
 from datetime import datetime
@@ -20,6 +19,7 @@ from chainsim.stress_testing.outages.untried import Gap, untried_starts
 from chainsim.stress_testing.ranking import BY_MONEY, BY_WAIT
 from chainsim.stress_testing.screening.refusals import obstacle_in
 from chainsim.text.quantities import long_duration, plural
+from scenarios.by_hand import as_option
 from scenarios.errors import did_you_mean
 from scenarios.faults.base import Fault
 from scenarios.market.genesis import has_assets
@@ -160,11 +160,19 @@ class Variants:
             return text
         return f"{text}; --screen (screen=True in Python) runs only the worst in full"
 
-    def command(self, start: str, fixed: Sequence[str], row: Row, *, seeded: bool) -> str:
+    def command(
+        self,
+        start: str,
+        fixed: Sequence[str],
+        row: Row,
+        *,
+        seeded: bool,
+        complete: Callable[[Point], Point] = tuple,
+    ) -> str:
         """The command line that repeats one run. ``start`` ends with the scenario's name, and
-        ``fixed`` are the overrides of all runs."""
-        overrides = (*fixed, *row.point, *self._sites(row.point), *self._implied)
-        settings = (f"--set {shlex.quote(it)}" for it in overrides)
+        ``fixed`` are the overrides of all runs. ``complete`` turns a combination into overrides."""
+        overrides = (*fixed, *complete(row.point), *self._sites(row.point), *self._implied)
+        settings = map(as_option, overrides)
         words = " ".join((start, *settings, *[f"--seed {row.seed}"] * seeded))
         return words + flag(self.scenarios[row.point].consensus.protocol)
 
