@@ -17,7 +17,6 @@ from msgspec.structs import replace
 from scenarios.errors import ScenarioError, quoted
 from scenarios.expect_spec import Expect
 from scenarios.fault_line import EXAMPLES, fault_table
-from scenarios.faults import Fault
 from scenarios.market.genesis import USUAL_START
 from scenarios.plan.clients import fault_selectors
 from scenarios.schema import Scenario
@@ -34,7 +33,7 @@ FAULT: Final = "--fault"
 DEFAULT_AT: Final = "5s"
 
 _RECOVERY_US: Final = 60_000_000
-"""The time that a run has left after the last fault. It ends sooner once all work is done."""
+"""The least time that a run has left after a fault. It ends sooner once all work is done."""
 _LOAD_MARGIN_US: Final = 5_000_000
 """The sandbox sends payments for this long before and after each start and end of a fault."""
 
@@ -59,6 +58,13 @@ def as_option(override: str) -> str:
     """An override as the command line has it."""
     option, _, value = override.partition("=")
     return shlex.join((option, value) if option in (VALIDATORS, FAULT) else ("--set", override))
+
+
+def example(kind: str) -> str:
+    """The options that try a kind of fault in the sandbox."""
+    option = f'{FAULT} "{kind} {EXAMPLES[kind]}"'
+    needs_spare = kind in ("remove-validator", "proactive-recovery")
+    return f"{option} {VALIDATORS} 5" if needs_spare else option
 
 
 class HandChanges:
@@ -147,7 +153,7 @@ class HandChanges:
                 continue
             message, kind = error.message, self._kinds[line]
             if error is last[path]:
-                message += f'\n  This works in {SANDBOX}: {FAULT} "{kind} {EXAMPLES[kind]}"'
+                message += f" (this works in {SANDBOX}: {example(kind)})"
             yield ScenarioError(f"{FAULT} {quoted(line)} {field}".strip(), message)
 
     def fit(self, scenario: Scenario, *, is_sandbox: bool, may_extend: bool) -> Scenario:
@@ -155,15 +161,20 @@ class HandChanges:
         if not self._is_changed:
             return scenario
         moments: list[int] = []
+        needed_us = 0
         for index, fault in enumerate(scenario.faults):
             if f"faults[{index}]" in self.lines:
-                moments += _start_and_end(fault)
-                if not is_sandbox and (fault.at or 0) >= scenario.duration:
+                start_us = fault.at or 0  # a triggering event is assumed to come at once
+                end_us = fault.until or start_us + (fault.length_us() or 0)
+                moments += (start_us, end_us)
+                # Time-outs double during an outage, so recovery can take as long again.
+                needed_us = max(needed_us, end_us + (end_us - start_us) + _RECOVERY_US)
+                if not is_sandbox and start_us >= scenario.duration:
                     self.notes.append(f"The {fault.kind} comes after all of the scenario's load.")
-        if moments and may_extend and max(moments) + _RECOVERY_US > scenario.duration:
+        if may_extend and needed_us > scenario.duration:
             if not is_sandbox:  # a longer run must not plan other business
                 scenario = replace(scenario, plan_until=scenario.plan_until or scenario.duration)
-            scenario = replace(scenario, duration=max(moments) + _RECOVERY_US)
+            scenario = replace(scenario, duration=needed_us)
         if is_sandbox:
             scenario = _with_load_around(scenario, moments)
         allowed = within_fault_budget(scenario)
@@ -173,12 +184,6 @@ class HandChanges:
                 "safety is shown, but does not fail the run."
             )
         return allowed
-
-
-def _start_and_end(fault: Fault) -> list[int]:
-    """The times at which a fault begins and ends. An event is assumed to come at once."""
-    start_us = fault.at or 0
-    return [start_us, fault.until or start_us + (fault.length_us() or 0)]
 
 
 def _with_load_around(sandbox: Scenario, moments: list[int]) -> Scenario:

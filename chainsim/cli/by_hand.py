@@ -12,7 +12,7 @@ from chainsim.cli import output
 from chainsim.cli.scenario_argument import load
 from chainsim.exit_codes import Refused
 from nodes.byzantine import BEHAVIOURS
-from scenarios.by_hand import DEFAULT_AT, FAULT, VALIDATORS
+from scenarios.by_hand import DEFAULT_AT, FAULT, VALIDATORS, example
 from scenarios.fault_line import EXAMPLES
 from scenarios.loader import shipped
 from scenarios.market.genesis_merge import merged
@@ -50,7 +50,7 @@ def sizes_of(text: str) -> list[str]:
 
 def refuse_unquoted(arguments: Sequence[str], faults: Sequence[str]) -> None:
     """Raises ``Refused`` if the shell seems to have split a fault's fields off as arguments."""
-    strays = [word for word in arguments if word not in shipped() and not os.path.exists(word)]
+    strays = [word for word in arguments if word not in shipped() and not os.path.lexists(word)]
     kinds = [line for line in faults if line in EXAMPLES]
     if strays and kinds:
         line = shlex.quote(" ".join((kinds[-1], *strays)))
@@ -78,8 +78,8 @@ def print_fault_help(source: str, overrides: Sequence[str]) -> None:
     nodes = [node.id for node in ledger_nodes(scenario)]
     clients = [party.id for party in merged(scenario).parties if party.id not in nodes]
     output.write("Kinds of faults, with examples for the scenario sandbox:\n")
-    for kind, fields in EXAMPLES.items():
-        output.write(f"  {kind} {fields}\n")
+    for kind in EXAMPLES:
+        output.write(f"  {example(kind)}\n")
     for paragraph in (
         f"Byzantine behaviours: {', '.join(sorted(BEHAVIOURS))}.",
         f"Nodes of {scenario.name}: {listed(nodes, 30)}. Clients: {listed(clients, 30) or 'none'}.",

@@ -198,8 +198,6 @@ def command(
             vary = (f"validators={validators}", *vary)
         if live and scenario == (SANDBOX,) and not as_json:
             overrides = by_hand.for_dashboard(overrides)
-            if speed is None and not real:
-                speed = "1"  # the automatic speed of real days would rush through the session
         overrides = by_hand.with_options(overrides, sizes, faults)
         several = len(scenario) > 1 or batch.is_folder(scenario[0])
         if (burst or time is not None) and limit is None:

@@ -1,0 +1,122 @@
+"""``run --validators`` and ``--fault``: their syntax, the sandbox, and how such runs are judged."""
+
+from __future__ import annotations
+
+import json
+import shlex
+
+import pytest
+
+from chainsim.cli.by_hand import for_dashboard, with_options
+from scenarios.by_hand import changed_by_hand, example
+from scenarios.fault_line import read_fault_line
+from scenarios.faults import FAULTS
+from scenarios.loader import brief_toml, load, load_text
+from tests.unit.cli.conftest import Chainsim
+
+
+@pytest.mark.parametrize(
+    ("line", "fields"),
+    [
+        ("crash", 'node="primary", at="5s"'),
+        ("crash leader at 2s for 1s", 'node="primary", at="2s", for="1s"'),
+        ("crash 2 at=00:01", 'node="random:2", at="60s"'),
+        ("crash node=ministry, vault, at=1s", 'nodes=["ministry","vault"], at="1s"'),
+        ("crash when=committed when.count=3", 'node="primary", when={event="committed",count=3}'),
+        ("crash when={event=sent, view=1}", 'node="primary", when={event="sent",view=1}'),
+        ("partition vault,bank-a/ministry", 'groups=[["vault","bank-a"],["ministry"]], at="5s"'),
+        ("byzantine silent nodes=[ministry]", 'nodes=["ministry"], behaviour="silent", at="5s"'),
+    ],
+)
+def test_line_gives_the_same_fault_as_a_table(line: str, fields: str) -> None:
+    table = load("sandbox", [f'faults=[{{kind="{line.partition(" ")[0]}", {fields}}}]'])
+    assert load("sandbox", [f"--fault={line}"]).faults == table.faults
+    assert (read_fault_line(line, table, 5_000_000),) == table.faults
+
+
+@pytest.mark.parametrize("kind", FAULTS)
+def test_example_of_each_kind_is_valid_and_can_be_saved(kind: str) -> None:
+    words = shlex.split(example(kind))
+    scenario = load("sandbox", map("=".join, zip(words[::2], words[1::2], strict=True)))
+    assert [fault.kind for fault in load_text(brief_toml(scenario)).faults] == [kind]
+
+
+def test_added_validators_share_the_cities_and_set_warns_of_losing_them() -> None:
+    notes: list = []
+    grown = load("quick", ["--validators=6"], report=notes.append)
+    assert grown.validators[:4] == load("quick").validators
+    assert [node.city for node in grown.validators[4:]] == ["islamabad", "karachi"]
+    assert notes == ["--validators 6 adds v4, v5."]
+    assert load("quick", ["validators=6"], report=notes.append).expect.set_aside is None
+    assert "discards" in notes[1]
+
+
+def test_options_and_dashboard_keep_an_expected_violation() -> None:
+    expect = changed_by_hand(load("colluders-fork")).expect
+    assert (expect.safety, expect.min_height) == ("violated", None)
+    assert load("colluders-fork", ["--fault=crash"]).expect == expect
+
+
+def test_too_many_byzantine_validators_are_allowed() -> None:
+    assert load("sandbox", ["--fault=silent 1"]).expect.safety == "holds"
+    assert load("sandbox", ["--fault=silent 2"]).expect.safety == "ignore"
+
+
+def test_set_can_drop_the_old_faults_and_change_the_new_one() -> None:
+    overrides = with_options(["faults=[]", "faults[0].at=2s"], [], ["pause"])
+    (fault,) = load("primary-crash", overrides).faults
+    assert (fault.kind, fault.at) == ("pause", 2_000_000)
+
+
+def test_sandbox_pays_for_half_an_hour_in_the_dashboard(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("chainsim.dashboard.terminal.usable", lambda: True)
+    assert load("sandbox", for_dashboard(())).workload[0].stop >= 30 * 60_000_000
+
+
+def test_late_fault_delays_a_payment_of_the_sandbox(chainsim: Chainsim) -> None:
+    summary = json.loads(chainsim("run", "--fault", "crash at=10:15 for=10s", "--json").out)
+    assert (summary["exit_code"], summary["view_changes"]) == (0, 1)
+    assert summary["finality_us"]["p99"] > 4_000_000
+
+
+def test_judgement_survives_in_the_run_folder(chainsim: Chainsim) -> None:
+    run = chainsim("run", "quick", "--fault", "crash at=2s", "--set", "workload[0].rate=2/s")
+    assert run.code == 0
+    assert "set aside: within, min_height, max_view_changes" in run.out
+    assert chainsim("replay", "@last", "--verify").code == 0
+
+
+@pytest.mark.parametrize(
+    ("options", "code"),
+    [
+        ("--fault 'crash 2'", 4),
+        ("--validators 3 --set expect.min_height=999", 1),
+        ("--validators 3 --set 'steps[1].sell=500 oz GOLD'", 0),
+        ("sandbox --set 'steps[1].sell=500 oz GOLD'", 1),
+    ],
+)
+def test_checks_and_own_expectations_decide(chainsim: Chainsim, options: str, code: int) -> None:
+    assert chainsim("run", *shlex.split(options)).code == code
+
+
+def test_comparison_of_sizes_prints_commands_with_the_options(chainsim: Chainsim) -> None:
+    options = "--validators 4,5 --fault crash --rank longest_wait --jobs 1"
+    assert "run sandbox --validators 5 --fault crash" in chainsim("run", *options.split()).out
+
+
+@pytest.mark.parametrize(
+    ("command", "remedy"),
+    [
+        ("run", "run --validators 10 --fault"),
+        ("run --validators ten", "from 1 to 1000"),
+        ("run --fault crash primary", "--fault 'crash primary'"),
+        ("run --fault crsh", 'did you mean "crash"'),
+        ("run --fault byzantine", "behaviour=equivocate"),
+        ("run --validators 3 --fault 'crash exchange-b'", "keep more validators"),
+        ("seats quick --validators 7", "an option of `chainsim run`"),
+    ],
+)
+def test_mistake_is_refused_with_a_remedy(chainsim: Chainsim, command: str, remedy: str) -> None:
+    run = chainsim(*shlex.split(command))
+    assert run.code == 2
+    assert remedy in run.err
