@@ -74,16 +74,16 @@ def test_sandbox_pays_for_half_an_hour_in_the_dashboard(monkeypatch: pytest.Monk
 
 
 def test_late_fault_delays_a_payment_of_the_sandbox(chainsim: Chainsim) -> None:
-    summary = json.loads(chainsim("run", "--fault", "crash at=10:15 for=10s", "--json").out)
+    summary = json.loads(chainsim("run", "--fault", "crash at=10:15 for=10s", "--json").stdout)
     assert (summary["exit_code"], summary["view_changes"]) == (0, 1)
     assert summary["finality_us"]["p99"] > 4_000_000
 
 
 def test_judgement_survives_in_the_run_folder(chainsim: Chainsim) -> None:
     run = chainsim("run", "quick", "--fault", "crash at=2s", "--set", "workload[0].rate=2/s")
-    assert run.code == 0
-    assert "set aside: within, min_height, max_view_changes" in run.out
-    assert chainsim("replay", "@last", "--verify").code == 0
+    assert run.returncode == 0
+    assert "set aside: within, min_height, max_view_changes" in run.stdout
+    assert chainsim("replay", "@last", "--verify").returncode == 0
 
 
 @pytest.mark.parametrize(
@@ -96,12 +96,12 @@ def test_judgement_survives_in_the_run_folder(chainsim: Chainsim) -> None:
     ],
 )
 def test_checks_and_own_expectations_decide(chainsim: Chainsim, options: str, code: int) -> None:
-    assert chainsim("run", *shlex.split(options)).code == code
+    assert chainsim("run", *shlex.split(options)).returncode == code
 
 
 def test_comparison_of_sizes_prints_commands_with_the_options(chainsim: Chainsim) -> None:
     options = "--validators 4,5 --fault crash --rank longest_wait --jobs 1"
-    assert "run sandbox --validators 5 --fault crash" in chainsim("run", *options.split()).out
+    assert "run sandbox --validators 5 --fault crash" in chainsim("run", *options.split()).stdout
 
 
 @pytest.mark.parametrize(
@@ -118,5 +118,5 @@ def test_comparison_of_sizes_prints_commands_with_the_options(chainsim: Chainsim
 )
 def test_mistake_is_refused_with_a_remedy(chainsim: Chainsim, command: str, remedy: str) -> None:
     run = chainsim(*shlex.split(command))
-    assert run.code == 2
-    assert remedy in run.err
+    assert run.returncode == 2
+    assert remedy in run.stderr
