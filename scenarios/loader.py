@@ -160,9 +160,9 @@ def load_text(
     settings = [*overrides, *([f"seed={seed}"] if seed is not None else [])]
     errors: list[ScenarioError] = []
     by_hand = HandChanges(document)
-    read: list[FileSummary | str] = []
+    lost_cities: list[str] = []
     for override in settings:
-        read += lost_city_warnings(document, override)
+        lost_cities += lost_city_warnings(document, override)
         if not by_hand.apply(override):
             errors += setting.apply(document, [override])
         shorthands.expand_validator_count(document)
@@ -183,6 +183,7 @@ def load_text(
     in_minor = stored and not Meanings.of(document).explicit_amounts
     places = {} if in_minor else RawGenesis(document).series_places()
     errors += from_minor(document, minor_codes(document.get("genesis")), places)
+    read: list[FileSummary | str] = [*lost_cities]
     unread, located = expand(document, folder or Path(), read.append, earlier)
     errors += unread
     if not_text := setting.undecodable(document, settings):
@@ -230,6 +231,8 @@ def load_text(
         errors = [msgspec.structs.replace(it, path=short.written_path(it.path)) for it in errors]
         errors = [*_likely_causes(errors, read), *errors]
         errors = _with_lines(errors, parsed, [*settings, *by_hand.lines], set(conflicts))
+        if conflicts:
+            errors += (ScenarioError("--set", likely_cause) for likely_cause in lost_cities)
         raise ScenarioErrors(source, by_hand.located(errors))
     assert isinstance(scenario, Scenario)
     if report is not None:

@@ -37,4 +37,4 @@ def lost_city_warnings(document: dict[str, Any], override: str) -> Iterator[str]
     path, _, value = (part.strip() for part in override.partition("="))
     is_placed = any("city" in node for node in items_at(document, dict, "validators"))
     if path == "validators" and value.isdecimal() and is_placed:
-        yield "validators=N discards the nodes' names and cities; run --validators N keeps them"
+        yield "validators=N discards names, roles and cities; run --validators N keeps them"

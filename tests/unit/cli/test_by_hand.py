@@ -47,7 +47,7 @@ def test_added_validators_share_the_cities_and_set_warns_of_losing_them() -> Non
     assert grown.validators[:4] == load("quick").validators
     assert [node.city for node in grown.validators[4:]] == ["islamabad", "karachi"]
     assert notes == ["--validators 6 adds v4, v5."]
-    assert load("quick", ["validators=6"], report=notes.append).expect.set_aside is None
+    assert load("sandbox", ["validators=6"], report=notes.append).expect.set_aside is None
     assert "discards" in notes[1]
 
 
@@ -108,6 +108,7 @@ def test_comparison_of_sizes_prints_commands_with_the_options(chainsim: Chainsim
     ("command", "remedy"),
     [
         ("run", "run --validators 10 --fault"),
+        ("run quick --set validators=10", "run --validators N keeps them"),
         ("run --validators ten", "from 1 to 1000"),
         ("run --fault crash primary", "--fault 'crash primary'"),
         ("run --fault crsh", 'did you mean "crash"'),
