@@ -37,13 +37,14 @@ EXAMPLES: Final = {
     "add-validator": "node=newcomer at=5s",
     "proactive-recovery": "at=5s every=10s until=30s",
     "byzantine": "node=primary behaviour=equivocate",
+    "outsider": "impersonates=primary for=10s",
 }
 """Fields with which each kind of fault is valid in the scenario ``sandbox``."""
 
 _CLOCK_TIME: Final = re.compile(r"[0-9]{1,2}:[0-9]{2}(:[0-9]{2})?")
 _SPACED: Final = re.compile(r"\s*([=/]|,(?!\s+[\w.]+\s*=))\s*")
 """A separator within a field, with its spaces. A comma before the next field is none."""
-_SELECTING: Final = ("node", "nodes", "from", "to", "groups")
+_SELECTING: Final = ("node", "nodes", "from", "to", "groups", "impersonates")
 _SYNONYMS: Final = {"leader": "primary", "all": "all:validators", "random": "random:1"}
 _KEYS: Final = {"behavior": "behaviour", "duration": "for", "nodes": "node"}
 
