@@ -13,7 +13,7 @@ from chainsim.checks import Check, CheckResult
 from chainsim.checks.sometimes import Events
 from chainsim.explore.generate.faults.other_nodes import node_kinds_hit
 from chainsim.explore.generate.market.ledger import has_market
-from chainsim.results.run_result import RunResult
+from chainsim.simulation.status import MessageCounts
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import (
     Accused,
@@ -71,12 +71,11 @@ class Coverage:
         if self._attacks:
             recorder.subscribe(FaultTouched, self._on_effects)
 
-    def seen(self, result: RunResult) -> tuple[str, ...]:
-        """Return the sorted names of all events that occurred in the finished run."""
-        messages = result.messages
+    def seen(self, messages: MessageCounts, checks: Iterable[CheckResult]) -> tuple[str, ...]:
+        """Return the sorted names of all events that have occurred in the run."""
         names = [f"message:{kind}" for kind, count in messages.sent.items() if count]
         names += [f"dropped:{cause}" for cause, count in messages.dropped_by_cause.items() if count]
-        names += [f"claim:{rule}" for check in result.checks for rule in check.claim_rules]
+        names += [f"claim:{rule}" for check in checks for rule in check.claim_rules]
         return tuple(sorted({*self._seen, *names}))
 
     def _on_effects(self, record: FaultTouched) -> None:

@@ -33,7 +33,7 @@ from chainsim.runs.build import Simulation, build
 from chainsim.runs.digest_guard import ForeignDigest
 from chainsim.runs.patience import NoProgress, impatient
 from chainsim.runs.users_errors import origin_of
-from chainsim.simulation.status import Progress
+from chainsim.simulation.status import Progress, messages
 from chainsim.stopping import Abandoned, checkpoint
 from chainsim.trace.recorder import Recorder
 from consensus.errors import ReturnedValue
@@ -231,6 +231,11 @@ def run_scenario(
             simulation.release_child()
         if isinstance(error, Abandoned):
             raise
+        seen: tuple[str, ...] = ()
+        if simulation is not None:  # what happened before the exception was tested
+            counts = messages(simulation.world)
+            seen = coverage.seen(counts, ())
+            outcome = partial(outcome, deliveries=sum(counts.delivered.values()), coverage=seen)
         is_misread = isinstance(error, ForeignDigest)  # the checks took the digest for a fork
         try:
             before = () if simulation is None or is_misread else simulation.suite.so_far()
@@ -243,7 +248,7 @@ def run_scenario(
                 found=unexpected(scenario, before),
                 undecided=True,
                 unjudged=_unjudged(scenario, so_far),
-                coverage=own_verdicts(scenario, so_far),
+                coverage=seen + own_verdicts(scenario, so_far),
             )
         found = broken(error, scenario), *unexpected(scenario, before)
         return outcome(found=_with_disk_use(found, simulation.session if simulation else None))
@@ -258,7 +263,7 @@ def run_scenario(
         found=found,
         height=result.height,
         deliveries=sum(result.messages.delivered.values()),
-        coverage=coverage.seen(result) + own_verdicts(scenario, judged),
+        coverage=coverage.seen(result.messages, result.checks) + own_verdicts(scenario, judged),
         undecided=is_undecided(result),
         unjudged=_unjudged(scenario, judged),
         effect=effect_of(result, metric) if metric else None,
