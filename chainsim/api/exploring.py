@@ -214,7 +214,7 @@ def _save_failures(
         saver = Saver(job, plan.out, observer)
         for group in _groups_to_save(done):
             saver.record(group)
-            if plan.shrink and not done.interrupted:
+            if plan.shrink and not (done.interrupted or group.needs_hash_seed):
                 waiting.append((saver, group))
     while waiting:
         limit_s = min(SHRINK_S, left_s() / len(waiting))

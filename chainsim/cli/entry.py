@@ -85,7 +85,8 @@ def _run(arguments: list[str]) -> int:
         from click.shell_completion import shell_complete
 
         return shell_complete(cli, {}, "chainsim", COMPLETE, completing)
-    with cli.make_context("chainsim", arguments) as context:
+    with cli.make_context("chainsim", list(arguments)) as context:  # click consumes the list
+        context.meta["chainsim.arguments"] = shlex.join(arguments)
         cli.invoke(context)
     return ExitCode.OK
 

@@ -196,7 +196,8 @@ def _show(reports: list[SweepReport], plans: list[Job], *, as_json: bool) -> Non
     from chainsim.explore.sweep.report import render
 
     flags = [flag(job.base.consensus.protocol) for job in plans]
-    output.console().print(render(reports, output.invocation(), flags), crop=False)
+    arguments = click.get_current_context().meta.get("chainsim.arguments", "")
+    output.console().print(render(reports, output.invocation(), flags, arguments), crop=False)
 
 
 # -- options ---------------------------------------------------------------------------

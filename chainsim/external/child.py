@@ -45,6 +45,9 @@ class ChildFailure(Exception):
     """An external protocol broke the line protocol. ``kind`` is the class of the failure: hang,
     exit, malformed, oversized, misuse, panic, livelock or nondeterminism."""
 
+    needs_hash_seed = False
+    """Whether a ``Node`` differed only between processes, and ``PYTHONHASHSEED`` is not fixed."""
+
     def __init__(self, kind: str, message: str) -> None:
         super().__init__(kind, message)
         self.kind = kind

@@ -14,7 +14,7 @@ from contextlib import contextmanager, redirect_stderr, redirect_stdout
 from typing import Final
 
 from chainsim import stopping
-from chainsim.external.child import difference
+from chainsim.external.child import ChildFailure, difference
 from chainsim.external.hash_seed import fixed
 from chainsim.external.host import EVENT, Host
 from chainsim.external.wire import without_notes
@@ -59,8 +59,12 @@ def check_in_new_process(host: Host, transcript: Transcript) -> None:
             "PYTHONHASHSEED must be set before Python starts, and doesn't order a set of objects "
             "that are hashed by their address: use sorted(), or define __hash__"
         )
-    for line, answer, again in zip(lines, first, second, strict=False):
-        _compare(host, line, answer, again, advice)
+    try:
+        for line, answer, again in zip(lines, first, second, strict=False):
+            _compare(host, line, answer, again, advice)
+    except ChildFailure as failure:
+        failure.needs_hash_seed = own_seed is None
+        raise
 
 
 def _compare(host: Host, line: bytes, answer: bytes, again: bytes, advice: str) -> None:

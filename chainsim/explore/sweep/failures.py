@@ -45,6 +45,8 @@ class Group(msgspec.Struct, kw_only=True):
     """The type and line of a ``Node``'s exception."""
     seems_diskless: bool = False
     """``Found.seems_diskless`` of its first failure."""
+    needs_hash_seed: bool = False
+    """Whether the remedy is a fixed ``PYTHONHASHSEED``, so that shrinking is of no use."""
 
     @property
     def title(self) -> str:
@@ -112,4 +114,5 @@ def _group(outcome: Outcome) -> Group:
         stall=first.stall,
         exception=first.exception,
         seems_diskless=first.seems_diskless,
+        needs_hash_seed=first.needs_hash_seed,
     )

@@ -89,6 +89,8 @@ class Found(msgspec.Struct, frozen=True):
     """The type and line of a ``Node``'s exception."""
     seems_diskless: bool = False
     """Whether an honest node restarted in the run, and no node wrote to its declared disk."""
+    needs_hash_seed: bool = False
+    """Whether the remedy is a fixed ``PYTHONHASHSEED``, so that shrinking is of no use."""
 
     @property
     def is_late(self) -> bool:
@@ -320,7 +322,8 @@ def broken(error: Exception, scenario: Scenario) -> Found:
         # A handler that hangs or exceeds a limit is stopped at an arbitrary line.
         cause = error.__cause__ if error.kind in ("panic", "misuse") else None
         exception = "" if cause is None else _where_in_node(cause)
-        return Found(CHILD_FAILURE, "error", str(error), error.kind, exception=exception)
+        found = Found(CHILD_FAILURE, "error", str(error), error.kind, exception=exception)
+        return msgspec.structs.replace(found, needs_hash_seed=error.needs_hash_seed)
     if isinstance(error, ForeignDigest | ReturnedValue):
         return Found(BROKEN, "error", str(error), category="interface")
     if isinstance(error, EndlessLoop):

@@ -214,10 +214,10 @@ def exit_code(found: Sweep) -> ExitCode:
 
 
 def render(
-    reports: Sequence[SweepReport], program: str, flags: Sequence[str] = ()
+    reports: Sequence[SweepReport], program: str, flags: Sequence[str] = (), arguments: str = ""
 ) -> RenderableType:
     """Render each sweep's verdict, failures and coverage gaps for the terminal. ``flags`` has the
-    options that each sweep's printed commands end with."""
+    options that each sweep's printed commands end with; ``arguments`` repeat the sweeps."""
     parts: list[RenderableType] = []
     if len(reports) > 1:
         parts.append(_worst_table(reports) if reports[0].worst else _table(reports))
@@ -226,7 +226,7 @@ def render(
         is_cut = one.lost or one.interrupted_seeds or one.seeds_left
         has_findings = one.groups or one.worst or one.nothing_decided
         if len(reports) == 1 or has_findings or is_cut or any(remarks):
-            parts.append(_sweep(one, program, flags[number] if flags else ""))
+            parts.append(_sweep(one, program, flags[number] if flags else "", arguments))
         else:
             parts.append(Text(one.title))
             parts += _scope(one)
@@ -280,7 +280,7 @@ def _worst_table(reports: Sequence[SweepReport]) -> Table:
     return table
 
 
-def _sweep(one: SweepReport, program: str, flag: str) -> RenderableType:
+def _sweep(one: SweepReport, program: str, flag: str, arguments: str) -> RenderableType:
     lines: list[RenderableType] = [_verdict(one)]
     if one.lost:
         kept = "Finished seeds are kept: repeat the command with --resume."
@@ -290,7 +290,9 @@ def _sweep(one: SweepReport, program: str, flag: str) -> RenderableType:
         if group.is_mismatch:
             lines.append(Text(f"  {determinism.ADVICE}", style="dim"))
             continue
-        if group.repeat:
+        if group.needs_hash_seed and arguments:
+            lines.append(_unbroken(f"  PYTHONHASHSEED=0 {program} {arguments}"))
+        elif group.repeat:
             where = " on the ledger alone" if group.ledger_only else ""
             lines.append(_unbroken(f"  repeat it{where}: {group.repeat}"))
         elif group.shrunk:
