@@ -138,3 +138,9 @@ def _naming(target: Path, draft: Path) -> Iterator[None]:
         if error.filename in (None, draft, str(draft)):
             error.filename = str(target)
         raise
+
+
+def ended_in_error(folder: Path) -> str:
+    """The reason for a run's missing files, if an exception ended it; otherwise empty."""
+    file = folder / "traceback.txt"
+    return f"the run ended with an error; see {file}" if file.is_file() else ""

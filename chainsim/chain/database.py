@@ -10,6 +10,7 @@ from typing import Final, Literal
 
 from chainsim.chain.schema import EMPTY_SCHEMA, Row
 from chainsim.exit_codes import Refused
+from chainsim.output_files import ended_in_error
 
 FileCheck = Literal["quick_check", "integrity_check"] | None
 """SQLite's test of a whole file: of its pages, or also of its indexes. None tests only its size."""
@@ -58,7 +59,8 @@ def opened(
             yield Database(connection)
         return
     if not path.is_file():
-        raise Unreadable(f"{path} is missing: the run was cut short or its file was removed")
+        reason = ended_in_error(path.parent) or "the run was cut short or its file was removed"
+        raise Unreadable(f"{path} is missing: {reason}")
     uri = f"{path.absolute().as_uri()}?mode=ro"  # a path may hold what URIs give a meaning
     errors: tuple[type[Exception], ...] = (sqlite3.Error, UnicodeDecodeError, *damage)
     try:

@@ -17,6 +17,7 @@ import msgspec
 
 from chainsim.exit_codes import Interrupted, Refused
 from chainsim.external.commands import flag, may_run
+from chainsim.output_files import ended_in_error
 from chainsim.report.messages import MessageLog
 from chainsim.report.recording import Recording, recording_of
 from chainsim.report.timeline import Timeline
@@ -124,10 +125,8 @@ def read_summary(folder: Path) -> RunSummary:
     try:
         return from_json((folder / run_folder.SUMMARY).read_bytes())
     except FileNotFoundError:
-        raise NoSummary(
-            f"{folder} has no {run_folder.SUMMARY}, because the run ended early; run its "
-            "scenario.toml again"
-        ) from None
+        reason = ended_in_error(folder) or "the run ended early; run its scenario.toml again"
+        raise NoSummary(f"{folder} has no {run_folder.SUMMARY}, because {reason}") from None
     except (OSError, msgspec.MsgspecError) as error:
         raise NoSummary(f"{folder / run_folder.SUMMARY} can't be read: {error}") from error
 
