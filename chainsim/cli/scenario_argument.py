@@ -61,8 +61,16 @@ def load(
             for warning in item.run_warnings:
                 _warn_once(f"warning: {warning}")
     if ":" in scenario.consensus.protocol:
+        from chainsim.explore.generate.budget import Usage
         from chainsim.runs.variants import lost_checks_note
+        from scenarios.schema import declared
 
+        for index, fault in enumerate(scenario.faults):
+            if not declared(scenario).has_disk and Usage(scenario).revives(fault):
+                _warn_once(
+                    f"warning: faults[{index}] restarts a validator, but the protocol declares "
+                    "that it has no disk. The validator forgets its votes, which may break safety."
+                )
         if note := lost_checks_note(scenario.consensus.protocol):
             _warn_once(f"warning: {note}")
     return _noted(scenario)
