@@ -83,7 +83,7 @@ def termination_signals() -> tuple[signal.Signals, ...]:
 
 
 @contextmanager
-def terminable() -> Iterator[None]:
+def terminable(before_exit: Callable[[], None] = lambda: None) -> Iterator[None]:
     """Make the ``termination_signals`` raise ``SystemExit`` with 128 plus their number."""
     raised_s = -inf
     usual_hook = sys.unraisablehook
@@ -95,6 +95,7 @@ def terminable() -> Iterator[None]:
         if _now_s() - raised_s >= CLEANUP_S:
             raised_s = _now_s()
             _terminated_by.set(number)
+            before_exit()
             raise_if_terminated()
 
     def on_unraisable(unraisable: sys.UnraisableHookArgs) -> None:

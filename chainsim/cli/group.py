@@ -9,6 +9,7 @@ import rich_click as click
 from click import NoSuchOption
 
 from chainsim import __version__
+from chainsim.cli.own_protocol import name_running_code
 from chainsim.exit_codes import Refused
 from chainsim.stopping import terminable
 
@@ -133,4 +134,4 @@ def cli(context: click.Context) -> None:
     """
     # A validator is built to survive a kill at any point, but not an exception at any point.
     if context.invoked_subcommand != "node":
-        context.with_resource(terminable())
+        context.with_resource(terminable(name_running_code))

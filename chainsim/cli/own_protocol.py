@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import sys
 import traceback
 from contextlib import suppress
@@ -72,6 +73,19 @@ def error_message(error: Exception) -> str:
         f"  {_location(last.name, last.filename, last.lineno)}\n"
         f"Either {MISUSES[code[suspect]]}, or this is a bug in chainsim."
     )
+
+
+def name_running_code() -> None:
+    """Print the user's line that a signal has interrupted, if any, since it may be blocked."""
+    if code := LOADED.get({}):
+        # The signal may also have interrupted this import, or a write to sys.stderr.
+        with suppress(ImportError, OSError):
+            from chainsim.runs.users_errors import origin_in
+
+            frames = list(traceback.walk_stack(sys._getframe()))  # noqa: SLF001
+            if origin := origin_in(reversed(frames), code):
+                place = _location(origin.function, origin.file, origin.line)
+                os.write(2, os.fsencode(f"\nAt this signal, the {origin.culprit} was {place}.\n"))
 
 
 def _location(function: str, file: str, line: int | None) -> str:

@@ -17,7 +17,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim import stopping, wall_clock
-from chainsim.cli import output
+from chainsim.cli import output, own_protocol
 from chainsim.exit_codes import ExitCode, Interrupted
 from chainsim.runs.build import Simulation
 from chainsim.runs.forecast import Forecast
@@ -163,8 +163,12 @@ def _lost_worker(error: BrokenExecutor, jobs: int) -> str:
 
 @contextmanager
 def _handling(number: int, handler: Callable[[], None]) -> Iterator[None]:
+    def on_signal(*_: object) -> None:
+        own_protocol.name_running_code()
+        handler()
+
     try:
-        before = signal(number, lambda _number, _frame: handler())
+        before = signal(number, on_signal)
     except ValueError:  # only the main thread can handle signals
         yield
         return

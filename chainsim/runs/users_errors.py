@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import traceback
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
+from types import FrameType
 from typing import Final, NamedTuple
 
 from chainsim._packages import PACKAGES
@@ -27,11 +28,14 @@ class Origin(NamedTuple):
 
 def origin_of(error: Exception, code: UsersCode) -> Origin | None:
     """The origin of ``error`` in ``code``; None if none of that code was running."""
-    origin: Origin | None = getattr(error, _KEPT, None)
-    if origin is not None:
-        return origin
+    return getattr(error, _KEPT, None) or origin_in(traceback.walk_tb(error.__traceback__), code)
+
+
+def origin_in(frames: Iterable[tuple[FrameType, int]], code: UsersCode) -> Origin | None:
+    """The innermost line of ``code`` among ``frames``, which begin with the outermost."""
+    origin = None
     running = ""
-    for frame, line in traceback.walk_tb(error.__traceback__):
+    for frame, line in frames:
         module = frame.f_globals.get("__name__", "")
         candidates = [name for name in code if _belongs_to(module, name)]
         # One module may have several of the classes, and a method may be inherited from another.
