@@ -69,11 +69,14 @@ class Guard:
     """Sends a block's prints to standard error, and raises ``EndlessHandler`` in it if it computes
     for too long. A debugger's prompt uses no CPU time, and so may stay open."""
 
-    def __init__(self, progress: Callable[[], int] = int, *, min_s: float = 0) -> None:
+    def __init__(
+        self, progress: Callable[[], int] = int, *, min_s: float = 0, is_timed: bool = True
+    ) -> None:
         """The block gets its time again whenever the result of ``progress`` has changed."""
         self._progress: Final = progress
         self._last = progress()
         self._limit_s: Final = min(max(timeout_s(), min_s), 1e6)  # the timer refuses infinity
+        self._is_timed: Final = is_timed
         self._is_timing = False
         # A terminal shows both streams, and a debugger can edit lines only on the real one.
         self._diverts: Final = sys.stdout is not None and not sys.stdout.isatty()
@@ -86,7 +89,7 @@ class Guard:
         if self._diverts:
             self._stdout, sys.stdout = sys.stdout, sys.stderr
         # A profiler or an outer guard may own the signal or its timer. Sweeps use SIGVTALRM.
-        is_free = _signal.getsignal(signal.SIGPROF) == _signal.SIG_DFL
+        is_free = self._is_timed and _signal.getsignal(signal.SIGPROF) == _signal.SIG_DFL
         if is_free and not any(signal.getitimer(signal.ITIMER_PROF)):
             self._is_timing = True
             _signal.signal(signal.SIGPROF, self._expire)

@@ -8,6 +8,7 @@ from typing import Final
 from weakref import WeakSet
 
 from chainsim.exit_codes import Refused
+from chainsim.guard import Guard
 from chainsim.runs.settings import world_settings
 from chainsim.simulation.devices.key_ring import KeyRing
 from chainsim.simulation.faults.miscalculations import Miscalculations
@@ -18,6 +19,7 @@ from consensus.crypto import Signer
 from consensus.cycles import break_cycles
 from consensus.effects import Effect
 from consensus.events import Event
+from consensus.protocol import PROTOCOLS
 from consensus.types import NodeId
 from nodes.chain_spec import ChainSpec
 from nodes.client import Client
@@ -53,6 +55,15 @@ class _ObservedValidator(Validator):
     def stop(self, now_us: int) -> None:
         super().stop(now_us)
         self.observe(now_us, None, [])
+
+
+def _guarded(create: Callable[[], Validator]) -> Validator:
+    """Create a validator whose replica can neither exit nor print to standard output."""
+    call = Guard(is_timed=False).call  # a timer for each message would slow down sweeps
+    validator = call(create)
+    for name in ("handle", "count"):
+        setattr(validator, name, partial(call, getattr(validator, name)))
+    return validator
 
 
 def _nearest_first(world: World, client: NodeId, nodes: Iterable[NodeId]) -> tuple[NodeId, ...]:
@@ -126,7 +137,8 @@ class NodeFactories:
 
     def validator(self, id_: NodeId, *, is_twin: bool = False) -> Validator:
         """Creates a validator at process start, with the keys currently in its key ring."""
-        validator = (Validator if self.observe is None else _ObservedValidator)(
+        create = partial(
+            Validator if self.observe is None else _ObservedValidator,
             id_,
             self._spec,
             self.key_rings[id_].held,
@@ -134,6 +146,8 @@ class NodeFactories:
             rewrite_after=self._scenario.disk.rewrite_after,
             execute_us=self._machines.machine(id_).cpu.execute,
         )
+        is_users_replica = self._spec.replica is None and self._spec.protocol not in PROTOCOLS
+        validator = _guarded(create) if is_users_replica else create()
         if self.observe is not None and isinstance(validator, _ObservedValidator):
             validator.observe = partial(self.observe, id_, is_twin)
         if self._miscalculations is not None:

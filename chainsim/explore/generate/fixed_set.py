@@ -6,6 +6,7 @@ import gc
 from types import FunctionType, ModuleType
 from typing import Final
 
+from chainsim.guard import Guard
 from chainsim.runs.settings import chain_spec
 from consensus.protocol import PROTOCOLS, Environment
 from nodes.validator import Validator
@@ -39,7 +40,7 @@ def _proves_committees(base: Scenario) -> bool:
     keys, id_ = Keys(base.seed, "fast"), base.validators[0].id
     spec = chain_spec(base, make_genesis(base, keys), keys.scheme.verifier())
     try:
-        level: list[object] = [Validator(id_, spec, (keys.validator(id_),)).replica]
+        level: list[object] = [Guard().call(Validator, id_, spec, (keys.validator(id_),)).replica]
     except Exception:  # the runs report the error of the user's constructor
         return True
     if hasattr(level[0], "states_since"):
