@@ -23,8 +23,9 @@ from scenarios.syntax.toml_remedies import explained
 
 MAX_BYTES: Final = 25_000_000
 """The maximum size of a scenario file; enough to inline the largest transaction table."""
-MAX_SAVED_BYTES: Final = 400_000_000
-"""The maximum size of a scenario that chainsim saved, which includes its data files."""
+MAX_SAVED_BYTES: Final = 2_500_000_000
+"""The maximum size of a scenario that chainsim saved, with its data files: 250 bytes for each of
+the ten million transactions that a workload may have."""
 
 MAX_DEPTH: Final = 64
 _TOO_DEEP: Final = f"tables and arrays are nested too deeply (at most {MAX_DEPTH} levels)"
@@ -155,17 +156,19 @@ def read_text(argument: str) -> str:
     try:
         # A pipe or a device has no size, so the reading itself must stop at the limit.
         with Path(argument).open("rb") as stream:
+            size = Path(argument).stat().st_size
             limit = MAX_BYTES
             data = stream.read(limit + 1)
             if len(data) > limit and _may_be_saved(data):
                 limit = MAX_SAVED_BYTES
-                data += stream.read(limit + 1 - len(data))
+                if size <= limit:
+                    data += stream.read(limit + 1 - len(data))
     except (OSError, ValueError) as error:
         reason = getattr(error, "strerror", None) or str(error)
         _fail(argument, f"can't read the file: {reason}")
-    if len(data) > limit:
-        size = f"the file is too large for a scenario (at most {limit:,} bytes)"
-        _fail(argument, f"{size}; move its long lists into data files")
+    if max(size, len(data)) > limit:
+        problem = f"the file is too large for a scenario (at most {limit:,} bytes)"
+        _fail(argument, f"{problem}; move its long lists into data files")
     from scenarios.files.sheets import FileError, unicode_text
 
     try:
