@@ -103,3 +103,27 @@ def test_a_long_sweep_with_spare_cores_suggests_jobs_once(capsys, cores, seeds, 
         show(so_far)
         show(so_far)
     assert capsys.readouterr().err.count(f"--jobs {cores}") == notes
+
+
+def test_a_run_that_raises_counts_its_faults_and_deliveries():
+    crash = 'faults=[{kind="crash", node="n2", at="0s"}]'
+    outcome = run_scenario(load("explore-protocol", [f"{NODES}:Raises", crash]))
+    assert outcome.worst.exception
+    assert outcome.deliveries > 0
+    assert "fault:crash" in outcome.coverage
+
+
+def test_a_sweep_that_meets_a_loop_over_a_set_suggests_itself_with_a_hash_seed(process):
+    sweep = "explore", *base("LoopsOverSet"), "--strategy", "random", "--seeds", "1"
+    done = process(*sweep, PYTHONHASHSEED="random")
+    [command] = [line for line in done.stdout.splitlines() if "-m chainsim" in line]
+    assert command.startswith("  PYTHONHASHSEED=0 ")
+    assert command.endswith(" ".join(sweep))
+    assert "Shrunk" not in done.stderr
+
+
+@pytest.mark.parametrize(("ending", "warns"), [(', for="1s"', True), ("", False)])
+def test_a_restart_of_a_node_without_a_disk_gets_a_warning(chainsim, ending, warns):
+    crash = f'faults=[{{kind="crash", node="n2", at="1s"{ending}}}]'
+    done = chainsim("run", *base("Diskless"), "--set", crash)
+    assert ("faults[0] restarts" in done.stderr) == warns

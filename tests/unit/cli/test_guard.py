@@ -5,7 +5,9 @@ from __future__ import annotations
 import json
 import pickle
 import re
+import signal
 import sys
+from importlib import import_module
 from pathlib import Path
 
 import pytest
@@ -16,7 +18,7 @@ from chainsim.planning.variation import measure
 from chainsim.runs.users_errors import origin_of
 from tests.unit.cli.conftest import Chainsim
 
-MODULE = """import asyncio, dataclasses, sys, chainsim
+MODULE = """import asyncio, dataclasses, signal, sys, chainsim
 from chainsim.examples.paxos import Paxos
 from consensus.pbft.replica import Replica
 def mistake(self):
@@ -87,9 +89,9 @@ def test_a_mistake_ends_the_run_with_its_line(chainsim, monkeypatch, kind, state
     assert re.search(r"line [56]\b", done.stderr), done.stderr
 
 
-@pytest.mark.parametrize("kind", GUARDED)
+@pytest.mark.parametrize("kind", KINDS)
 def test_an_exit_in_the_constructor_or_the_import_is_an_error(chainsim: Chainsim, kind) -> None:
-    write(kind, "sys.exit()", "    __init__ = mistake")
+    write(kind, "sys.exit()", "    __init__ = lambda self, *_: mistake(self)")
     assert chainsim("run", "own.toml").returncode == 70
     write(kind, "sys.exit()", "mistake(None)")
     done = chainsim("run", "own.toml")
@@ -152,3 +154,42 @@ def test_readers_use_the_recording_if_the_code_is_changed_or_missing(chainsim, k
     Path("u_own.py").unlink()
     del sys.modules["u_own"]
     assert (changed, read("can't be imported")) == forensics
+
+
+@pytest.mark.parametrize("command", [("run",), ("explore", "--seeds", "1", "--no-shrink")])
+def test_a_variant_that_prints_and_exits_is_an_error(chainsim, command) -> None:
+    write("variant", "print('called'); sys.exit()", "    handle = unused")
+    done = chainsim(*command, "own.toml", "--json")
+    assert (done.returncode, "SystemExit" in done.stderr) == (70, True)
+    assert "called" in done.stderr
+    assert "called" not in done.stdout
+
+
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
+def test_a_signal_names_the_line_that_it_interrupts(process, number) -> None:
+    write("check", f"signal.raise_signal({number}); signal.raise_signal({number})")
+    done = process("run", "own.toml")
+    assert done.returncode == 128 + number
+    assert re.search(r"check u_own:Own .*u_own.py, line 5", done.stderr), done.stderr
+
+
+def test_readers_of_a_run_that_raised_name_its_traceback(chainsim: Chainsim) -> None:
+    write("check", "1 / 0")
+    chainsim("run", "own.toml")
+    (file,) = Path("runs").glob("*/traceback.txt")
+    for command in ("show", "verify", "report"):
+        assert f"ended with an error; see {file}" in chainsim(command, str(file.parent)).stderr
+
+
+@pytest.mark.parametrize("kind", GUARDED)
+def test_pytest_fail_ends_a_test_of_the_kit_with_its_message(cluster, kind: str) -> None:
+    write(kind, "import pytest; pytest.fail('my ' + 'message')")
+    own = import_module("u_own").Own
+    options = {"node": {"protocol": own}, "check": {"checks": [own]}, "attack": {}}
+    running = cluster(**options[kind])
+    if kind == "attack":
+        running.byzantine("r1", own)
+    running.submit("order")
+    with pytest.raises(Exception, match="my message"):
+        running.run_for("2s")
+        running.check()
