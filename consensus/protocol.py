@@ -432,6 +432,11 @@ def import_named(name: str, kind: str) -> Any:
     return _import_guard(_resolved, name, kind)
 
 
+def as_part_of_import(name: str, trial: Callable[[], str]) -> str:
+    """Call ``trial``, which runs code of the protocol ``name``, under the guard of its import."""
+    return cast(str, _import_guard(lambda *_: trial(), name, "protocol"))
+
+
 def _imported(name: str) -> Callable[[Environment], ConsensusProtocol]:
     return _as_factory(name, _resolved(name, "protocol"))
 

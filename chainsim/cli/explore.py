@@ -196,7 +196,8 @@ def _show(reports: list[SweepReport], plans: list[Job], *, as_json: bool) -> Non
     from chainsim.explore.sweep.report import render
 
     flags = [flag(job.base.consensus.protocol) for job in plans]
-    arguments = click.get_current_context().meta.get("chainsim.arguments", "")
+    context = click.get_current_context(silent=True)
+    arguments = context.meta.get("chainsim.arguments", "") if context else ""
     output.console().print(render(reports, output.invocation(), flags, arguments), crop=False)
 
 

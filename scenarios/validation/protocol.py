@@ -13,6 +13,7 @@ from consensus.protocol import (
     Environment,
     Parameters,
     QbftOptions,
+    as_part_of_import,
     declaration_of,
     find_protocol,
     is_external,
@@ -56,7 +57,7 @@ def protocol_problems(
         return
     if name in PROTOCOLS or genesis is None or wrongly_set:
         return
-    if wrong := _replica_problem(name, genesis, keys, given):
+    if wrong := as_part_of_import(name, lambda: _replica_problem(name, genesis, keys, given)):
         yield ScenarioError(PATH, f'"{name}" is not a protocol: {wrong}')
 
 

@@ -214,6 +214,7 @@ def run_scenario(
     if listen is not None:
         listen(recorder)
     simulation: Simulation | None = None
+    coverage: Coverage | None = None
     # A search by any figure reports the value that escapes an order, which needs the comparison.
     baseline: BaselineUse = "unread"
     if metric and (is_comparison(metric.partition(":")[0]) or plans_authority_orders(scenario)):
@@ -234,7 +235,7 @@ def run_scenario(
         if isinstance(error, Abandoned):
             raise
         seen: tuple[str, ...] = ()
-        if simulation is not None:  # what happened before the exception was tested
+        if simulation is not None and coverage is not None:  # count what preceded the exception
             counts = messages(simulation.world)
             seen = coverage.seen(counts, ())
             outcome = partial(outcome, deliveries=sum(counts.delivered.values()), coverage=seen)

@@ -92,7 +92,8 @@ def test_a_mistake_ends_the_run_with_its_line(chainsim, monkeypatch, kind, state
 @pytest.mark.parametrize("kind", KINDS)
 def test_an_exit_in_the_constructor_or_the_import_is_an_error(chainsim: Chainsim, kind) -> None:
     write(kind, "sys.exit()", "    __init__ = lambda self, *_: mistake(self)")
-    assert chainsim("run", "own.toml").returncode == 70
+    # Validation already creates a replica.
+    assert chainsim("run", "own.toml").returncode == (2 if kind == "variant" else 70)
     write(kind, "sys.exit()", "mistake(None)")
     done = chainsim("run", "own.toml")
     assert (done.returncode, "u_own.py, line 5" in done.stderr) == (2, True)
