@@ -36,7 +36,7 @@ def test_violations_found_before_an_exception_are_reported_with_it() -> None:
         outcome = run_scenario(saved("17"), further=(SPECIFICATION,))
     broken, *before = outcome.found
     assert (broken.check, broken.kind) == (BROKEN, "error")
-    assert outcome.key == ("error", BROKEN, broken.category)
+    assert outcome.key == ("error", BROKEN, broken.category, "")
     assert broken.detail.startswith(broken.category)
     assert (before[-1].check, before[-1].kind) == (SPECIFICATION, "safety")
     assert "rule 3: accepted a proposal above the high watermark" in before[-1].detail
