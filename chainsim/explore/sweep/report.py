@@ -14,6 +14,7 @@ from rich.text import Text
 from chainsim.checks import SPECIFICATION
 from chainsim.exit_codes import ExitCode, decisive
 from chainsim.explore.sweep import determinism
+from chainsim.explore.sweep.chunks import BUCKET
 from chainsim.explore.sweep.coverage import OWN_CHECK
 from chainsim.explore.sweep.effect import Effect
 from chainsim.explore.sweep.failures import Group
@@ -467,7 +468,8 @@ def _speed(one: SweepReport) -> str:
     rate = f"{one.seeds_per_s:,} seeds/s," if one.runs > one.resumed else "no new seeds; earlier"
     text = f"{rate} {one.seeds_per_core_s:,} per core and second"
     if STRATEGIES[one.strategy].has_network:
-        text += f"; median {one.median_deliveries:,} deliveries a seed"
+        median = f"{one.median_deliveries:,}" if one.median_deliveries else f"under {BUCKET}"
+        text += f"; median {median} deliveries a seed"
         text += f", {one.deliveries_per_s:,} a second"
     if one.ledger_runs:
         text += f"; {one.ledger_transactions:,} transactions in {plural(one.ledger_runs, 'run')}"

@@ -127,3 +127,9 @@ def test_a_restart_of_a_node_without_a_disk_gets_a_warning(chainsim, ending, war
     crash = f'faults=[{{kind="crash", node="n2", at="1s"{ending}}}]'
     done = chainsim("run", *base("Diskless"), "--set", crash)
     assert ("faults[0] restarts" in done.stderr) == warns
+
+
+def test_a_median_in_the_first_bucket_is_not_shown_as_zero(chainsim):
+    options = "--strategy", "aimed", "--seeds", "1", "--no-shrink"
+    done = chainsim("explore", *base("Raises"), *options)
+    assert "median under 50 deliveries" in " ".join(done.stdout.split())
