@@ -61,6 +61,7 @@ def highlights_of(result: RunResult) -> Highlights:
         for receipt in user_receipts(block)
         if receipt.client not in attackers and not requests.is_copy(receipt)
     )
+    results -= Counter(_consequent_refusals(steps))
     system_receipts = (receipt for block in result.chain for receipt in block.system_receipts)
     nettings = (receipt for receipt in system_receipts if receipt.type == NETTING)
     moves = (
@@ -154,6 +155,16 @@ def _frozen(steps: Sequence[RequestRow], table: SettlementTable) -> tuple[Frozen
             if isinstance(order, tx.FreezeOrder) and order.amount:
                 sums[order.amount.asset] += order.amount.amount
     return tuple(Frozen(asset, table.units.get(asset, ""), total) for asset, total in sums.items())
+
+
+def _consequent_refusals(steps: Sequence[RequestRow]) -> Iterator[tuple[str, str]]:
+    """Yield the type and code of each refusal that follows from an earlier one of its verb."""
+    failed = set[str]()
+    for step in steps:
+        if step.plan and step.plan.verb and step.code.startswith("E_"):
+            if step.plan.verb.id in failed:
+                yield step.type, step.code
+            failed.add(step.plan.verb.id)
 
 
 def _abandoned(steps: Sequence[RequestRow]) -> dict[str, int]:

@@ -299,7 +299,7 @@ def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:
             lost, why = plural(work.dropped, "transaction"), ", ".join(work.without_result)
             yield Phrase(concern, f"{lost} got no result", f" ({why})")
         elif concern == "held":
-            steps = plural(work.held, "later step")
+            steps = plural(work.held, "later transaction")
             yield Phrase(concern, f"{steps} still waited for an earlier one")
         elif concern == "idle-faults":
             yield from without_effect(idle_faults(run), MAX_REASONS)

@@ -433,7 +433,7 @@ def _expectations(lines: Iterable[ExpectationLine], marks: Marks) -> Table:
             table.add_row(Text(marks.dot, style="dim"), found)
             continue
         words = Text(line.name)
-        words.append(f": {line.shown.wanted}", style="dim")
+        words.append(f": {'' if line.ok else 'wanted '}{line.shown.wanted}", style="dim")
         if not line.ok or not (line.got == line.wanted or line.subject == "liveness"):
             words.append(f", got {line.shown.got}")
         if line.covered:

@@ -100,7 +100,7 @@ def test_closing_line_counts_what_a_lost_client_never_sent(
         main(["run", "gridlock", "--set", crash])
     closing = " ".join(capsys.readouterr().out.split())
     assert "transactions could never be sent" in closing
-    assert "later steps still waited" not in closing, "the others go on without it"
+    assert "later transactions still waited" not in closing, "the others go on without it"
     assert "client bank-b was lost" in closing
 
 

@@ -2,13 +2,18 @@
 
 from __future__ import annotations
 
+import io
+import re
+
 import pytest
 from msgspec.structs import replace
+from rich.console import Console
 
 from chainsim.results.story.grounds import ledger_reason
 from chainsim.runs.build import build
 from chainsim.runs.live_verbs import LiveVerbs
 from chainsim.runs.recorded import summarise
+from chainsim.terminal.summary import print_summary
 from chainsim.trace.recorder import Recorder
 from scenarios.loader import ScenarioErrors, brief_toml, load_text, resolved_toml
 from scenarios.verbs.spec import Verb
@@ -229,3 +234,35 @@ def test_an_auction_uses_the_only_account_of_a_brief_party():
     """
     lines = expectations(MARKET + text)
     assert [line.ok for line in lines if "bob/cash" in line.name] == [True]
+
+
+def told(text: str) -> str:
+    scenario = load_text(text, overrides=['duration="45s"'])
+    summary = summarise(scenario, build(scenario, Recorder()).run(), 0)
+    console = Console(file=io.StringIO(), width=200)
+    print_summary(console, summary)
+    return " ".join(console.file.getvalue().split())
+
+
+def test_summary_names_all_who_lacked_cash():
+    issues = (f'issue = "900 USD BOND", to = "{buyer}"' for buyer in ("bob", "carol"))
+    assert re.search("(bob and carol|carol and bob) lacked the cash", told(with_steps(*issues)))
+
+
+def test_summary_gives_only_the_first_reason_of_a_failed_sale():
+    text = told(
+        with_steps(
+            'issue = "1 oz GOLD", to = "alice"',
+            'sell = "1 oz GOLD", from = "alice", to = "bob", for = "501 USD"',
+        )
+    )
+    assert "wanted OK, got E_FUNDS" in text
+    assert "(E_STATE)" not in text
+    assert "refused a trade settlement" not in text
+
+
+def test_summary_calls_no_offer_an_auction_and_says_what_pays_coupons():
+    issues = (f'issue = "10 USD BOND", to = "{buyer}"' for buyer in ("bob", "carol"))
+    text = told(with_steps('issue = "$50", to = "carol"', *issues).replace('"20s"', '"8s"'))
+    assert "2 sales" in text
+    assert '"coupons" workload' in text

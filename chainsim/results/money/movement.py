@@ -164,7 +164,8 @@ class Movement(msgspec.Struct, frozen=True, kw_only=True, gc=False):
         """The text on why the rows did not settle: their ending, or else a refused attempt."""
         if self.ending:
             return self.ending.reason
-        return self.plan.attempt.code if self.plan.attempt and self.outcome == "unpaid" else ""
+        code = self.plan.agreement_refusal or (self.plan.attempt.code if self.plan.attempt else "")
+        return code if self.outcome == "unpaid" else ""
 
     @property
     def asset(self) -> str:

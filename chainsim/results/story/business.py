@@ -138,10 +138,13 @@ def extended_sales(summary: RunSummary) -> Iterator[str]:
 
 
 def _deals(summary: RunSummary, totals: Iterable[Total]) -> list[str]:
-    auctioned = {auction.series for auction in summary.settlement.auctions}
+    auctions = Counter(auction.series for auction in summary.settlement.auctions)
+    every = summary.money.details.totals
+    sales = {(it.series, it.reference) for it in every if it.kind in ("allotment", "auction")}
+    offered = Counter(series for series, _ in sales) - auctions
     troubled = {
         ("allotment" if total.kind == "auction" else total.kind, total.series, total.reference)
-        for total in summary.money.details.totals
+        for total in every
         if total.outcome != "on-time"
     }
     deals = Counter[str]()
@@ -152,7 +155,7 @@ def _deals(summary: RunSummary, totals: Iterable[Total]) -> list[str]:
         if is_whole and (total.kind, total.series, total.reference) in troubled:
             noun = "allotment" if total.kind == "allotment" else f"{noun} payment"
             is_whole = False
-        elif total.kind == "allotment" and total.series in auctioned:
+        elif total.kind == "allotment" and total.series not in offered:
             noun = "auction"
         elif is_exchange(total):
             noun = "currency exchange"

@@ -48,7 +48,7 @@ def own_setbacks(story: Story) -> Iterator[str]:
             words = f"with or without the faults, {words}"
         yield words
         if "safety" not in story.outcome.violated:  # or else the record can't be relied on
-            yield ledger_reason(money, group[0])
+            yield ledger_reason(money, *group)
     yield _rest(groups)
     if "open" in story.outcome.concerns or story.is_cut_short or money.waits_only_for_orders:
         yield wording.still_open(money)

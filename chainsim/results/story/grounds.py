@@ -26,15 +26,18 @@ GROUNDS: Final[dict[Ground, str]] = {
 }
 
 
-def ledger_reason(money: Settlements, setback: Setback) -> str:
-    """A clause with the reason that the run's own record gives; empty if it gives none."""
+def ledger_reason(money: Settlements, *group: Setback) -> str:
+    """A clause with the recorded reason that some setbacks share; empty if there is none."""
+    setback = group[0]
     if setback.order:
         return f"the ledger enforced {setback.order}"
-    payers = _parties(setback.payers)
+    payers = _parties([each.payers for each in group])
     if setback.ground == "queued":
         end = ", until it expired" if setback.result == "failed" else ""
         return f"it waited in the ledger's queue for {payers} to have the cash{end}"
-    kinds = {business.kind for business in setback.business}
+    kinds = {business.kind for each in group for business in each.business}
+    if setback.ground == "no-step" and kinds & {"coupon", "redemption"}:
+        return f'{GROUNDS["no-step"]}, which is the job of a "coupons" workload'
     if setback.ground == "not-received" and payers and kinds <= {"payment", "transfer"}:
         return f"the instructions of {payers} had not reached the ledger by the deadline"
     if (setback.ground, setback.code) == ("overruled", "REDEEM"):
@@ -56,8 +59,10 @@ def ledger_reason(money: Settlements, setback: Setback) -> str:
     return f"the ledger {'at first ' if has_settled else ''}refused it because {why}"
 
 
-def _parties(parties: Parties) -> str:
-    words = list(parties.largest)
-    if rest := parties.count - len(words):
+def _parties(groups: list[Parties]) -> str:
+    words = list(dict.fromkeys(party for parties in groups for party in parties.largest))
+    if rest := sum(parties.count - len(parties.largest) for parties in groups):
+        if len(groups) > 1:  # those without a name may be in several groups
+            return "several payers"
         words.append(plural(rest, "other"))
     return listed(words)
