@@ -164,3 +164,42 @@ async def test_a_trio_without_the_private_names_is_reported(network, monkeypatch
         patch.delattr("trio._core._run._r")
         with pytest.raises(WrongUse, match="can't be seeded"):
             await play(network, tick)
+
+
+async def retry_for_ever(bob):
+    while True:
+        assert trio.current_time() < 1500, "the stall went unnoticed"
+        with trio.move_on_after(30):
+            return await bob.pay("1 USD", to="alice")
+
+
+async def poll_for_ever(bob):
+    bob.send.pay("1 USD", to="alice")
+    while (await bob.balance()).free("USD") == 500_00:
+        assert trio.current_time() < 3000, "the stall went unnoticed"
+        await trio.sleep(1)
+
+
+@pytest.mark.parametrize("loop", [retry_for_ever, poll_for_ever])
+async def test_an_endless_loop_fails_soon_with_the_diagnosis(network, monkeypatch, loop):
+    monkeypatch.setattr("chainsim.testing.task_driver.STALL_RETRIES", 10, raising=False)
+
+    async def stall(net):
+        net.crash("v0", "v1")
+        await loop(net.party("bob"))
+
+    with pytest.raises(NotReached, match=r"(?s)bob.*wasn't final.*crash fault at v0, v1"):
+        await play(network, stall)
+
+
+@pytest.mark.parametrize("sleeps_s", [[700], [70] * 10])
+async def test_loops_wait_for_a_task_that_heals(network, monkeypatch, sleeps_s):
+    monkeypatch.setattr("chainsim.testing.task_driver.STALL_RETRIES", 10, raising=False)
+    async with network(scenario=MARKET) as net, trio.open_nursery() as nursery:
+        net.crash("v0", "v1")
+        nursery.start_soon(retry_for_ever, net.party("bob"))
+        if len(sleeps_s) == 1:
+            nursery.start_soon(poll_for_ever, net.party("bob"))
+        for sleep_s in sleeps_s:
+            await trio.sleep(sleep_s)
+        net.heal()
