@@ -74,7 +74,7 @@ from scenarios.validation.country_codes import code_warnings
 from scenarios.validation.even_load import lock_warnings
 from scenarios.validation.expect import placement_warnings
 from scenarios.validation.genesis import cheap_keys
-from scenarios.validation.issue_rates import rate_warnings
+from scenarios.validation.issue_rates import rate_warnings, verb_warnings
 from scenarios.validation.old_rules import upgrade_warnings
 from scenarios.validation.permissions import permission_warnings
 from scenarios.validation.placement import city_warnings
@@ -152,6 +152,7 @@ def load_text(
     *,
     report: Report | None = None,
     stored: bool = False,
+    _real_days: bool = True,
 ) -> Scenario:
     """Load a scenario from TOML text. ``source`` names it in errors; data files are resolved
     against ``folder``, by default the current directory."""
@@ -169,6 +170,7 @@ def load_text(
     errors += expand_preset(document)
     short = ShortForms(document)
     short.move_steps()
+    is_trial = _real_days and short.make_implied_days_real()
     if not stored:
         short.note_origins(parsed)
     shorthands.default_to_clients(document)
@@ -227,6 +229,10 @@ def load_text(
     errors += refused
     errors = located(programmes.located(errors))
     errors = [placement.located(it) for it in errors if not (stored and it.only_new_runs)]
+    if errors and is_trial:  # An offer or a date may need a later day, which short days reach.
+        return load_text(
+            text, source, settings, None, folder, report=report, stored=stored, _real_days=False
+        )
     if errors:
         errors = [msgspec.structs.replace(it, path=short.written_path(it.path)) for it in errors]
         errors = [*_likely_causes(errors, read), *errors]
@@ -253,7 +259,7 @@ def load_text(
         read += replaced_key_warnings(scenario)
         read += rollover_warnings(scenario, programmes.auctions)
         read += first_week_warnings(scenario, programmes.auctions)
-        read += behaviour_warnings(scenario)
+        read += (*behaviour_warnings(scenario), *verb_warnings(scenario))
         timetable = timetable_of(scenario, drawn=False)
         read += closed_day_warnings(scenario, timetable)
         for note in by_hand.notes:

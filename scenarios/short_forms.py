@@ -30,6 +30,8 @@ from scenarios.workload.dvp import Dvp
 
 _HOLDERS: Final = ("mof", "dealer", "vasp", "investor")
 """The ledger roles that get an account in a brief genesis, even without a ``balance``."""
+_UNDATED: Final = ("verbs", "days", "script", "transfers")
+"""The workloads that don't wait for later business days."""
 _ENTRY: Final = re.compile(r"workload\[\d+\](\.steps\[\d+\])?|genesis\.accounts\[\d+\]")
 
 
@@ -40,6 +42,7 @@ class ShortForms:
         self._document: Final = document
         self._written: Final[dict[str, str]] = {}
         self._has_verbs = False
+        self._implies_days = False
         self.errors: Final[list[ScenarioError]] = []
 
     def written_path(self, path: str) -> str:
@@ -70,6 +73,18 @@ class ShortForms:
             self._append({"kind": "verbs"}, verbs)
             if self._lacks_days(verbs):
                 self._append({"kind": "days"}, {})
+                self._implies_days = True
+
+    def make_implied_days_real(self) -> bool:
+        """Give 24 hours to days that only verbs asked for, so that a short outage makes nothing
+        late. Return False if the file states their length, or may count on the usual one."""
+        calendar = self._document.get("calendar", {})
+        if not self._implies_days or not isinstance(calendar, dict) or calendar.keys() - {"start"}:
+            return False
+        if any(load.get("kind") not in _UNDATED for load in tables(self._document, "workload")):
+            return False
+        self._document["calendar"] = calendar | {"day": "24h"}
+        return True
 
     def _split(
         self, steps: list[Any], path: str, verbs: Raw, is_verb: Callable[[Any], bool]

@@ -24,8 +24,8 @@ from scenarios.workload.base import Submission
 from scenarios.workload.verbs import planner_after
 
 
-class NoClient(VerbError):
-    """A sender has no client. A new simulation that has the verb in its plan gives it one."""
+class NeedsNewPlan(VerbError):
+    """Only a new simulation that has the verb in its plan can run it."""
 
 
 class SentVerb(msgspec.Struct):
@@ -67,7 +67,12 @@ class LiveVerbs:
         sent = SentVerb(self._planner.plan(verb), on_done)
         for submission in sent.submissions:
             if client_of(submission.party) not in world.network.hosts:
-                raise NoClient("", f'"{submission.party}" has no client in this run')
+                raise NeedsNewPlan("", f'"{submission.party}" has no client in this run')
+            if submission.type == "VAULT_ATTEST" and any(
+                step.verb and step.type == submission.type and step.at_us >= verb.at
+                for step in self._simulation.plan
+            ):
+                raise NeedsNewPlan("", "a later attestation must cover this metal too")
         for submission in sent.submissions:
             self._simulation.nodes.supply_keys(submission)
             world.dispatch.add(Step(client_of(submission.party), submission))

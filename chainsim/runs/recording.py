@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
-from chainsim.runs.live_verbs import LiveVerbs, NoClient, SentVerb
+from chainsim.runs.live_verbs import LiveVerbs, NeedsNewPlan, SentVerb
 from chainsim.runs.setup import Setup
 from nodes.ledger.transactions import Transaction
 from scenarios.faults import Fault, When
@@ -99,7 +99,7 @@ class Recording:
         verb = self._live.plain(verb)
         try:
             self.sent.append(self._live.add(verb))
-        except NoClient:
+        except NeedsNewPlan:
             self.verbs.append(verb)
             return False
         self.verbs.append(verb)

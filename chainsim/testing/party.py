@@ -17,13 +17,14 @@ from chainsim.processes.deployed.reading import Balance, Lookup
 from chainsim.results.transactions.request_log import Ticket
 from chainsim.testing.errors import WrongUse, as_wrong_use
 from chainsim.testing.faults import read_table
-from chainsim.testing.pending import Pending, PendingTransaction, PendingVerb
+from chainsim.testing.pending import Pending, PendingTransaction, PendingVerb, readable
 from chainsim.testing.stepper import Stepper
 from nodes.ledger.kinds import PAYMENT
 from nodes.ledger.transactions import Transaction, decode
 from nodes.validator import Validator
 from scenarios.verbs.names import Names
 from scenarios.verbs.spec import Verb
+from scenarios.workload import Submission
 
 R = TypeVar("R")
 Transactions = str | os.PathLike[str] | Iterable[Mapping[str, Any]]
@@ -116,7 +117,9 @@ class PartySession:
         if first is None:
             return Lookup(answer.height, None)
         result = replace(outcomes.result_from(first), reference=str(key) if first.content else "")
-        result = outcomes.named(result, history.transaction(self.party, first.number))
+        if transaction := history.transaction(self.party, first.number):
+            sent = Submission(0, self.party, transaction.type, transaction.encode())
+            result = readable(self._stepper, outcomes.named(result, transaction), sent)
         queued = history.payments.get((self.party, first.number), "")
         payment = self._validator().ledger.get(PAYMENT, queued)
         state = queries.PaymentState(payment.id, payment.status) if payment else None

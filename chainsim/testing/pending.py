@@ -11,9 +11,20 @@ from chainsim.processes.deployed import outcomes
 from chainsim.processes.deployed.intents import Intent, Result, is_conflict
 from chainsim.results.transactions.request_log import Ticket
 from chainsim.testing.stepper import Stepper
+from chainsim.text.receipts import Refusals
 from chainsim.trace import records
 from nodes.ledger.kinds import REFERENCE
 from nodes.ledger.transactions import decode
+from scenarios.workload import Submission
+
+
+def readable(stepper: Stepper, result: Result, sent: Submission) -> Result:
+    """A result whose detail has real amounts, and the scenario's own parties and roles."""
+    if result.ok or not result.code or not result.detail:
+        return result
+    added = (step for verb in stepper.recording.sent for step in verb.submissions)
+    refusals = Refusals(stepper.simulation.scenario, (*stepper.simulation.plan, *added))
+    return replace(result, detail=refusals.readable(result.detail, sent))
 
 
 class Pending:
@@ -84,7 +95,9 @@ class PendingTransaction(Pending):
     def result(self) -> Result:
         row = self._stepper.request(self._ticket)
         unanswered = Result(number=row.number or None, detail=row.reason)
-        return self._result(self._sent, self._answer() or unanswered)
+        result = self._result(self._sent, self._answer() or unanswered)
+        sent = Submission(0, row.client.removesuffix(".desk"), result.type, self._sent.operation)
+        return readable(self._stepper, result, sent)
 
     def _answer(self) -> records.Final | None:
         row = self._stepper.request(self._ticket)
@@ -122,4 +135,4 @@ class PendingVerb(Pending):
         result = self._result(intent, answer)
         if result.ok and not sent.outcome.ok:
             return replace(result, code=sent.outcome.code or None, detail="nothing was delivered")
-        return result
+        return readable(self._stepper, result, sent.submissions[sent.outcome.position])

@@ -9,8 +9,10 @@ from typing import Final
 from msgspec.structs import asdict
 
 from chainsim.text.amounts import Units, scenario_units
+from chainsim.text.prose import first_few
 from chainsim.text.subjects import Subjects
 from nodes.ledger import details
+from nodes.ledger.access import ROWS
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.instruments.validation import explained_problems
 from nodes.ledger.issuance.series import from_body
@@ -73,16 +75,21 @@ class Refusals:
 
     def of_roles(self, detail: str, submission: Submission) -> str:
         """A ``detail`` about a ledger role, in terms of the scenario's parties; else empty."""
+        remedy = f"must co-sign; name it in `{'by' if submission.verb else 'cosigners'}`"
+        if detail == "another of mof, sbp, pvara must co-sign":
+            return f"a second authority ({self._parties('mof', 'sbp', 'pvara')}) {remedy}"
         for role in LEDGER_ROLES:
             if detail == f"{role} must co-sign":
-                ids = [party.id for party in self._genesis.parties if party.role == role]
-                who = " or ".join(ids) or f"a party with the role {plain_role(role)}"
-                return (
-                    f"{who} must co-sign; name it in `{'by' if submission.verb else 'cosigners'}`"
-                )
-            if submission.verb and detail == f"{role} may not send {submission.type}":
-                return f"the role {plain_role(role)} may not send {submission.type}"
+                return f"{self._parties(role)} {remedy}"
+            if detail == f"{role} may not send {submission.type}":
+                rows = (row for row in ROWS if row.transaction == submission.type)
+                who = self._parties(*(it for row in rows for it in row.initiators if it != role))
+                return f"{submission.party} may not send {submission.type}, but {who} may"
         return ""
+
+    def _parties(self, *roles: str) -> str:
+        ids = first_few(party.id for party in self._genesis.parties if party.role in roles)
+        return " or ".join(ids) or f"a party with the role {' or '.join(map(plain_role, roles))}"
 
     def upgrade(self, detail: str, submission: Submission) -> str:
         """The upgrade that ``submission`` needs, if old rules caused its refusal; else empty."""

@@ -1,4 +1,4 @@
-"""Warns of planned issues that the ledger will refuse for lack of an exchange rate or metal price.
+"""Warns of planned issues that lack a price of their own, an exchange rate or a metal price.
 
 The programme cap is in US dollars, so the ledger values every issue at recent fixings.
 """
@@ -22,7 +22,16 @@ from scenarios.workload.commodity import Commodity
 from scenarios.workload.market import Market
 from scenarios.workload.offer import Offer
 from scenarios.workload.script import Script
-from scenarios.workload.verbs import Verbs
+from scenarios.workload.verbs import Verbs, planner_after
+
+
+def verb_warnings(scenario: Scenario) -> Iterator[str]:
+    """Yield a warning for each price or time of an issue's business that its verb doesn't show."""
+    if Verbs in map(type, scenario.workload):
+        keys = cheap_keys(scenario)
+        context = context_of(scenario, make_genesis(scenario, keys), keys)
+        for verb, note in planner_after(context, len(context.workloads)).notes:
+            yield f'"{verb}" {note}'
 
 
 def rate_warnings(scenario: Scenario) -> Iterator[str]:

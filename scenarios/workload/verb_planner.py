@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
+from collections.abc import Iterable
+from contextlib import suppress
 from decimal import Decimal
 from typing import Final, NamedTuple
 
@@ -12,11 +14,13 @@ from nodes.ledger import transactions as tx
 from nodes.ledger.instruments.registry import auction_rules
 from nodes.ledger.records import Account, Series
 from scenarios.errors import did_you_mean, quoted
-from scenarios.units import UnitError, ten_thousandths
+from scenarios.units import UnitError, show_duration, ten_thousandths
 from scenarios.verbs.names import Names
 from scenarios.verbs.spec import ANY_CODE, PlannedVerb, Verb, VerbError
 from scenarios.workload.base import HOUR_US, Context, Submission
 from scenarios.workload.bodies import CODES
+from scenarios.workload.days import Days
+from scenarios.workload.market import Market
 from scenarios.workload.script import ORDERINGS
 
 PAR: Final = Decimal(100)
@@ -55,6 +59,18 @@ class Planner:
         """When an issue begins that had to wait for the first day; later verbs stay behind it."""
         self._taken_us: Final[dict[int, int]] = {}
         """For each time that an ordered transaction has, a later one that may be free."""
+        self._delivered_us: Final[dict[tuple[str, str], int]] = {}
+        """By account and series: when its first offer without an ``at`` settles."""
+        self.notes: Final[list[tuple[Verb, str]]] = []
+        """The choices that the author of a verb may not expect."""
+
+    def foresee(self, verbs: Iterable[Verb]) -> None:
+        """Make attestations cover the metal of verbs that begin earlier, but are planned later."""
+        for verb in verbs:
+            if verb.issue and verb.at is not None:
+                with suppress(VerbError):  # reported when the verb is planned
+                    money = self.names.money(verb.issue, "issue")
+                    self._deposits[money.asset].append((verb.at, money.amount))
 
     def ready_us(self, day: int) -> int:
         """When business can begin on the business day with this number."""
@@ -81,6 +97,7 @@ class Planner:
             if parts[0].not_before_us > at_us:
                 self._postponed_us = parts[0].not_before_us
             at_us = max(at_us, self._postponed_us)
+            at_us = self._after_delivery_us(verb, at_us)
         submissions = []
         for part in parts:
             at_us = max(at_us, part.not_before_us)
@@ -101,6 +118,17 @@ class Planner:
             )
             at_us += 1
         return submissions
+
+    def _after_delivery_us(self, verb: Verb, at_us: int) -> int:
+        """When a verb can begin, if it spends what an issue without a time has yet to deliver."""
+        if not (self._delivered_us and verb.from_) or verb.expect_code:
+            return at_us
+        asset = self.names.money(verb.subject, verb.kind).asset
+        due_us = self._delivered_us.get((self.names.account(verb.from_, asset, "").id, asset), 0)
+        if due_us > at_us:
+            note = f"waits until {show_duration(due_us)}, when the issue of {asset} settles"
+            self.notes.append((verb, note))
+        return max(at_us, due_us)
 
     def _take_instant(self, from_us: int) -> int:
         """Reserve the first free microsecond, because ordered steps of one instant would race."""
@@ -130,7 +158,10 @@ class Planner:
         return self.names.with_role(role) if verb.by is None else self.names.owner(verb.by, "by")
 
     def _issuer(self, verb: Verb, series: Series) -> str:
-        return self.names.owner(verb.by or series.issuer_account, "by")
+        """The sender of an issue. The central bank co-signs it, so it acts through the issuer."""
+        party = self.names.owner(verb.by or series.issuer_account, "by")
+        is_agent = party == self.names.with_role("sbp")
+        return self.names.owner(series.issuer_account, "") if is_agent else party
 
     def _sell(self, verb: Verb, id_: str, at_us: int) -> list[_Part]:
         names = self.names
@@ -186,6 +217,9 @@ class Planner:
             first, *rest = self._auction(verb, id_, money, account)
         else:
             first, *rest = self._offer(verb, id_, money, account, at_us)
+        if series.instrument == "bill" and (verb.price, verb.rate) == (None, None):
+            note = "sells the bill at face value; give a `price` below 100 for a discount"
+            self.notes.append((verb, note))
         return [first._replace(not_before_us=at_us), *rest]
 
     def _mint(self, verb: Verb, metal: tx.Money, account: Account, at_us: int) -> list[_Part]:
@@ -236,6 +270,15 @@ class Planner:
             _Part(agent, tx.AuctionSettle(auction=id_)),
         ]
 
+    def _opens(self, day: int) -> bool:
+        """Whether a workload opens the business day with this number."""
+        in_run = day < self._days.count_before(self._context.duration_us)
+        return day < len(self._days.openings_us) or any(
+            in_run and (isinstance(load, Market) or load.count is None or day < load.count)
+            for load in self._context.workloads
+            if isinstance(load, Days | Market)
+        )
+
     def _offer(
         self, verb: Verb, id_: str, face: tx.Money, account: Account, at_us: int
     ) -> list[_Part]:
@@ -247,6 +290,15 @@ class Planner:
                 "a custodian, or issue to a bank that sells it on",
             )
         tomorrow = self._days.number_at(at_us) + 1
+        if not self._opens(tomorrow):
+            raise VerbError(
+                "",
+                f"an issue to {account.owner} settles on the next business day, at "
+                f"{show_duration(self.ready_us(tomorrow))}, which the scenario never opens; raise "
+                'duration, set a short calendar.day like "20s", or issue to a bank',
+            )
+        if verb.at is None:
+            self._delivered_us.setdefault((account.id, series.id), self.ready_us(tomorrow))
         offer = tx.OfferOpen(
             id=id_,
             amount=face,
@@ -272,9 +324,9 @@ def _quote_e4(verb: Verb, *, by_rate: bool) -> int:
     field, other = ("rate", "price") if by_rate else ("price", "rate")
     quote = getattr(verb, field)
     if getattr(verb, other) is not None or (by_rate and quote is None):
-        raise VerbError(
-            field, f"this issue is quoted as a {field}; give `{field}` and no `{other}`"
-        )
+        problem = f"this issue is quoted as a {field}; give `{field}` and no `{other}`"
+        hint = '. Only banks bid in yields, for a series with terms.bids = "yield"'
+        raise VerbError(field, problem if by_rate else problem + hint)
     if quote is None:
         quote = PAR
     low, high = (-100, 100) if by_rate else (0, 1000)

@@ -22,7 +22,11 @@ class Verbs(Workload, frozen=True, kw_only=True, tag="verbs"):
     """The verbs. Those with the same time begin in this order."""
 
     def submissions(self, context: Context) -> Iterator[Submission]:
-        planned, _ = self.expand(planner_after(context, context.index))
+        planner = planner_after(context, context.index)
+        for later in context.workloads[context.index + 1 :]:
+            if isinstance(later, Verbs) and whole(later):
+                planner.foresee(later.steps)
+        planned, _ = self.expand(planner)
         return iter(sorted(planned, key=lambda step: step.at_us))
 
     def problems(self, context: Context) -> Iterator[ScenarioError]:

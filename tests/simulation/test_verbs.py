@@ -131,7 +131,7 @@ def test_verb_whose_business_fails_is_one_failure_with_line_and_reason(step, cod
         ('issue = "100 EUR BOND", to = "bob"', ".issue", "in USD"),
         ('issue = "1 USD", to = "bobb"', ".to", '"bob"'),
         ('issue = "1 USD", to = "vault"', ".to", "balance = []"),
-        ('issue = "1 USD BOND", to = "bob", rate = 4', ".price", "no `rate`"),
+        ('issue = "1 USD BOND", to = "bob", rate = 4', ".price", "terms.bids"),
         ('at = "70s", issue = "1 USD BOND", to = "carol"', "", "raise duration"),
         ('sell = "1 USD BOND", from = "bob", to = "alice"', ".for", "the buyer pays"),
         ('redeem = "1 USD BOND", from = "bob"', ".redeem", "coupons"),
@@ -266,3 +266,30 @@ def test_summary_calls_no_offer_an_auction_and_says_what_pays_coupons():
     text = told(with_steps('issue = "$50", to = "carol"', *issues).replace('"20s"', '"8s"'))
     assert "2 sales" in text
     assert '"coupons" workload' in text
+
+
+@pytest.mark.parametrize(
+    ("buyer", "settings", "day_s"),
+    [
+        ("bob", [], 86_400),
+        ("carol", [], 20),
+        ("carol", ['duration="48h"'], 86_400),
+        ("bob", ['calendar.day="30s"'], 30),
+        ("bob", ['workload=[{ kind = "coupons" }]'], 20),
+    ],
+)
+def test_implied_days_are_real_unless_the_run_needs_short_ones(buyer, settings, day_s):
+    text = with_steps(f'issue = "1 USD BOND", to = "{buyer}"').replace(', day = "20s"', "")
+    assert load_text(text, overrides=settings).calendar.day == day_s * 10**6
+
+
+def test_bill_at_face_value_and_a_wait_for_its_offer_run_with_warnings():
+    text = with_steps(
+        'issue = "$50", to = "carol"',
+        'issue = "20 USD BOND", to = "carol"',
+        'at = "10s", pay = "20 USD BOND", from = "carol", to = "bob"',
+    ).replace('"bond", coupon = "5%"', '"bill"')
+    assert all(line.ok for line in expectations(text, 'duration="25s"'))
+    warnings = []
+    load_text(text, report=warnings.append)
+    assert re.search("at face value; give a `price`.*waits until 22s", str(warnings))

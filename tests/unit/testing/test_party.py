@@ -128,3 +128,32 @@ def test_healing_does_not_execute_the_run_again(kind, length):
     c.run_for("60s")
     assert c.replica("r1") is replica
     assert saved_digest(c) == c.digest
+
+
+def test_refusals_have_real_amounts_and_say_who_may():
+    bob = cluster(scenario=BUSY).party("bob")
+    details = {
+        bob.pay("600 USD", to="alice", reference="x").detail,
+        bob.receipt("x").receipt.detail,
+        bob.submit("TRANSFER", BODY | {"amount": "600.00 USD"}).detail,
+    }
+    assert details == {"bob/cash has 500.00 USD free"}
+    refused = bob.issue("1 oz GOLD", to="bob")
+    assert refused.detail == "bob may not send COMMODITY_MINT, but ministry may"
+
+
+@pytest.mark.parametrize(("issuer", "at"), [("ministry", "9s"), ("cb", "2s")])
+def test_added_metal_leaves_the_scenarios_own_issue_covered(issuer, at):
+    step = f'steps = [{{ at = "{at}", issue = "5 oz GOLD", to = "bob" }},'
+    c = cluster(scenario=BUSY.replace("steps = [", step))
+    assert c.party(issuer).issue("1 oz GOLD", to="bob").ok
+    c.run_for("10s")
+    assert c.party("bob").balance().free("GOLD") == 6_000
+    assert saved_digest(c) == c.digest
+
+
+def test_an_offer_whose_day_never_opens_is_refused_before_it_locks_cash():
+    c = cluster(scenario=BUSY.replace('"bob", role = "bank"', '"bob", role = "exchange"'))
+    c.run_for("65s")
+    with pytest.raises(WrongUse, match="never opens; raise duration"):
+        c.party("ministry").issue("10 USD BOND", to="bob")
