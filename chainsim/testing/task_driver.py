@@ -25,8 +25,10 @@ STALL_US: Final = 300_000_000
 """A call has stalled after this time without a result for its party or a change of the faults."""
 STALL_WAKE_UPS: Final = 1_000
 """A sleeping task may yet repair a stall, but one that has woken this often is taken for a loop."""
-STALL_RETRIES: Final = 60
+STALL_RETRIES: Final = 20
 """The limit for one task's retries, which cost far more, if no other task may repair the stall."""
+LOOP_CALLS: Final = 5
+"""A task with more calls since its last result is taken to retry or poll."""
 LONG_SLEEPS_US: Final = 6 * 3_600_000_000
 """A long sleep that begins within this time of a stall is awaited, even while other tasks loop."""
 IDLE_WAKE_UPS: Final = 100_000
@@ -172,7 +174,7 @@ class TaskDriver:
         longest_us = round(1e6 * max((left_s for _, left_s in running), default=0))
         if longest_us > STALL_US and self.now_us < stall_us + LONG_SLEEPS_US:
             self._sleep_end_us = self.now_us + longest_us
-        all_repeat = all(self._calls[task] > STALL_RETRIES // 10 for task, _ in running)
+        all_repeat = all(self._calls[task] > LOOP_CALLS for task, _ in running)
         return self.now_us > self._sleep_end_us and (is_overdue or all_repeat)
 
     def _wake_answered(self) -> bool:

@@ -152,7 +152,7 @@ class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     """Events on the ledger and among the validators, apart from settlements and outages."""
 
     receipts: tuple[Tally, ...] = ()
-    """The results of all but attackers' requests, in the order of their first occurrence."""
+    """The results, by first occurrence, except attackers' and a verb's further refusals."""
     licences: dict[str, tuple[str, ...]] = {}
     """For each state of a licence, the firms that were put into it."""
     frozen: tuple[Frozen, ...] = ()

@@ -181,9 +181,7 @@ async def poll_for_ever(bob):
 
 
 @pytest.mark.parametrize("loop", [retry_for_ever, poll_for_ever])
-async def test_an_endless_loop_fails_soon_with_the_diagnosis(network, monkeypatch, loop):
-    monkeypatch.setattr("chainsim.testing.task_driver.STALL_RETRIES", 10, raising=False)
-
+async def test_an_endless_loop_fails_soon_with_the_diagnosis(network, loop):
     async def stall(net):
         net.crash("v0", "v1")
         await loop(net.party("bob"))
@@ -193,8 +191,7 @@ async def test_an_endless_loop_fails_soon_with_the_diagnosis(network, monkeypatc
 
 
 @pytest.mark.parametrize("sleeps_s", [[700], [70] * 10])
-async def test_loops_wait_for_a_task_that_heals(network, monkeypatch, sleeps_s):
-    monkeypatch.setattr("chainsim.testing.task_driver.STALL_RETRIES", 10, raising=False)
+async def test_loops_wait_for_a_task_that_heals(network, sleeps_s):
     async with network(scenario=MARKET) as net, trio.open_nursery() as nursery:
         net.crash("v0", "v1")
         nursery.start_soon(retry_for_ever, net.party("bob"))
