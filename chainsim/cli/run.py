@@ -198,6 +198,8 @@ def command(
             vary = (f"validators={validators}", *vary)
         if live and scenario == (SANDBOX,) and not as_json:
             overrides = by_hand.for_dashboard(overrides)
+        elif real and scenario == (SANDBOX,):  # real processes can't skip its idle end
+            overrides = ("stop_early=true", *overrides)
         overrides = by_hand.with_options(overrides, sizes, faults)
         several = len(scenario) > 1 or batch.is_folder(scenario[0])
         if (burst or time is not None) and limit is None:
