@@ -8,11 +8,12 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 from typing import Final, NamedTuple
 
 from chainsim import wall_clock
-from chainsim.dashboard import layout, panels, scenario_file
+from chainsim.dashboard import command_syntax, commands, layout, panels, scenario_file
 from chainsim.dashboard.facts import BlockRow
 from chainsim.dashboard.live_faults import (
     CRASH,
@@ -20,7 +21,6 @@ from chainsim.dashboard.live_faults import (
     LIVE_FAULTS,
     FaultSwitch,
     LiveFault,
-    Refused,
     behaviours_for,
     market_faults,
 )
@@ -32,10 +32,11 @@ from chainsim.dashboard.panels.footer import MARKET_LACKS, REAL_LACKS, footer, h
 from chainsim.dashboard.panels.headline import header, status
 from chainsim.dashboard.player import Player
 from chainsim.dashboard.probe import take_probe
-from chainsim.dashboard.prompt import Prompt
+from chainsim.dashboard.prompt import PASTE, Prompt
 from chainsim.dashboard.rows import Row, cells, row, span
 from chainsim.dashboard.scene import Collector, Scene, Statement, properties, statements
 from chainsim.dashboard.screen import Cell, FrameHistory
+from chainsim.exit_codes import Refused
 from chainsim.text.names import shown_node
 from chainsim.trace.quorums import groups
 from consensus.types import Sequence, View
@@ -44,11 +45,13 @@ IMMEDIATE_KEYS: Final = ("q", "space", "escape")
 """Keys that are handled during a seek instead of being queued."""
 MESSAGE_NS: Final = 8_000_000_000
 """Display time of a footer message."""
-MAX_TYPED_AHEAD: Final = 100
-"""Maximum number of keys queued during a seek."""
+MIN_PANEL_ROWS: Final = 3
+"""A footer that would leave fewer rows covers the panels instead of shrinking them."""
+ROWS_PER_RECEIPT: Final = 15
 LOG_STEP: Final = 10
 PAGE_STEPS: Final = {"up": -1, "page-up": -1, "down": 1, "page-down": 1}
 """Key -> page step in the help, in menus and in an opened block."""
+WORDS_FOR_KEYS: Final = {"help": "?", "undo": "u", "save": "w", "w": "w", "quit": "q", "q": "q"}
 BLOCK_STEPS: Final = {"[": -1, "left": -1, "]": 1, "right": 1}
 
 
@@ -92,20 +95,24 @@ class App:
         self._log_back = 0
         self._message = ""
         self._message_until_ns = 0
-        self._typed_ahead: Final[deque[str]] = deque(maxlen=MAX_TYPED_AHEAD)
+        self._typed_ahead: Final[deque[str]] = deque()
+        self._commands: Final[list[str]] = []
 
     def tick(self, deadline_ns: int) -> None:
         """Advances the run until ``deadline_ns`` at the latest, then handles queued keys."""
-        if self._holds_clock():
+        if self.holds_clock():
             self.player.start()
             return
         self.player.tick(deadline_ns)
-        while self._typed_ahead and self.run.goal is None:
-            self.press(self._typed_ahead.popleft())
+        self._handle_queued()
 
-    def _holds_clock(self) -> bool:
-        """Whether the automatic pace waits, since hours would pass as the user reads or types."""
-        return bool(self.player.auto and self.run.goal is None and (self._overlay or self._prompt))
+    def holds_clock(self) -> bool:
+        """Whether the run waits while the user reads or types. At a fixed speed, it goes on
+        behind a validator's details and an opened block."""
+        if self.run.REAL or self.run.goal is not None:
+            return False
+        is_reading = self._overlay in ("help", "menu") or (self._overlay and self.player.auto)
+        return bool(is_reading or self._prompt)
 
     def say(self, text: str) -> None:
         """Shows a temporary message in the footer."""
@@ -122,7 +129,18 @@ class App:
             self._typed_ahead.append(key)
             if key == "escape":
                 self._escape()
-        elif self._prompt is not None:
+        else:
+            self._handle(key)
+            self._handle_queued()
+
+    def _handle_queued(self) -> None:
+        while self._typed_ahead and self.run.goal is None:
+            self._handle(self._typed_ahead.popleft())
+
+    def _handle(self, key: str) -> None:
+        if key.startswith(PASTE) and self._prompt is None:
+            self.ask_command()  # as keys, the letters would crash validators
+        if self._prompt is not None:
             if not self._prompt.press(key):
                 self._prompt = None
         elif self._overlay in ("menu", "help", "block") and key in PAGE_STEPS:
@@ -192,6 +210,14 @@ class App:
         else:
             self.say(f"block {height} is too old: open it after the run with chainsim show")
 
+    def open_receipt(self) -> None:
+        """Opens the block that decided the latest typed verb."""
+        if block := commands.receipt_block(self.run):
+            self._opened = block
+            self.toggle("block")
+        else:
+            self.say("no typed verb has a block yet")
+
     def _open_neighbour(self, step: int) -> None:
         """Opens the next (1) or previous (-1) of the recent blocks."""
         assert self._opened is not None
@@ -229,7 +255,30 @@ class App:
         words = "stop when (prepared at sbp, height 40, refused)"
         self._prompt = Prompt(words, self.player.stop_when, self.player.breakpoint)
 
-    # Live faults
+    # Commands and live faults
+
+    def ask_command(self) -> None:
+        if self.recorded:
+            self.say("a replay accepts no commands: use run NAME --live")
+            return
+        self._overlay, self._prompt = "", Prompt("", self._command)
+        self._prompt.words_after = partial(command_syntax.words_after, self.run.simulation)
+        self._prompt.examples = partial(command_syntax.examples, self.run.simulation)
+        self._prompt.history = self._commands
+
+    def _command(self, line: str) -> None:
+        first, _, rest = line.lstrip(":; ").partition(";")
+        if first in WORDS_FOR_KEYS:
+            self._prompt = None
+            self._handle(WORDS_FOR_KEYS[first])
+        elif first:
+            was_over = self.run.over
+            self.say(commands.execute(self.run, first, self.scene().primary))
+            self._history.forget(self.run.next_us)
+            self._commands.append(first)
+            self.player.playing |= was_over
+        if rest:  # queued, because the run may first have to be executed again
+            self._typed_ahead.extendleft(("enter", PASTE + rest.strip()))
 
     def open_menu(self, live_faults: tuple[LiveFault, ...]) -> None:
         if not self._forbidden():
@@ -267,12 +316,10 @@ class App:
         return self.run.model.info.nodes[self._selected].id
 
     def undo(self) -> None:
-        """Removes the fault that the user injected last, and re-executes the run without it."""
-        if self._forbidden():
-            return
+        """Takes back the user's last fault or command, and re-executes the run without it."""
         self._history.forget(0)
         last = self.run.undo()
-        self.say(f"undone: {last.kind}" if last else "no live fault to undo")
+        self.say(f"undone: {last}" if last else "nothing to undo")
 
     def _forbidden(self) -> bool:
         if self.recorded:
@@ -301,33 +348,36 @@ class App:
         if width < smallest[0] or height < smallest[1]:
             words = f"too small: {width}x{height}, {smallest[0]}x{smallest[1]} is needed"
             return [(0, 0, width, ((words, ""),))]
-        scene = self.scene()
+        scene = self.scene(receipts=max(1, height // ROWS_PER_RECEIPT))
+        bottom = footer(scene, width)[1 - height :]
         plain = not self._overlay
         goal = self.run.goal
         if plain and goal is not None and goal.back:
             before = self._history.nearest(goal.at_us, (width, height))
             if before is not None:
-                return self._rewind_preview(*before, scene, width, height)
+                preview = self._rewind_preview(*before, scene, width)
+                return _with_footer(preview, bottom, width, height)
         top = [*header(scene, width), *status(scene, width, height)]
         found: list[Cell] = [(0, y, width, one) for y, one in enumerate(top)]
-        for place in layout.arrange(width, range(len(top), height - 1), scene, self._overlay):
+        end = min(height - 1, max(height - len(bottom), len(top) + MIN_PANEL_ROWS))
+        for place in layout.arrange(width, range(len(top), end), scene, self._overlay):
             rows = place.rows or self._rows(place.panel, scene, place.width, place.height)
             found += [
                 (place.x, place.y + number, place.width, one) for number, one in enumerate(rows)
             ]
         if plain and goal is None:
             self._history.keep(scene.now_us, (width, height), found.copy())
-        return _with_footer(found, scene, width, height)
+        return _with_footer(found, bottom, width, height)
 
     def _rewind_preview(
-        self, at_us: int, frame: list[Cell], scene: Scene, width: int, height: int
+        self, at_us: int, frame: list[Cell], scene: Scene, width: int
     ) -> list[Cell]:
         """Shows a cached frame of time ``at_us`` while the run is re-executed up to that time."""
         clock = scene.info.clock
         words = f" {scene.info.scenario}  ◀◀ as it was at {clock.at(at_us)}  "
         words += f"executing again: {clock.at(scene.now_us)}"
         top: Cell = (0, 0, width, row(span(cells(words, width), "bar")))
-        return _with_footer([top, *(cell for cell in frame if cell[1])], scene, width, height)
+        return [top, *(cell for cell in frame if cell[1])]
 
     def _rows(self, panel: str, scene: Scene, width: int, height: int) -> list[Row]:
         if panel in panels.PANELS:
@@ -343,7 +393,7 @@ class App:
             rows = help_rows(keys, width, height, self._page, scene.info.protocol)
         return rows[:height] + [()] * (height - len(rows))
 
-    def scene(self) -> Scene:
+    def scene(self, receipts: int = 1) -> Scene:
         """Collects the run state and UI state that the panels need to draw the current frame."""
         run, player = self.run, self.player
         probe = take_probe(run.simulation.world)
@@ -373,7 +423,7 @@ class App:
             now_us=run.now_us,
             mode=player.mode(),
             speed="in real time" if run.REAL else show_speed(player.pace.speed),
-            stretch="waiting for you" if self._holds_clock() else player.stretch,
+            stretch="waiting for you" if self.holds_clock() else player.stretch,
             read_market=lambda: self._collector.market(run).for_frame(is_idle=is_idle),
             shows_market=self._shows_market,
             party=self._party,
@@ -383,8 +433,9 @@ class App:
             kept_out=tuple(run.simulation.measurement.service.censors.kept_out()),
             filter=self._filter,
             log_back=self._log_back,
-            footer=message if self._prompt is None else str(self._prompt),
-            typing=self._prompt is not None,
+            footer=message,
+            prompt=self._prompt,
+            receipts=commands.receipts(run, receipts, is_paused=not player.playing),
             verdict=tuple(verdict),
             breakpoint=player.breakpoint,
             recorded=self.recorded,
@@ -392,9 +443,8 @@ class App:
         )
 
 
-def _with_footer(frame: list[Cell], scene: Scene, width: int, height: int) -> list[Cell]:
-    """Adds the footer to a frame. A long message covers the last row of the panels."""
-    rows = footer(scene, width)
+def _with_footer(frame: list[Cell], rows: list[Row], width: int, height: int) -> list[Cell]:
+    """Puts the footer's rows at the bottom of a frame, over any others."""
     top = height - len(rows)
     below = [(0, y, width, one) for y, one in enumerate(rows, top)]
     return [cell for cell in frame if cell[1] < top] + below
@@ -409,6 +459,8 @@ class Key(NamedTuple):
 
 KEYS: Final[dict[str, Key]] = {
     "space": Key(lambda app: app.player.toggle_pause(), "pause or continue"),
+    ":": Key(App.ask_command, "type a command: pay, issue, sell, any fault, heal"),
+    "r": Key(App.open_receipt, "open the block with the receipt of your last payment or verb"),
     "tab": Key(App.switch_view, "switch between the market and the consensus view"),
     ".": Key(lambda app: app.player.step_event(), "run one event"),
     ">": Key(lambda app: app.player.step_block(), "run to the next block"),
@@ -438,8 +490,8 @@ KEYS: Final[dict[str, Key]] = {
     ),
     "b": Key(App.open_behaviours, "make the selected validator Byzantine (menu)"),
     "f": Key(App.open_faults, "other faults; in the market view, of a whole city (menu)"),
-    "u": Key(App.undo, "undo the last injected fault"),
-    "w": Key(App.write, "save the run, with your faults, as a scenario file"),
+    "u": Key(App.undo, "undo your last fault or command"),
+    "w": Key(App.write, "save the run, with your changes, as a scenario file"),
     "/": Key(App.ask_filter, "filter the events (empty: important events only)"),
     "page-up": Key(lambda app: app.scroll(LOG_STEP), "older events"),
     "page-down": Key(lambda app: app.scroll(-LOG_STEP), "newer events"),

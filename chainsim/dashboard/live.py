@@ -85,9 +85,10 @@ class Watcher:
                 # One costly frame, which has read the run's tables, must not freeze the screen.
                 next_frame_ns = now_ns + max(FRAME_NS, cost_ns + min(cost_ns, before_ns) * share)
                 before_ns = cost_ns
-            if app.player.idle():
+            if app.player.idle() or app.holds_clock():
                 with trio.move_on_after(IDLE_FRAME_S):
                     await self._wake.wait()
+                app.player.start()
                 continue
             deadline_ns = min(next_frame_ns, wall_clock.now_ns() + SLICE_NS)
             app.tick(deadline_ns)

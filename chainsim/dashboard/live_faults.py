@@ -13,6 +13,7 @@ from typing import Final
 import msgspec
 
 from chainsim.dashboard.live_run import LiveRun
+from chainsim.exit_codes import Refused
 from chainsim.results.story.names import city_name
 from chainsim.text.names import shown_node
 from consensus.declaration import Declaration
@@ -114,10 +115,6 @@ CUTTING: Final = tuple(fault for fault in FAULTS.values() if fault.CUTS_LINKS)
 """Link faults that are ended by reconnecting a validator."""
 
 
-class Refused(Exception):
-    """A fault can't be injected from the dashboard; the message gives the reason."""
-
-
 class FaultSwitch:
     """Starts and ends the faults that the user injects, effective at the next microsecond."""
 
@@ -141,10 +138,10 @@ class FaultSwitch:
         if choice is CRASH and not run.simulation.world.network.hosts[node].up:
             self._start(node, at_us)
             return f"{name} boots at {when}"
-        if choice is ISOLATE and self._reconnect(node, at_us):
+        if choice is ISOLATE and self._reconnect(node):
             return f"the scenario's cut of {name} ends at {when}"
         run.inject(fault)
-        return f"{kind_of(fault)} of {name} from {when} on{self._warning(fault)}"
+        return f"{kind_of(fault)} of {name} from {when} on{self.warning(fault)}"
 
     def _running(self, fault: Fault) -> int | None:
         """Find a fault that was injected from the dashboard, has no end yet, and differs from
@@ -163,25 +160,24 @@ class FaultSwitch:
             raise Refused(f"{node} lost its disk: it can't vote again with its key (PBFT rule 25)")
         self._run.inject(FAULTS["restart"](node=node, at=at_us))  # type: ignore[call-arg]
 
-    def _reconnect(self, node: NodeId, at_us: int) -> bool:
+    def _reconnect(self, node: NodeId) -> bool:
         """Ends the active faults on the node's links; False if there are none."""
         run = self._run
         if not run.simulation.world.network.hosts[node].rules:
             return False
         hitting = {row.index for row in run.model.history.faults if node in row.nodes}
-        faults = list(run.scenario.faults)
-        healed = False
+        cuts = []
         for row in run.model.history.faults:
-            fault = faults[row.index]
-            cuts = row.until_us is None and isinstance(fault, CUTTING) and fault.every is None
-            if cuts and (row.index in hitting or isinstance(fault, Partition)):
-                faults[row.index] = msgspec.structs.replace(fault, for_=None, until=at_us)
-                healed = True
-        if healed:
-            run.amend(tuple(faults))
-        return healed
+            fault = run.scenario.faults[row.index]
+            is_cut = row.until_us is None and isinstance(fault, CUTTING) and fault.every is None
+            if is_cut and (row.index in hitting or isinstance(fault, Partition)):
+                cuts.append(row.index)
+        if cuts:
+            run.end_live(*cuts)
+        return bool(cuts)
 
-    def _warning(self, fault: Fault) -> str:
+    def warning(self, fault: Fault) -> str:
+        """What to add to the message of a fault that exceeds what the protocol tolerates."""
         if not fault.makes_hostile():
             return ""
         scenario = self._run.scenario

@@ -1,8 +1,8 @@
-"""A run that can be paused between any two events, given new faults, and rewound.
+"""A run that can be paused between any two events, given faults and verbs, and rewound.
 
 A live fault is appended to the scenario. It starts at the next microsecond, before any other event
 of that time, so its time and index determine its effect. Rewinding re-executes the scenario from
-the start, including live faults. ``scenario`` therefore always reproduces the run's digest.
+the start, with all that was added. ``scenario`` therefore always reproduces the run's digest.
 """
 
 from __future__ import annotations
@@ -13,27 +13,34 @@ from typing import ClassVar, Final
 import msgspec
 
 from chainsim import wall_clock
-from chainsim.dashboard.facts import planned, run_info
+from chainsim.dashboard.facts import BlockRow, planned, run_info
 from chainsim.dashboard.view_model import ViewModel
 from chainsim.results.run_result import RunResult
 from chainsim.results.service.periods import Service
 from chainsim.runs.build import Simulation
 from chainsim.runs.legacy import CURRENT, Legacy
+from chainsim.runs.recording import Recording
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import FaultChanged, Record, Sent
 from chainsim.trace.voting import Voting
 from nodes.ledger.execution import Ledger
 from nodes.ledger.memo import ExecutionMemo
 from nodes.validator import Validator
+from scenarios.by_hand import changed_by_hand
 from scenarios.faults import Fault
+from scenarios.faults.client import ClientFault
 from scenarios.schema import Scenario, ledger_nodes
 from scenarios.validation.fault_budget import within_fault_budget
+from scenarios.verbs.outcome import VerbOutcome
+from scenarios.verbs.spec import Verb
 
 SLICE_NS: Final = 8_000_000
 """Target wall-clock duration of one simulation slice."""
 MIN_SLICE_US: Final = 100
 MAX_SLICE_US: Final = 5_000_000
 """Maximum virtual time that one slice may cover."""
+EXTRA_TIME_US: Final = 60_000_000
+"""The minimum time for which a finished run goes on after a command."""
 
 Condition = Callable[[Record], bool]
 """Predicate on a trace record: whether to stop after the event that emitted it."""
@@ -49,6 +56,11 @@ class Goal(msgspec.Struct, frozen=True):
     """Whether the seek re-executes the run from its start."""
 
 
+def needs_new_checks(fault: Fault) -> bool:
+    """Whether a fault changes who is honest, which the checks must know from the start."""
+    return fault.makes_hostile() or isinstance(fault, ClientFault)
+
+
 class LiveRun:
     """An interactively controlled run of a scenario, with its live faults.
 
@@ -62,6 +74,12 @@ class LiveRun:
         self, scenario: Scenario, make_recorder: Callable[[], Recorder], legacy: Legacy = CURRENT
     ) -> None:
         self.scenario = scenario
+        self.recording: Final = Recording(scenario)
+        self._undo: Final[list[tuple[str, Scenario, list[Fault], list[Verb]]]] = []
+        """The name of each change, with the recording's base, faults and verbs before it."""
+        self.receipt_blocks: Final[dict[int, BlockRow]] = {}
+        """By height, the blocks that decided typed verbs; the model keeps only recent ones."""
+        self._ended_us = 0
         self._legacy: Final = legacy
         self.given: Final = scenario.faults
         self._make_recorder: Final = make_recorder
@@ -86,6 +104,11 @@ class LiveRun:
     @property
     def now_us(self) -> int:
         return self.simulation.world.now_us
+
+    @property
+    def next_us(self) -> int:
+        """When a change takes effect. The clock of a finished run may have passed its end."""
+        return (self._ended_us if self.over else self.now_us) + 1
 
     @property
     def over(self) -> bool:
@@ -171,11 +194,12 @@ class LiveRun:
         heap = world.scheduler.heap
         past = not heap or heap[0][0] > self.scenario.duration
         if self._settled or (self.now_us >= self.scenario.duration and past):
+            self._ended_us = self.now_us
             self.result = self.simulation.conclude()
             self.goal = None
         elif self._honest_set_stale:
             # A selector now resolves to a validator assumed honest: re-execute with the new set.
-            self.amend(self.scenario.faults)
+            self._execute_again(world.events)
 
     def _stop(self) -> bool:
         """Whether the run has no work left and may end; polled every 50 ms of virtual time."""
@@ -213,54 +237,103 @@ class LiveRun:
             self._build()
         self.goal = Goal(at_us, back=back)
 
-    # Live faults
+    # Changes
 
     def inject(self, fault: Fault) -> None:
-        """Adds a fault with a future start time to the scenario and the running simulation."""
-        assert fault.at is not None
-        assert fault.at > self.now_us
-        if fault.makes_hostile():
-            self.amend((*self.scenario.faults, fault))
-            return
-        self._set_faults((*self.scenario.faults, fault))
-        self.simulation.world.add_faults((fault,))
+        """Adds a fault that begins in the future."""
+        self._remember(fault.kind)
+        self.recording.faults.append(fault)
+        # A trigger counts events from the start of the run.
+        is_in_place = not (needs_new_checks(fault) or fault.when or self.over)
+        if is_in_place:
+            self.simulation.world.add_faults((fault,))
+        self._apply(is_in_place, keeps_past=not (fault.when or isinstance(fault, ClientFault)))
 
-    def end_live(self, index: int) -> None:
-        """Ends the user-injected fault number ``index`` at the next microsecond."""
-        fault = self.scenario.faults[index]
-        assert fault.at is not None
-        end_us = max(self.now_us, fault.at) + 1
-        faults = list(self.scenario.faults)
-        faults[index] = msgspec.structs.replace(fault, until=end_us)
-        if self.simulation.world.faults.end(index, faults[index]):
-            self._set_faults(tuple(faults))
-        else:
-            self.amend(tuple(faults))
+    def end_live(self, *indices: int) -> None:
+        """Ends the faults with these indices at the next microsecond."""
+        faults, is_in_place = self.recording.faults, True
+        self._remember(f"the end of {', '.join(faults[index].kind for index in indices)}")
+        for index in indices:
+            end_us = max(self.next_us, (faults[index].at or 0) + 1)
+            ended = msgspec.structs.replace(faults[index], for_=None, until=end_us)
+            is_in_place &= self.recording.end_fault(index, ended)
+        self._apply(is_in_place, keeps_past=True)
 
-    def amend(self, faults: tuple[Fault, ...]) -> None:
-        """Replaces the faults, which may differ only in the future, and re-executes the run up to
-        the current event. Used for changes that a running simulation can't accept."""
-        goal = Goal(self.now_us, self.simulation.world.events, back=True)
-        self._set_faults(faults)
+    def send(self, verb: Verb) -> None:
+        """Begins a valid verb from ``Recording.as_added``, at the next free microsecond."""
+        self._remember(str(verb))
+        verbs, at_us = self.recording.verbs, self.next_us
+        while any(other.at == at_us for other in verbs):
+            at_us += 1
+        verbs.append(msgspec.structs.replace(verb, at=at_us))
+        verbs.sort(key=lambda other: other.at or 0)  # after a rewind, it is not the last
+        # A running simulation could send it, but only what is planned counts as waiting or unpaid.
+        self._apply(is_in_place=False, keeps_past=False)
+
+    def undo(self) -> str | None:
+        """Takes back the last change, if any, and re-executes the run; returns its name."""
+        if not self._undo:
+            return None
+        name = self._restore()
+        self._execute_again()
+        return name
+
+    def set_expectations_aside(self) -> None:
+        """Judges the run as one that was changed by hand, until the last change is undone."""
+        self.recording.base = changed_by_hand(self.recording.base)
+        self._adopt_recording()
+        self.simulation.measurement.adopt(self.scenario)
+        context = self.simulation.context
+        if (context.sometimes or context.within_us is not None) and not self.REAL:
+            self._execute_again()  # the checks read these two before the run
+
+    def continued(self) -> Scenario:
+        """The scenario, with time for a further command if the run is over."""
+        if not self.over:
+            return self.scenario
+        return self.recording.up_to(max(self.scenario.duration, self._ended_us + EXTRA_TIME_US))
+
+    def _remember(self, name: str) -> None:
+        recording = self.recording
+        self._undo.append((name, recording.base, recording.faults.copy(), recording.verbs.copy()))
+
+    def _restore(self) -> str:
+        recording = self.recording
+        name, recording.base, recording.faults[:], recording.verbs[:] = self._undo.pop()
+        self._adopt_recording()
+        return name
+
+    def _apply(self, is_in_place: bool, *, keeps_past: bool) -> None:
+        """Completes a change. ``keeps_past`` says whether the events so far stay the same."""
+        if self.over:
+            longer, base = self.continued(), self.recording.base
+            self.recording.base = msgspec.structs.replace(
+                base, duration=longer.duration, plan_until=longer.plan_until, stop_early=False
+            )
+        self._adopt_recording()
+        if self.over:
+            self._execute_again()
+        elif not is_in_place:
+            self._execute_again(self.simulation.world.events if keeps_past else None)
+
+    def _adopt_recording(self) -> None:
+        """Updates the scenario; safety is no longer expected if too many nodes fail."""
+        self.scenario = within_fault_budget(self.recording.whole())
+        rows = planned(self.scenario.faults, len(self.given))
+        self.model.info = msgspec.structs.replace(self.model.info, faults=rows)
+
+    def _execute_again(self, events: int | None = None) -> None:
+        goal = Goal(self.next_us - 1, events, back=True)
+        if self.goal is not None and self.goal.back:  # the run is not yet where the user was
+            goal = self.goal
+        self._byzantine = None  # even a verb may change whom a selector picks
         self._build()
         self.goal = goal
 
-    def undo(self) -> Fault | None:
-        """Removes and returns the last live fault, if any, and re-executes the run without it."""
-        if not self.live_faults:
-            return None
-        last = self.scenario.faults[-1]
-        at_us = self.now_us
-        self._set_faults(self.scenario.faults[:-1])
-        self._build()
-        self.goal = Goal(at_us, back=True)
-        return last
-
-    def _set_faults(self, faults: tuple[Fault, ...]) -> None:
-        """Replaces the scenario's faults; safety is no longer expected if too many nodes fail."""
-        self.scenario = within_fault_budget(msgspec.structs.replace(self.scenario, faults=faults))
-        rows = planned(faults, len(self.given))
-        self.model.info = msgspec.structs.replace(self.model.info, faults=rows)
+    def _keep_block(self, outcome: VerbOutcome) -> None:
+        for block in self.model.blocks:
+            if outcome.receipt and block.height == outcome.receipt.height:
+                self.receipt_blocks[block.height] = block
 
     # Executing
 
@@ -275,6 +348,10 @@ class LiveRun:
         all_nodes = frozenset(node.id for node in ledger_nodes(self.scenario))
         self._byzantine = all_nodes - self.simulation.context.honest
         self._follow()
+        self.recording.attach(self.simulation)
+        self.receipt_blocks.clear()
+        for sent in self.recording.sent:
+            sent.on_done = self._keep_block
         recorder.subscribe(FaultChanged, self._check_honest_set)
         self.result = self.halted_by = self.goal = None
         self._settled = self._honest_set_stale = False

@@ -15,6 +15,7 @@ from chainsim.dashboard.scene import properties
 from chainsim.dashboard.wording import sentence
 from chainsim.text.moments import parse_time
 from chainsim.trace.records import Executed, Record, Violation
+from scenarios.schema import is_long
 from scenarios.units import UnitError
 
 
@@ -24,7 +25,8 @@ class Player:
     def __init__(self, run: LiveRun, speed: int | None, say: Callable[[str], None]) -> None:
         self.run: Final = run
         self.pace: Final = Pace(NORMAL if speed == AUTOMATIC else speed)
-        self.auto = AutoPace(run) if speed == AUTOMATIC and run.model.info.clock.is_real else None
+        has_hours = run.model.info.clock.is_real and is_long(run.scenario)
+        self.auto = AutoPace(run) if speed == AUTOMATIC and has_hours else None
         self.stretch = ""
         """The description of the automatic pace; empty at a fixed speed."""
         self.is_behind = False
@@ -121,9 +123,9 @@ class Player:
 
     def toggle_pause(self) -> None:
         """Pauses or resumes the run, or cancels a forward seek."""
-        if self.run.goal is not None:
-            self.cancel_seek()
-        elif self.run.over:
+        if self.cancel_seek():
+            return
+        if self.run.over:
             self._say("the run is over: g or p goes back, w saves it as a scenario, q quits")
         else:
             self.playing = not self.playing

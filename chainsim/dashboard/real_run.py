@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Final, Protocol
 
-from chainsim.dashboard.live_faults import Refused
-from chainsim.dashboard.live_run import LiveRun
+from chainsim.dashboard.live_run import LiveRun, needs_new_checks
+from chainsim.exit_codes import Refused
 from chainsim.results.run_result import RunResult
 from chainsim.runs.build import Simulation
 from chainsim.trace.records import Executed
@@ -44,6 +44,7 @@ class RealLiveRun(LiveRun):
 
     def _build(self) -> None:
         self.simulation = self._network.simulation
+        self.recording.attach(self.simulation)
         self._follow()
 
     def _execute(self, record: Executed) -> None:
@@ -62,9 +63,14 @@ class RealLiveRun(LiveRun):
     def inject(self, fault: Fault) -> None:
         if self.simulation.world.closed:
             raise Refused("the run is over")
-        if fault.makes_hostile():
+        if needs_new_checks(fault):
             raise Refused("with --real, Byzantine faults must be declared in the scenario")
         super().inject(fault)
 
-    def amend(self, faults: tuple[Fault, ...]) -> None:
+    def end_live(self, *indices: int) -> None:
+        for index in indices:  # one by one, because a refusal can't take back the earlier ones
+            super().end_live(index)
+
+    def _execute_again(self, events: int | None = None) -> None:
+        self._restore()
         raise Refused("with --real, a scheduled fault can't be changed")

@@ -1,4 +1,4 @@
-"""Saves a dashboard run, with the injected faults, as a scenario that reproduces it."""
+"""Saves a dashboard run, with the added faults and verbs, as a scenario that reproduces it."""
 
 from __future__ import annotations
 
@@ -35,9 +35,10 @@ def _header(run: LiveRun) -> str:
     else:
         lines.append("# No faults were injected live.")
     for fault in done:
-        assert fault.from_us is not None
+        begins = "on an event" if fault.from_us is None else at(fault.from_us)
         ends = "to the end" if fault.until_us is None else f"until {at(fault.until_us)}"
-        lines.append(f"#   {at(fault.from_us)}: {fault.kind} {fault.what}, {ends}")
+        lines.append(f"#   {begins}: {fault.kind} {fault.what}, {ends}")
+    lines += [f"# Typed at {at(verb.at or 0)}: {verb}" for verb in run.recording.verbs]
     lines.append("# Faults precede other events of the same microsecond, and apply in file order.")
     if run.result is None:
         lines.append(f"# Written at {at(run.now_us)}, before the run was over.")

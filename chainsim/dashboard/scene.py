@@ -17,6 +17,7 @@ from chainsim.dashboard.margin import Margin, margin
 from chainsim.dashboard.market.reader import Market, MarketReader
 from chainsim.dashboard.money import LedgerStatus, ledger_status
 from chainsim.dashboard.probe import NodeProbe, Probe
+from chainsim.dashboard.prompt import Prompt
 from chainsim.dashboard.readings import Reading
 from chainsim.dashboard.view_model import ViewModel
 from chainsim.dashboard.wording import stamp
@@ -95,9 +96,10 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     log_back: int = 0
     """Number of lines by which the event log is scrolled back."""
     footer: str = ""
-    """The prompt or message in the bottom row; if empty, key hints are shown."""
-    typing: bool = False
-    """Whether the footer is an active prompt."""
+    """The message above the key hints."""
+    prompt: Prompt | None = None
+    receipts: tuple[tuple[str, str], ...] = ()
+    """The text and the style of the results of the latest typed verbs."""
     verdict: tuple[Statement, ...] = ()
     """The result of a finished run, and for a replay whether it matches the recording."""
     breakpoint: str = ""

@@ -13,9 +13,9 @@ from chainsim.dashboard.rows import Painter, Row
 
 BEGIN: Final = "\x1b[?2026h"
 END: Final = "\x1b[?2026l"
-ENTER: Final = "\x1b[?1049h\x1b[?25l\x1b[?7l\x1b[2J\x1b[H"
-"""Escape sequence: alternate screen, hide the cursor, disable wrapping, clear."""
-LEAVE: Final = "\x1b[?2026l\x1b[0m\x1b[?7h\x1b[?25h\x1b[?1049l"
+ENTER: Final = "\x1b[?1049h\x1b[?25l\x1b[?7l\x1b[?2004h\x1b[2J\x1b[H"
+"""Escape sequence: alternate screen, hide the cursor, disable wrapping, mark pasted text, clear."""
+LEAVE: Final = "\x1b[?2026l\x1b[0m\x1b[?2004l\x1b[?7h\x1b[?25h\x1b[?1049l"
 
 Cell = tuple[int, int, int, Row]
 """A row with its screen position: (x, y, width, row)."""

@@ -16,6 +16,7 @@ from prompt_toolkit.input.vt100_parser import Vt100Parser
 from prompt_toolkit.key_binding.key_processor import KeyPress
 from prompt_toolkit.keys import Keys
 
+from chainsim.dashboard.prompt import PASTE
 from chainsim.dashboard.screen import ENTER, LEAVE
 
 COLORS: Final = ("truecolor", "24bit")
@@ -115,6 +116,7 @@ KEY_NAMES: Final[dict[str, str]] = {
     Keys.PageDown.value: "page-down",
     Keys.Home.value: "home",
     Keys.End.value: "end",
+    Keys.Delete.value: "delete",
     Keys.ControlM.value: "enter",
     Keys.ControlJ.value: "enter",
     Keys.ControlH.value: "backspace",
@@ -141,7 +143,7 @@ class KeyReader:
         key = press.key
         if isinstance(key, Keys):
             if key is Keys.BracketedPaste:
-                self._found.extend(press.data)
+                self._found.append(PASTE + press.data)
             elif key.value in KEY_NAMES:
                 self._found.append(KEY_NAMES[key.value])
         else:

@@ -49,7 +49,7 @@ class Recording:
     """
 
     def __init__(self, base: Scenario) -> None:
-        self.base: Final = base
+        self.base = base
         self.faults: Final[list[Fault]] = list(base.faults)
         self.steps: Final[list[Step]] = []
         self.verbs: Final[list[Verb]] = []
@@ -60,6 +60,7 @@ class Recording:
         """Follow a simulation of ``whole()`` that has not started."""
         self._simulation = simulation
         self._live: LiveVerbs | None = None
+        self.sent = []
         if self.verbs:
             self._live = LiveVerbs(simulation)
             self.sent = self._live.follow(len(simulation.scenario.workload) - 1)
@@ -92,11 +93,15 @@ class Recording:
         before, script = self.whole(), Script(steps=(step(at_us, party, transaction),))
         return past(before) != past(with_workloads(before, (*before.workload, script)))
 
+    def as_added(self, at_us: int, verb: Verb) -> Verb:
+        """A typed verb as ``add_verb`` would record it. Raises ``VerbError``."""
+        self._live = self._live or LiveVerbs(self._simulation)
+        return self._live.plain(replace(verb, at=at_us, wait=False, expect_code=ANY_CODE))
+
     def add_verb(self, at_us: int, verb: Verb) -> bool:
         """Begin a verb at a future time, later than the last one. Raises ``VerbError``."""
-        verb = replace(verb, at=at_us, wait=False, expect_code=ANY_CODE)
-        self._live = self._live or LiveVerbs(self._simulation)
-        verb = self._live.plain(verb)
+        verb = self.as_added(at_us, verb)
+        assert self._live is not None
         try:
             self.sent.append(self._live.add(verb))
         except NeedsNewPlan:
@@ -150,3 +155,20 @@ def _cut(fault: Fault, end_us: int) -> Fault:
     elif fault.until is not None and fault.until > end_us:
         changes = {"until": None}
     return replace(fault, **changes)
+
+
+def ended(fault: Fault, now_us: int) -> Fault | None:
+    """Return a copy of the fault that ends at ``now_us``; None if it is inactive, Byzantine or
+    endless, or has its own schedule."""
+    begins_us = fault.begins_us()
+    if fault.kind in ("byzantine", "diverge") or fault.ENDS_THEN or fault.every is not None:
+        return None
+    if begins_us is None or begins_us >= now_us:
+        return None
+    if fault.for_ is None and fault.length_us() is not None:
+        return None  # it has an end of its own
+    if fault.for_ is not None and begins_us + fault.for_ <= now_us:
+        return None
+    if fault.until is not None and fault.until <= now_us:
+        return None
+    return replace(fault, for_=None, until=now_us)

@@ -21,12 +21,12 @@ from chainsim.output_files import write_file
 from chainsim.results.complaints import complaints
 from chainsim.results.run_result import RunResult
 from chainsim.results.transactions.request_log import Ticket
-from chainsim.runs.recording import Recording
+from chainsim.runs.recording import Recording, ended
 from chainsim.runs.settings import world_settings
 from chainsim.testing import black_box, verdict
 from chainsim.testing.errors import WrongUse
 from chainsim.testing.events import EVENTS, Watch
-from chainsim.testing.faults import check_fault, ended, read_fault
+from chainsim.testing.faults import check_fault, read_fault
 from chainsim.testing.orders import Labels, Order
 from chainsim.testing.party import Controls, PartySession, SimulatedParty
 from chainsim.testing.predicates import Predicates, name_of

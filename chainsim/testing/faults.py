@@ -65,23 +65,6 @@ def check_fault(base: Scenario, fault: Fault, now_us: int) -> None:
         raise WrongUse(f"{fault.kind} begins at {begins_us} us, and it is {now_us} us already")
 
 
-def ended(fault: Fault, now_us: int) -> Fault | None:
-    """Return a copy of the fault that ends at ``now_us``; None if it is inactive, Byzantine or
-    endless, or has its own schedule."""
-    begins_us = fault.begins_us()
-    if fault.kind in ("byzantine", "diverge") or fault.ENDS_THEN or fault.every is not None:
-        return None
-    if begins_us is None or begins_us >= now_us:
-        return None
-    if fault.for_ is None and fault.length_us() is not None:
-        return None  # it has an end of its own
-    if fault.for_ is not None and begins_us + fault.for_ <= now_us:
-        return None
-    if fault.until is not None and fault.until <= now_us:
-        return None
-    return msgspec.structs.replace(fault, for_=None, until=now_us)
-
-
 def _plain(value: Any) -> Any:
     """Convert a Python value to the types that the TOML parser returns."""
     if isinstance(value, float):

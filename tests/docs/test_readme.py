@@ -33,6 +33,8 @@ RUN_ELSEWHERE = (
 def run(command: str, session: Session) -> tuple[int, str]:
     """Runs a README command and returns its exit code and output."""
     words = shlex.split(command)
+    if words[1:] == ["run", "--live"]:  # its 45 minutes would outlast the terminal's timeout
+        words += ["--set", "duration=40s", "--set", "workload[0].stop=12s"]
     if "--live" in words:
         with Person(session.folder, "-m", *words) as terminal:
             terminal.sees("NOW")

@@ -54,9 +54,26 @@ class Shot(NamedTuple):
     title: str
 
 
+PAY_ACROSS_A_SPLIT = (
+    (" g6\r", ("PAUSED", ":06.000000")),
+    (":pay 250000 USD from bank-a to bank-b\r", ("due at", "q quit")),
+    ("g9\r", (":09.000000", "bank-b: ✓ final in block")),
+    (":partit\tmin\t,cen\t/exchange-a,exchange-b\r", ("partition of", "q quit")),
+    (":pay 10 oz GOLD from bank-b to bank-a\r", ("due at",)),
+    ("g16\r", (":16.000000", "bank-a: WAITING since")),
+)
+"""In the market of ``chainsim run --live``: pays, splits the network, and pays again."""
+
 SHOTS = (
     Shot(
         "dashboard",
+        (160, 45),
+        ("run", "--live"),
+        (*PAY_ACROSS_A_SPLIT, (":heal", (": heal",))),
+        "chainsim run --live: a payment waits while the network is split",
+    ),
+    Shot(
+        "dashboard-city",
         (170, 44),
         ("run", "sovereign-week", "--live"),
         (
@@ -95,21 +112,6 @@ SHOTS = (
         (("\t", ("tab market",)), ("g1h\r", ("OVER", "FORK", "Branches")), ("\x1b", ("q quit",))),
         "chainsim run fork-bond --live: two ledgers",
     ),
-    Shot(
-        "dashboard-live",
-        (100, 28),
-        ("run", "sovereign-day", "--live", "--speed", "max"),
-        (
-            (" ", ("PAUSED",)),
-            ("g3\r", ("PAUSED", "3.000000 of")),
-            ("\x1b[B" * 2 + "c", ("crash of pvara from 3.000001 s (2021-03-03) on",)),
-            ("g16\r", ("PAUSED", "16.000000 of")),
-            ("c", ("crash of pvara ends",)),
-            ("g20\r", ("PAUSED", "20.000000 of")),
-            ("w", ("wrote sovereign-day-live.toml",)),
-        ),
-        "chainsim run sovereign-day --live: a second crash, by hand",
-    ),
 )
 
 
@@ -125,7 +127,7 @@ def take(shot: Shot) -> str:
             person.sees(*words)
         person.settles()
         svg = drawn(person, shot.title)
-        person.press("q")
+        person.press("\x03")
         person.ends()
     return svg
 

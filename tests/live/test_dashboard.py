@@ -22,6 +22,7 @@ from chainsim.dashboard.live_faults import LIVE_BEHAVIOURS
 from chainsim.dashboard.terminal import Terminal
 from tests.cases import sized
 from tests.live.person import Person
+from tests.live.pictures import PAY_ACROSS_A_SPLIT
 from tests.unit.cli.conftest import Chainsim, chainsim
 from tests.unit.dashboard.support import TEXT, baseline, live
 
@@ -102,6 +103,32 @@ def test_a_saved_interactive_crash_reproduces_the_same_digest(
     assert alone["digest"].startswith(digest)
     again = chainsim("replay", "small-3-" + digest, "--verify")
     assert (again.returncode, "equal" in again.stdout) == (0, True)
+
+
+@pytest.mark.parametrize("size", [(80, 24), (160, 45)])
+def test_typed_payments_and_a_split_survive_rewinding_and_saving(
+    tmp_path: Path, chainsim: Chainsim, size: tuple[int, int]
+) -> None:
+    shorter = ("--set", "duration=40s", "--set", "workload[0].stop=12s")
+    with Person(tmp_path, *CHAINSIM, "run", "--live", *shorter, size=size) as person:
+        person.sees("running x1")
+        for keys, words in (
+            *PAY_ACROSS_A_SPLIT,
+            ("\x1b[200~heal\x1b[201~\r", ("healed at",)),
+            ("g1h\r", ("OVER", "exit code 0", "bank-a: ✓ final in block")),
+        ):
+            person.press(keys)
+            text = person.sees(*words)
+        digest = re.findall(r"digest\s+(\w{8})", text)[0]
+        height = re.findall(r"block (\d+) \(r opens", text)[0]
+        person.press("r")
+        assert re.search(r"bank-b#\d+ .*GOLD", person.sees(f"Block {height} ([ ]"))
+        person.press("g12\r")
+        person.sees(":12.000000", "bank-a: WAITING since")
+        person.press("w")
+        person.sees("wrote sandbox-live.toml", "q quit")
+    saved = chainsim("run", "./sandbox-live.toml", "--json")
+    assert (saved.returncode, json.loads(saved.stdout)["digest"][:8]) == (0, digest)
 
 
 def test_keys_control_speed_stepping_filters_and_breakpoints(tmp_path: Path) -> None:

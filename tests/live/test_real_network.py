@@ -222,6 +222,10 @@ def test_the_dashboard_kills_a_real_process(begin, tmp_path) -> None:
         person.press("c")
         person.sees("A quorum needs")
         assert not first.is_running()
+        person.press(":pay 1 PKR from a to b\r")
+        person.sees("takes only faults and heal")
+        person.press("\x15heal\r")
+        person.sees("healed at", unless=("A quorum needs",))
         person.press("q")
         assert person.ends() == 130
     assert left(tmp_path / "tmp") == []

@@ -2,13 +2,18 @@
 
 from __future__ import annotations
 
+from rich.cells import cell_len
+
 from chainsim.dashboard.live_faults import LiveFault
+from chainsim.dashboard.prompt import Prompt
 from chainsim.dashboard.rows import Row, heading, row, span, wrapped
 from chainsim.dashboard.scene import Scene
 from consensus.declaration import Declaration
+from scenarios.errors import printable
 
 HINTS = (
     ("?", "help"),
+    (":", "command"),
     ("space", "pause"),
     ("↑↓", "select"),
     ("[]", "blocks"),
@@ -29,8 +34,8 @@ HINTS = (
     ("/", "filter"),
 )
 MARKET_LACKS = ("b", "enter", "/", "[]", "[", "]")
-REPLAY_LACKS = ("c", "i", "b", "f", "u")
-REAL_LACKS = ("space", "+-", "n/p", *".>+-gnpkub")
+REPLAY_LACKS = (":", "c", "i", "b", "f", "u")
+REAL_LACKS = ("space", "+-", "n/p", *".>+-gnpkubr")
 """Keys and hints unavailable with real processes, because they pause or rewind the run."""
 
 
@@ -42,18 +47,38 @@ def _applies(key: str, protocol: Declaration) -> bool:
 def _hints(scene: Scene) -> list[tuple[str, str]]:
     """The hints of the current view, the most useful first."""
     if scene.shows_market:
-        first = {"?": "help", "tab": "consensus", "space": "pause", "f": "faults"}
+        first = {"?": "help", "tab": "consensus", ":": "command", "space": "pause", "f": "faults"}
         return [hint for hint in (first | dict(HINTS)).items() if hint[0] not in MARKET_LACKS]
     return [HINTS[0], ("tab", "market"), *HINTS[1:]] if scene.info.has_market else list(HINTS)
 
 
 def footer(scene: Scene, width: int) -> list[Row]:
-    """Draws the prompt, the current message, or as many key hints as fit."""
-    if scene.typing:
-        # Keep the end of the input visible at any width.
-        return [row(span(f" {scene.footer[-(width - 2) :]}", "strong"), span(" ", "selected"))]
-    if scene.footer:
-        return [row(span(f" {line}", "warn")) for line in wrapped(scene.footer, width - 1, 2)]
+    """Draws the receipts of typed verbs, and then the prompt, or any message and the keys."""
+    rows = []
+    for text, style in scene.receipts:
+        rows += _note_rows(text, style, width)
+    if scene.prompt is not None:
+        return rows + _prompt_rows(scene.prompt, width)
+    return [*rows, *_note_rows(scene.footer, "warn", width), _key_row(scene, width)]
+
+
+def _note_rows(text: str, style: str, width: int) -> list[Row]:
+    return [row(span(f" {line}", style)) for line in wrapped(printable(text), width - 1, 5)]
+
+
+def _prompt_rows(prompt: Prompt, width: int) -> list[Row]:
+    rows = [row(span(f"   {line}", "dim")) for line in prompt.examples(prompt.before)]
+    if rows:
+        rows.insert(0, heading("Examples (Tab completes, ↑ repeats, Escape goes back)", width))
+    before, after = f"{prompt.label}: {prompt.before}"[-width:], prompt.after or " "
+    while cell_len(before) > width - 2:  # keep the cursor visible
+        before = before[1:]
+    line = row(span(f" {before}", "strong"), span(after[0], "selected"), span(after[1:], "strong"))
+    return [*rows, *_note_rows(prompt.note, "warn", width), line]
+
+
+def _key_row(scene: Scene, width: int) -> Row:
+    """As many key hints as fit."""
     spans = [span(" q", "key"), span(" quit", "dim")]
     space = width - len(" q quit")
     for key, what in _hints(scene):
@@ -65,7 +90,7 @@ def footer(scene: Scene, width: int) -> list[Row]:
         if space < 0:
             break
         spans += [span(f"  {key}", "key"), span(f" {what}", "dim")]
-    return [row(*spans)]
+    return row(*spans)
 
 
 def help_rows(

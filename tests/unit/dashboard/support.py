@@ -122,6 +122,14 @@ def arrive(run: LiveRun) -> None:
         pass
 
 
+def press(app: App, *keys: str) -> None:
+    """Presses keys, and completes the seek that each may start."""
+    for key in keys:
+        app.press(key)
+        while app.run.goal is not None:
+            app.tick(wall_clock.now_ns() + EVER_NS)
+
+
 def finish(run: LiveRun) -> RunResult:
     """Runs to the end."""
     arrive(run)

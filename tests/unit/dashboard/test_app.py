@@ -206,7 +206,7 @@ def test_dashboard_help_uses_qbft_terms_for_a_qbft_run() -> None:
     until(app.run, 1_500_000)
     assert " in round 0, " in screen(app, 120, 44)
     app.press("?")
-    text = screen(app, 120, 44)
+    text = screen(app, 120, 60)
     assert "★ proposer" in text
     assert "A block needs a quorum of PREPAREs and of COMMITs." in text
 

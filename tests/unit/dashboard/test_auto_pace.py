@@ -30,12 +30,13 @@ def test_week_passes_in_three_minutes_with_the_same_digest(monkeypatch: pytest.M
     assert app.run.result.digest == unwatched(app.run.scenario).digest
 
 
-def test_clock_waits_for_a_menu_until_the_user_sets_a_speed() -> None:
+def test_clock_waits_for_an_overlay_until_the_user_sets_a_speed() -> None:
     app = App(live(load("sovereign-week")), AUTOMATIC)
-    app.press("f")
+    app.press("tab")
+    app.press("enter")
     app.tick(EVER_NS)
-    assert "00:00:00.000  ▶ waiting for you" in screen(app, 80, 24)
-    for key in ("escape", "+", "f"):
+    assert "▶ waiting for you  2021-03-01 00:00:00.000" in screen(app, 80, 24)
+    for key in ("escape", "+", "enter"):
         app.press(key)
     assert "running x2" in screen(app, 80, 24)
 

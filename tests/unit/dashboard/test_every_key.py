@@ -6,14 +6,13 @@ from pathlib import Path
 
 import pytest
 
-from chainsim import wall_clock
 from chainsim.dashboard.app import KEYS, App
 from chainsim.dashboard.live_faults import LIVE_FAULTS, behaviours_for
 from chainsim.dashboard.live_run import LiveRun
 from chainsim.trace.recorder import Recorder
 from consensus.protocol import PROTOCOLS
 from scenarios.loader import load_text
-from tests.unit.dashboard.support import EVER_NS, finish, screen, until, unwatched
+from tests.unit.dashboard.support import finish, press, screen, until, unwatched
 
 NAMES = (*PROTOCOLS, "besu", "chainsim.examples.two_phase:TwoPhase")
 TEXT = """
@@ -34,14 +33,6 @@ def started(protocol: str, folder: Path, more: str = "") -> App:
     run = LiveRun(load_text(TEXT.format(protocol) + more), recorders.__next__)
     until(run, 50_000)
     return App(run, 1_000, folder=folder)
-
-
-def press(app: App, *keys: str) -> None:
-    """Presses keys, and completes the seek that each may start."""
-    for key in keys:
-        app.press(key)
-        while app.run.goal is not None:
-            app.tick(wall_clock.now_ns() + EVER_NS)
 
 
 @pytest.mark.parametrize("protocol", NAMES)

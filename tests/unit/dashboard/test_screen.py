@@ -72,7 +72,7 @@ def test_text_is_padded_truncated_and_wrapped_by_cell_width() -> None:
         (b"\x1b[5~\x1b[6~", ["page-up", "page-down"]),
         (b"\r\x7f\x03\x1a", ["enter", "backspace", "ctrl-c", "ctrl-z"]),
         ("ü".encode(), ["ü"]),
-        (b"\x1b[200~abc\x1b[201~", ["a", "b", "c"]),
+        (b"\x1b[200~abc\x1b[201~", ["paste:abc"]),
         (b"\x1b[15~", []),
     ],
 )

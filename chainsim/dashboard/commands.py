@@ -1,0 +1,145 @@
+"""Executes the commands of the ``:`` prompt, and words the receipts of typed verbs."""
+
+from __future__ import annotations
+
+from msgspec.structs import replace
+
+from chainsim.dashboard.command_syntax import COMMANDS, SYNONYMS, read_verb
+from chainsim.dashboard.facts import BlockRow
+from chainsim.dashboard.live_faults import FaultSwitch, kind_of
+from chainsim.dashboard.live_run import LiveRun
+from chainsim.exit_codes import Refused
+from chainsim.runs.live_verbs import SentVerb
+from chainsim.runs.recording import ended
+from chainsim.text.transactions import refusal_line
+from nodes.byzantine import BEHAVIOURS
+from nodes.ledger.codes import E_DUP
+from nodes.ledger.transactions import decode
+from scenarios.by_hand import changed_by_hand
+from scenarios.errors import ScenarioErrors, did_you_mean, quoted
+from scenarios.fault_line import read_fault_line
+from scenarios.faults.membership import LASTING
+from scenarios.market.implied import with_workloads
+from scenarios.schema import Scenario
+from scenarios.validation.rules import problems
+from scenarios.verbs.spec import FIELDS, VerbError
+from scenarios.workload.verbs import Verbs
+
+
+def execute(run: LiveRun, line: str, leader: str | None) -> str:
+    """Executes a command and returns a message. Raises ``Refused`` for a mistake."""
+    word, _, rest = line.strip().partition(" ")
+    kind, message = SYNONYMS.get(word.lower(), word.lower()), ""
+    if run.REAL and run.over:
+        raise Refused("the run is over")
+    if kind in LASTING:
+        raise Refused(f"{kind} is planned before the run begins: start the run with --fault")
+    if kind not in (*COMMANDS, *BEHAVIOURS):
+        raise Refused(f"unknown command {quoted(word)}{did_you_mean(word, COMMANDS)}")
+    if kind in FIELDS:
+        _send(run, kind, rest)
+    elif kind == "heal":
+        message = _heal(run, rest.strip())
+    else:
+        message = _inject(run, f"{kind} {rest}", leader)
+    run.set_expectations_aside()
+    return message
+
+
+def _send(run: LiveRun, kind: str, text: str) -> None:
+    if run.REAL:
+        raise Refused(f"with --real, the prompt takes only faults and heal; {kind} in a simulation")
+    if not run.simulation.genesis.accounts:
+        raise Refused("this scenario has no accounts; chainsim run --live opens a market")
+    try:
+        verb = run.recording.as_added(run.next_us, read_verb(kind, text))
+    except VerbError as error:
+        raise Refused(str(error)) from None
+    scenario = run.continued()
+    _validate(with_workloads(scenario, (*scenario.workload, Verbs(steps=(verb,)))))
+    run.send(verb)
+
+
+def _inject(run: LiveRun, line: str, leader: str | None) -> str:
+    scenario, clock = run.continued(), run.model.info.clock
+    try:
+        fault = read_fault_line(line, scenario, run.next_us)
+    except ScenarioErrors as error:
+        raise Refused(str(error.errors[0])) from None
+    begins_us = fault.begins_us()
+    when = "its event" if begins_us is None else clock.at(begins_us, exact=True)
+    if begins_us is not None and begins_us < run.next_us:
+        raise Refused(f"{fault.kind} would begin in the past, at {when}")
+    is_of_leader = getattr(fault, "node", None) == "primary" and fault.every is None
+    if leader and is_of_leader and fault.makes_hostile() and begins_us == run.next_us:
+        fault = replace(fault, node=leader)  # the selector would cost a dry run to the end
+    _validate(replace(scenario, faults=(*scenario.faults, fault)))
+    run.inject(fault)
+    targets = run.model.info.faults[-1].what
+    name = f"{fault.kind} of {targets}" if targets else fault.kind
+    return f"{name} from {when} on{FaultSwitch(run).warning(fault)}"
+
+
+def _validate(scenario: Scenario) -> None:
+    """Raises ``Refused`` if the saved scenario would not load."""
+    if errors := problems(changed_by_hand(scenario)):
+        raise Refused(errors[0].message)
+
+
+def _heal(run: LiveRun, name: str) -> str:
+    """Ends all active faults, or those of the kind or the node ``name``."""
+    hit = {row.index: row.nodes for row in run.model.history.faults}
+    active = {}
+    for index, fault in enumerate(run.scenario.faults):
+        is_meant = name in ("", "all", fault.kind, *fault.selectors(), *hit.get(index, ()))
+        # One microsecond later, so that it includes a fault that was typed in the same pause.
+        if is_meant and ended(fault, run.next_us + 1):
+            active[index] = kind_of(fault)
+    if not active:
+        raise Refused("no such fault is active; Byzantine, triggered and repeated ones don't heal")
+    when = run.model.info.clock.at(run.next_us, exact=True)
+    run.end_live(*active)
+    return f"healed at {when}: {', '.join(active.values())}"
+
+
+def receipt_block(run: LiveRun) -> BlockRow | None:
+    """The block of the latest typed verb that has one."""
+    return next(filter(None, (_block_of(run, sent) for sent in run.recording.sent[::-1])), None)
+
+
+def _block_of(run: LiveRun, sent: SentVerb) -> BlockRow | None:
+    if sent.outcome is None or sent.outcome.receipt is None:
+        return None
+    return run.receipt_blocks.get(sent.outcome.receipt.height)
+
+
+def receipts(run: LiveRun, count: int, *, is_paused: bool) -> tuple[tuple[str, str], ...]:
+    """The text and the style of what has become of the latest ``count`` typed verbs."""
+    lines, latest = [], receipt_block(run)
+    for verb, sent in zip(run.recording.verbs, run.recording.sent, strict=True):
+        # Verbs of one pause are a microsecond apart. Later ones were typed before a rewind.
+        if (verb.at or 0) < run.next_us + len(run.recording.verbs):
+            result, style = _result(run, sent, is_paused=is_paused)
+            hint = " (r opens it)" if latest and _block_of(run, sent) is latest else ""
+            lines.append((f"{verb}: {result}{hint}", style))
+    return tuple(lines[-count:])
+
+
+def _result(run: LiveRun, sent: SentVerb, *, is_paused: bool) -> tuple[str, str]:
+    outcome = sent.outcome
+    if outcome is None and not run.over:
+        due_us = sent.submissions[len(sent.receipts)].at_us
+        state = "WAITING since" if due_us <= run.now_us else "due at"
+        hint = " (Space continues)" if is_paused else ""
+        return f"{state} {run.model.info.clock.at(due_us)}{hint}", "warn"
+    if outcome is None or outcome.receipt is None:
+        return "its sender got no receipt", "bad"
+    block = f"block {outcome.receipt.height}"
+    if outcome.ok and outcome.receipt.code == E_DUP:
+        return f"already paid under this reference, says {block}", "ok"
+    if outcome.ok:
+        return f"✓ final in {block}", "ok"
+    transaction = decode(sent.submissions[outcome.position].operation)
+    body = transaction.body if transaction else None
+    reason = refusal_line(outcome.code, outcome.detail, body, run.model.subjects)
+    return f"✗ {reason}; refused in {block}", "bad"

@@ -1,0 +1,170 @@
+"""The ``:`` prompt: verbs, faults and heal, and that a saved run repeats them."""
+
+from __future__ import annotations
+
+import pytest
+
+from chainsim.dashboard.app import App
+from chainsim.dashboard.prompt import PASTE
+from chainsim.dashboard.scene import Statement
+from scenarios.loader import load, load_text
+from tests.unit.dashboard.support import (
+    EVENING,
+    HOUR_US,
+    PAYMENT,
+    finish,
+    live,
+    press,
+    screen,
+    until,
+    unwatched,
+)
+
+PAY = "pay 10 USD from bank-a to bank-b"
+SPLIT = "split ministry,central-bank"
+
+
+def market() -> App:
+    settings = ["workload[0].stop=4s", "duration=20s", "consensus.signatures=fast"]
+    app = App(live(load("sandbox", settings)), 1_000)
+    until(app.run, 3_000_000)
+    return app
+
+
+def command(app: App, line: str, then_us: int = 0) -> str:
+    """Types a command, runs on, and returns the screen as one line."""
+    press(app, ":", *line, "enter")
+    until(app.run, app.run.now_us + then_us)
+    return " ".join(screen(app, 80, 24).split())
+
+
+def assert_repeats(app: App) -> None:
+    watched, saved = finish(app.run), unwatched(app.run.scenario)
+    assert (watched.digest, watched.exit_code) == (saved.digest, saved.exit_code)
+    assert watched.exit_code == 0
+
+
+@pytest.mark.parametrize(
+    ("line", "shown"),
+    [
+        (PAY, "✓ final in block"),
+        ('Send amount="10.00 USD" to=bank-b from = bank-a', "✓ final in block"),
+        ("issue 1000 USD BOND to bank-a price 99.5", "✓ final in block"),
+        ("sell 100 USD BOND from bank-a to bank-b for 99 USD", "✓ final in block"),
+        ("redeem 1 oz GOLD from bank-a", "✓ final in block"),
+        ("freeze bank-a; unfreeze bank-a", "unfreeze bank-a: ✓"),
+        ("pay 5 million USD from bank-a to bank-b", "refused in block"),
+        (f"{SPLIT}; heal; {PAY}", "✓ final in block"),
+        (f"{PAY}; equivocate leader", "byzantine of ministry"),
+        ("crash exchange-b when=executed when.count=40 for 1s", "from its event on"),
+    ],
+)
+def test_a_command_shows_its_result_and_is_saved(line: str, shown: str) -> None:
+    app = market()
+    text = command(app, line, 5_000_000)
+    assert shown in text
+    assert "q quit" in text
+    assert_repeats(app)
+
+
+@pytest.mark.parametrize(
+    ("line", "reason"),
+    [
+        ("pya 10 USD", 'did you mean "pay"'),
+        ("pay", "expected one value after `pay`"),
+        ("pay 10 USD from bank-a", "`to` is missing"),
+        ("pay 10 USD from bank-a to bnk-b", 'did you mean "bank-b"'),
+        ("crash minstry", 'did you mean "ministry"'),
+        ("crash ministry at=1s", "in the past"),
+        ("heal", "no such fault is active"),
+    ],
+)
+def test_a_mistake_keeps_the_line_and_changes_nothing(line: str, reason: str) -> None:
+    app = App(live(load("sandbox")), 1_000)
+    until(app.run, 1_000_000)
+    before, text = app.run.scenario, command(app, line)
+    assert reason in text
+    assert text.endswith(f": {line}")
+    assert (app.run.scenario, app.run.undo()) == (before, None)
+
+
+def test_the_prompt_shows_examples_completes_and_edits() -> None:
+    app = market()
+    press(app, ":")
+    assert PAY in screen(app, 80, 24)
+    press(app, *"pay 1 U", "tab", "f", "tab", "b", "tab", *"a t", "tab", *"bank-b")
+    press(app, "home", *["right"] * 5, "0", "enter", ":", "up")
+    assert screen(app, 80, 24).endswith(f": {PAY}\n")
+    press(app, "ctrl-u", *"partit", "tab", "g", "tab", *"mi", "tab", *"/ex", "tab")
+    assert screen(app, 80, 24).endswith("exchange-b\n : partition groups=ministry/exchange-\n")
+
+
+def test_a_repeated_reference_is_not_shown_as_a_second_payment() -> None:
+    app = market()
+    command(app, f"{PAY} reference x", 100_000)
+    assert "already paid" in command(app, f"{PAY} reference x", 1_000_000)
+
+
+def test_pasted_lines_are_no_keys_and_wait_for_enter() -> None:
+    app = market()
+    press(app, f"{PASTE}{PAY}\r\ncrash\tministry\n")
+    assert (app.run.recording.verbs, app.run.live_faults) == ([], ())
+    press(app, "enter")
+    assert (len(app.run.recording.verbs), len(app.run.live_faults)) == (1, 1)
+
+
+def test_a_verb_after_a_rewind_precedes_later_ones_and_is_undone_first() -> None:
+    app = market()
+    command(app, PAY)
+    digest = finish(app.run).digest
+    press(app, *"g2", "enter")
+    assert "freeze bank-a: due at" in command(app, "freeze bank-a")
+    assert_repeats(app)
+    assert "✗" in app.scene().receipts[0][0]
+    press(app, "u")
+    assert finish(app.run).digest == digest
+
+
+@pytest.mark.parametrize("settings", [["stop_early=true"], ["stop_early=false", "duration=5s"]])
+def test_a_command_continues_a_finished_run(settings: list[str]) -> None:
+    app = App(live(load("sandbox", ["workload[0].stop=3s", *settings])), 1_000)
+    finish(app.run)
+    assert "✓ final" in command(app, PAY, 2_000_000)
+    assert not app.run.over
+    assert_repeats(app)
+
+
+def test_a_verb_interrupts_skipped_hours_and_waits_for_its_crashed_sender() -> None:
+    app = App(live(load_text(EVENING + PAYMENT.format("10:00", 5))), 1_000)
+    until(app.run, 12 * HOUR_US)
+    assert "✓ final" in command(app, "pay 1 EUR from oak to ash", 4 * HOUR_US + 10**6)
+    assert "WAITING since" in command(app, "pay 2 EUR from ash to oak", HOUR_US // 4)
+    assert "2.00 EUR waiting" in screen(app, 80, 24)
+    assert "✓ final" in command(app, "heal ash", HOUR_US // 4)
+    assert_repeats(app)
+
+
+def test_a_typed_command_sets_the_scenarios_expectations_aside() -> None:
+    app = App(live(load("quick")), 1_000)
+    command(app, "crash primary for 5s")
+    assert_repeats(app)
+
+
+@pytest.mark.parametrize("key", "?:f")
+def test_the_run_waits_while_the_user_reads_or_types(key: str) -> None:
+    app = App(live(), None)
+    app.press(key)
+    app.tick(1 << 62)
+    assert app.run.now_us == 0
+    app.press("escape")
+    app.tick(1 << 62)
+    assert app.run.over
+
+
+def test_a_replay_and_a_run_without_accounts_refuse_a_payment() -> None:
+    bare = 'schema = 2\nname = "bare"\nduration = "1s"\nvalidators = 4\n'
+    bare += 'workload = [{ kind = "requests", rate = "5/s", start = "0s", stop = "1s" }]'
+    assert "has no accounts" in command(App(live(load_text(bare)), None), PAY)
+    replay = App(live(), None, replay=lambda _: Statement("", "good", ""))
+    press(replay, PASTE + PAY)
+    assert "a replay accepts no commands" in screen(replay, 80, 24)
