@@ -22,7 +22,7 @@ from scenarios.plan.clients import fault_selectors
 from scenarios.schema import Scenario
 from scenarios.short_lists import listed
 from scenarios.syntax.shorthands import items_at, node_ids
-from scenarios.validation.fault_budget import within_fault_budget
+from scenarios.validation.fault_budget import budget_problems
 from scenarios.workload.transfers import Transfers
 
 SANDBOX: Final = "sandbox"
@@ -51,7 +51,7 @@ def changed_by_hand(scenario: Scenario) -> Scenario:
     stated = [key for key in _SET_ASIDE if getattr(expect, key) != getattr(default, key)]
     names = tuple(dict.fromkeys((*(expect.set_aside or ()), *stated)))
     expect = replace(expect, set_aside=names, **{key: getattr(default, key) for key in stated})
-    return within_fault_budget(replace(scenario, expect=expect))
+    return replace(scenario, expect=expect)
 
 
 def as_option(override: str) -> str:
@@ -157,7 +157,7 @@ class HandChanges:
             yield ScenarioError(f"{FAULT} {quoted(line)} {field}".strip(), message)
 
     def fit(self, scenario: Scenario, *, is_sandbox: bool, may_extend: bool) -> Scenario:
-        """Let the run outlast the added faults, and let them exceed the fault budget."""
+        """Let the run outlast the added faults, and say if they exceed the fault budget."""
         if not self._is_changed:
             return scenario
         moments: list[int] = []
@@ -177,13 +177,12 @@ class HandChanges:
             scenario = replace(scenario, duration=needed_us)
         if is_sandbox:
             scenario = _with_load_around(scenario, moments)
-        allowed = within_fault_budget(scenario)
-        if allowed is not scenario:
+        as_file = replace(scenario, expect=replace(scenario.expect, set_aside=None))
+        if any(budget_problems(as_file)):
             self.notes.append(
-                "More validators are Byzantine than the protocol tolerates, so a violation of "
-                "safety is shown, but does not fail the run."
+                "More validators are Byzantine than the protocol tolerates, so the ledger may fork."
             )
-        return allowed
+        return scenario
 
 
 def _with_load_around(sandbox: Scenario, moments: list[int]) -> Scenario:

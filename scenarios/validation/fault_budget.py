@@ -30,7 +30,8 @@ _CONTROL_RUN = 'if this is intended, set expect.safety = "violated" or "ignore"'
 
 def budget_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     """Report the first planned committee that may have more than f Byzantine validators."""
-    if scenario.expect.safety != "holds":
+    # A change by hand may exceed the budget; a violation of safety then fails the run.
+    if scenario.expect.safety != "holds" or scenario.expect.set_aside is not None:
         return
     if declared(scenario).fault_model == "crash":
         for path, fault in entries("faults", scenario.faults, Fault):

@@ -57,9 +57,10 @@ def test_options_and_dashboard_keep_an_expected_violation() -> None:
     assert load("colluders-fork", ["--fault=crash"]).expect == expect
 
 
-def test_too_many_byzantine_validators_are_allowed() -> None:
-    assert load("sandbox", ["--fault=silent 1"]).expect.safety == "holds"
-    assert load("sandbox", ["--fault=silent 2"]).expect.safety == "ignore"
+def test_too_many_byzantine_validators_may_run_and_their_fork_fails(chainsim: Chainsim) -> None:
+    done = chainsim("run", "--fault", "collude ministry,exchange-a", "--set", "duration=21s")
+    assert done.returncode == 3
+    assert "the ledger may fork" in done.stderr
 
 
 def test_set_can_drop_the_old_faults_and_change_the_new_one() -> None:
