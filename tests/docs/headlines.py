@@ -13,8 +13,6 @@ VALIDATION = "docs/reference/validation.md"
 SENTENCES = """\
 - `chainsim explore` found {found} planted consensus bugs that it was not developed on
   ([method](docs/internals/testing.md#the-default-search)).
-- Coalitions of validators succeeded in {certain} attacks that the size of the quorum makes certain,
-  and in {impossible} that it rules out ([method](docs/internals/testing.md#thresholds-of-attacks)).
 - In small generated markets, stress tests came within {percent} % of the largest delayed value for
   {hold_ups} cities, banks and servers ([method](chainsim/stress_testing/README.md#the-search)).
 - Set up like a lightly loaded testbed, chainsim matched the median confirmation times of etcd and
@@ -36,12 +34,9 @@ def section() -> str:
     """Each figure as a sentence that stands alone, with a link to its method."""
     bugs, starts = saved_figures.figures("unseen"), saved_figures.figures("worst-starts")
     missed, planted = map(int, bugs[unseen.NEVER_FOUND].split(" of "))
-    attacks = saved_figures.figures("thresholds")
-    versions = sorted(set(map(saved_figures.version, ("unseen", "thresholds", "worst-starts"))))
+    versions = sorted(set(map(saved_figures.version, ("unseen", "worst-starts"))))
     return SENTENCES.format(
         found=f"{planted - missed} of {planted}",
-        certain=attacks["certain attacks that succeed"],
-        impossible=attacks["impossible attacks that succeed"],
         percent=100 - worst_starts.NEAR_PERCENT,
         hold_ups=starts[f"targets {worst_starts.NEAR_HOLD_UP}"],
         testbed=f"{VALIDATION}#etcd-and-bft-smart-on-a-testbed",

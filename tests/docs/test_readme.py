@@ -14,30 +14,25 @@ from scenarios.loader import shipped
 from tests.cases import sized
 from tests.docs.pages import ROOT, Session, blocks, shell_lines
 from tests.live.person import Person
-from tests.unit.cli.conftest import SMALL
 from tests.unit.cli.stress_market import MARKET
 
 FINDS_A_BUG = "--stop-on-failure"
-RUN_ELSEWHERE = (
-    "make run",
-    "new bill",
-    "bill.toml",
-    "role:exchange",
-    FINDS_A_BUG,
-    "--live",
-    "--real",
-)
-"""Transcripts and the test of HotStuff run the first five, and ``tests/live/`` the other two."""
+RUN_ELSEWHERE = ("make run", "intruder", "role:exchange", FINDS_A_BUG, "--live", "--real")
+"""The tests of shipped scenarios, of ``attack`` and of HotStuff run such commands as the first
+four, and ``tests/live/`` the other two."""
+README = (ROOT / "README.md").read_text("utf-8")
 
 
 def run(command: str, session: Session) -> tuple[int, str]:
     """Runs a README command and returns its exit code and output."""
     words = shlex.split(command)
-    if words[1:] == ["run", "--live"]:  # its 45 minutes would outlast the terminal's timeout
-        words += ["--set", "duration=40s", "--set", "workload[0].stop=12s"]
     if "--live" in words:
+        # The market's 45 minutes would outlast the terminal's time-out.
+        words += ["--set", "duration=40s", "--set", "workload[0].stop=12s"]
         with Person(session.folder, "-m", *words) as terminal:
             terminal.sees("NOW")
+            terminal.press(":" + re.search(r"`(pay [^`]+)`", README)[1] + "\r")
+            terminal.sees("in block")
             terminal.press("+" * 10)
             screen = terminal.sees("RESULT")
             terminal.press("q")
@@ -59,29 +54,31 @@ def commands() -> list[str]:
 
 
 def shortened(command: str) -> str:
-    """A command with two seeds or few outages, and a small scenario in place of a shipped one."""
-    if found := re.match(r"chainsim (?:run|stress|explore) (\S+)", command):
+    """A command in which a stress test takes a small market and few outages."""
+    if found := re.fullmatch(r"chainsim stress (\S+)", command):
         assert found[1] in shipped()
-        small = "market.toml --every 3h" if " stress " in command else "small.toml"
-        command = command.replace(found[1], small, 1)
-    return re.sub(r"--seeds \d+", "--seeds 2 --jobs 1", command)
+        return "chainsim stress small.toml --every 3h"
+    return command
 
 
 @pytest.mark.timeout(sized(600, 3600))
 def test_every_readme_command_exits_0_unless_it_finds_a_bug(tmp_path: Path) -> None:
     """Below full size, other tests run the commands in ``RUN_ELSEWHERE``."""
-    (tmp_path / "small.toml").write_text(SMALL)
-    (tmp_path / "market.toml").write_text(MARKET)
+    (tmp_path / "small.toml").write_text(MARKET)
     short = [shortened(it) for it in commands() if not any(map(it.endswith, RUN_ELSEWHERE))]
     session = Session(tmp_path)
+    session.save_scenarios(README)
     for command in sized(short, commands()):
         code, output = run(command, session)
         assert code == (3 if command.endswith(FINDS_A_BUG) else 0), f"{command}\n{output}"
 
 
-def test_the_readmes_test_of_a_cheating_leader_passes() -> None:
-    [example] = (it for it in blocks((ROOT / "README.md").read_text()) if it.language == "python")
-    names: dict[str, object] = {}
-    exec(example.text, names)
-    [test] = (value for name, value in names.items() if name.startswith("test_"))
-    test()
+def test_the_readmes_tests_pass_and_fail_once_their_subjects_are_broken(pytester) -> None:
+    [example] = (it.text for it in blocks(README) if it.language == "python")
+    # Without the first, no block is made; without the second, the retry pays again.
+    broken = example.replace("c.settle()", "").replace(', reference="invoice-1"', "")
+    Session(pytester.path).save_scenarios(README)
+    pytester.makepyfile(test_ledger=example, test_broken=broken)
+    result = pytester.runpytest("-p", "chainsim.pytest_plugin", "-rf")
+    result.assert_outcomes(passed=2, failed=2)
+    result.stdout.fnmatch_lines(["E *assert () != ()", "E *assert 38100 == 39100"])
