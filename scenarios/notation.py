@@ -146,7 +146,8 @@ class Notation:
         """Rewrite the amounts of verbs in place, and yield the errors."""
         for path, step in _steps(self._document):
             for key in AMOUNT_KEYS:
-                if not isinstance(step.get(key), str):
+                # Only in a sale is ``for`` an amount; other verbs refuse the field itself.
+                if not isinstance(step.get(key), str) or (key == "for" and "sell" not in step):
                     continue
                 try:
                     step[key] = plain_amount(self._amounts, step[key], key)

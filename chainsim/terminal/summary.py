@@ -433,7 +433,9 @@ def _expectations(lines: Iterable[ExpectationLine], marks: Marks) -> Table:
             table.add_row(Text(marks.dot, style="dim"), found)
             continue
         words = Text(line.name)
-        words.append(f": {'' if line.ok else 'wanted '}{line.shown.wanted}", style="dim")
+        is_refusal = line.subject == "verb" and line.got != line.wanted  # it adds the reason
+        label = "wanted " if is_refusal or not line.ok else ""
+        words.append(f": {label}{line.shown.wanted}", style="dim")
         if not line.ok or not (line.got == line.wanted or line.subject == "liveness"):
             words.append(f", got {line.shown.got}")
         if line.covered:

@@ -94,7 +94,10 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
                 raise VerbError(key, f"`{key}` is missing; expected {wanted}")
             if is_given and name not in required + optional:
                 known = ", ".join(field.rstrip("_") for field in required + optional)
-                raise VerbError(key, f"{self.kind} takes no `{key}`, only {known}")
+                problem = f"{self.kind} takes no `{key}`, only {known}"
+                if (self.kind, key) == ("freeze", "for"):
+                    problem += "; end it with a later `unfreeze`"
+                raise VerbError(key, problem)
 
     def __str__(self) -> str:
         parts = {self.kind: self.subject, "from": self.from_, "to": self.to, "for": self.for_}

@@ -136,6 +136,7 @@ def test_verb_whose_business_fails_is_one_failure_with_line_and_reason(step, cod
         ('sell = "1 USD BOND", from = "bob", to = "alice"', ".for", "the buyer pays"),
         ('redeem = "1 USD BOND", from = "bob"', ".redeem", "coupons"),
         ('freeze = "bob", to = "alice"', ".to", "takes no"),
+        ('freeze = "bob", for = "5s"', ".for", "later `unfreeze`"),
         ('freeze = "bob", unfreeze = "bob"', "", "exactly one"),
     ],
 )

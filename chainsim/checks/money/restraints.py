@@ -100,10 +100,10 @@ class Restraints(MoneyProperty):
 
     def held(self) -> str:
         counts = self.books.counts
-        held = f"{counts['unfrozen']:,} unfrozen by order, "
+        held = f"{counts['unfrozen']:,} amounts unfrozen by order, "
         held += f"{counts['inflows']:,} inflows to licensed firms"
         restrained = counts["restrained"]
-        return held + (f", {restrained:,} fully frozen or barred" if restrained else "")
+        return held + (f", {restrained:,} full freezes or bans imposed" if restrained else "")
 
 
 def _reach(step: Step, account: str, asset: str, amount: int, frozen: int = 0) -> Objections:
