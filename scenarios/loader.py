@@ -208,7 +208,7 @@ def load_text(
     errors += [e for e in converter.errors if not any(t.startswith(f"{e.path}.") for t in paths)]
     conflicts: list[ScenarioError] = []
     if isinstance(scenario, Scenario):
-        scenario = short.with_long_genesis(scenario)
+        scenario = short.with_long_genesis(scenario, programmes.declared)
         errors += short.errors
         scenario = programmes.expand(scenario, is_sound=not errors)
         errors += (*programmes.errors, *notation.problems(scenario))

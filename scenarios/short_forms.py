@@ -6,7 +6,7 @@ A loaded scenario has only the long forms. Errors are traced back to what the fi
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from pathlib import Path
 from typing import Any, Final
 
@@ -138,8 +138,9 @@ class ShortForms:
                     name = Path(found.file or source.name).name
                     verb.setdefault("origin", f"{name}, line {found.line}")
 
-    def with_long_genesis(self, scenario: Scenario) -> Scenario:
-        """Turn the parties' balances into accounts, and complete the terms of series."""
+    def with_long_genesis(self, scenario: Scenario, copies: Collection[str]) -> Scenario:
+        """Turn the parties' balances into accounts, and complete the terms of series. The series
+        in ``copies`` get their terms from their programme instead."""
         own = scenario.genesis
         if not whole((own.parties, own.accounts, own.series)):
             return scenario
@@ -147,7 +148,8 @@ class ShortForms:
             scenario = self._with_accounts(scenario)
         if not own.series:
             return scenario
-        return replace(scenario, genesis=replace(scenario.genesis, series=self._series(scenario)))
+        series = self._series(scenario, copies)
+        return replace(scenario, genesis=replace(scenario.genesis, series=series))
 
     def _with_accounts(self, scenario: Scenario) -> Scenario:
         own, market = scenario.genesis, merged(scenario)
@@ -194,7 +196,7 @@ class ShortForms:
         )
         return replace(scenario, workload=workloads)
 
-    def _series(self, scenario: Scenario) -> tuple[SeriesSpec, ...]:
+    def _series(self, scenario: Scenario, copies: Collection[str]) -> tuple[SeriesSpec, ...]:
         """The scenario's series, with defaults for the terms that no included genesis gives."""
         market = merged(scenario)
         if isinstance(market.calendar, str) and market.calendar not in shipped_calendars():
@@ -206,8 +208,9 @@ class ShortForms:
         completed = []
         for stated in scenario.genesis.series:
             series = known[stated.id]
-            if series.instrument not in ("bond", "bill", "commodity"):
-                completed.append(stated)  # A national preset has rules for its dates and units.
+            # A national preset has rules for its dates and units.
+            if series.id in copies or series.instrument not in ("bond", "bill", "commodity"):
+                completed.append(stated)
                 continue
             defaults: Raw = {}
             if series.issue_date is None:

@@ -39,7 +39,7 @@ class Programmes:
         self.auctions: Final[dict[str, list[Auction]]] = {}
         """The path of each repeated auction -> all auctions of its programme."""
         self._document: Final = document
-        self._declared: Final[dict[str, str]] = {}
+        self.declared: Final[dict[str, str]] = {}
         """The id of each later series -> the id of the first."""
         self._origins: Final[dict[str, tuple[str, str]]] = {}
         """The path of each copy -> the path of the file's entry, and the copy's id."""
@@ -64,7 +64,7 @@ class Programmes:
             shared["currency"] = genesis.currency_of(first)
             for number in range(2, count + 1):
                 id_ = numbered(first["id"], number)
-                self._declared[id_] = first["id"]
+                self.declared[id_] = first["id"]
                 if id_ in own:
                     listed[own[id_]] = shared | listed[own[id_]]
                 else:
@@ -77,12 +77,12 @@ class Programmes:
         keep those of the first, which suffices to find the remaining errors."""
         found = entries("workload", scenario.workload, Auction)
         repeated = [(path, it, it.repeat) for path, it in found if it.repeat is not None]
-        if not (repeated or self._declared) or not whole(scenario.genesis):
+        if not (repeated or self.declared) or not whole(scenario.genesis):
             return scenario
         known = {it.id: it for it in merged(scenario).series}
-        if not known.keys() >= self._declared.keys() | set(self._declared.values()):
+        if not known.keys() >= self.declared.keys() | set(self.declared.values()):
             return scenario  # the conversion has reported why they are missing
-        series = {id_: copy_of(known[first], id_) for id_, first in self._declared.items()}
+        series = {id_: copy_of(known[first], id_) for id_, first in self.declared.items()}
         workloads = [self._without_repeat(it) for it in scenario.workload]
         draft = replace(_with_series(scenario, series), workload=tuple(workloads))
         if not is_sound or not self._has_dates(draft):
@@ -122,14 +122,14 @@ class Programmes:
     def _has_dates(self, scenario: Scenario) -> bool:
         """Whether the calendar and the series other than the later ones are valid."""
         series = enumerate(scenario.genesis.series)
-        later = tuple(f"genesis.series[{n}]" for n, it in series if it.id in self._declared)
+        later = tuple(f"genesis.series[{n}]" for n, it in series if it.id in self.declared)
         errors = checked_genesis(scenario, cheap_keys(scenario))[1]
         return bool(scenario.calendar.day) and all(it.path.startswith(later) for it in errors)
 
     def _without_repeat(self, workload: Workload) -> Workload:
         """A workload of the file as it is loaded. To service a first series is to service all."""
         if isinstance(workload, Coupons):
-            later = (id_ for id_, first in self._declared.items() if first in workload.series)
+            later = (id_ for id_, first in self.declared.items() if first in workload.series)
             return replace(workload, series=tuple(dict.fromkeys((*workload.series, *later))))
         return replace(workload, repeat=None) if isinstance(workload, Auction) else workload
 
@@ -141,7 +141,7 @@ class Programmes:
         if first.series not in known:
             message = f"a repeated auction needs {first.series} in genesis.series, not in a script"
             return ScenarioError(f"{path}.series", message)
-        if first.series in (*self._declared, *(it[0].series for it in self.auctions.values())):
+        if first.series in (*self.declared, *(it[0].series for it in self.auctions.values())):
             message = f"{first.series} belongs to another programme; give each its own series"
             return ScenarioError(f"{path}.series", message)
         ids = {numbered(first.id, number) for number in range(2, count + 1)}
