@@ -8,6 +8,7 @@ from __future__ import annotations
 
 # The wrappers in ``signal`` look up enums, which makes a change of handler five times as slow.
 import _signal  # type: ignore[import-not-found]
+import copyreg
 import os
 import pickle
 import signal
@@ -158,6 +159,8 @@ def make_portable(error: Exception, attributes: dict[str, object]) -> None:
             return
     recipe = _stand_in, (type(error).__name__, _text_of(error)), attributes
     vars(error)["__reduce_ex__"] = lambda _protocol: recipe
+    # Importing dask registers a reducer for every type of exception, which pickle would prefer.
+    copyreg.dispatch_table.pop(type(error), None)
 
 
 def _stand_in(name: str, text: str) -> Exception:
