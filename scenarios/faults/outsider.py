@@ -14,7 +14,7 @@ class Outsider(Fault, frozen=True, kw_only=True, tag="outsider"):
     It needs no declaration, has no member's key, and doesn't count towards f.
     """
 
-    PHRASE = "an outsider tried to propose blocks and to vote"
+    PHRASE = "an outsider tried to propose entries and to vote"
     STEADY = True
     WHY_NO_SITES = "hits no site"
 

@@ -123,7 +123,7 @@ def test_a_digest_mismatch_is_not_offered_for_shrinking_and_names_no_faults() ->
     done.groups[0].run_dir = "runs/timed"
     console = Console(width=200)
     with console.capture() as printed:
-        console.print(_sweep(done, "chainsim", ""))
+        console.print(_sweep(done, "chainsim", "", ""))
     assert "first with seed 0 (run twice)" in printed.get()
     assert "repeat this sweep with --twice" in printed.get()
     assert "runs/timed" not in printed.get()
