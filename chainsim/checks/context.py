@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import abc
 from collections.abc import Callable, Collection, Mapping
 from typing import Any
 
@@ -92,9 +93,9 @@ class CheckContext(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The number of planned requests that surely fit into one block; None if unknown."""
     clock: Clock = Clock()
     """Formats the points in time that messages name."""
-    plan: tuple[Submission, ...] = ()
+    plan: abc.Sequence[Submission] = ()
     """The steps that the scenario plans; empty if the run follows no plan."""
-    places: tuple[Place | None, ...] = ()
+    places: abc.Sequence[Place | None] = ()
     """The place of each step in the order of the plan; None if it is unordered."""
     node_of: Callable[[NodeId], object] = lambda _id: None
     """Returns a running node, to be read only; None if it is down or in another process."""

@@ -19,6 +19,7 @@ from chainsim.results.run_result import RunResult
 from chainsim.results.service.periods import Service
 from chainsim.runs.build import Simulation
 from chainsim.runs.legacy import CURRENT, Legacy
+from chainsim.runs.live_plan import extend_plan
 from chainsim.runs.recording import Recording
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import FaultChanged, Record, Sent
@@ -117,7 +118,8 @@ class LiveRun:
     @property
     def place(self) -> tuple[int, ...]:
         """A value that changes whenever the run moves; it begins with the execution's number."""
-        return self.executions, self.now_us, self.simulation.world.events, self.over
+        events, steps = self.simulation.world.events, len(self.simulation.plan)
+        return self.executions, self.now_us, events, steps, self.over
 
     @property
     def live_faults(self) -> tuple[Fault, ...]:
@@ -265,10 +267,15 @@ class LiveRun:
         verbs, at_us = self.recording.verbs, self.next_us
         while any(other.at == at_us for other in verbs):
             at_us += 1
-        verbs.append(msgspec.structs.replace(verb, at=at_us))
-        verbs.sort(key=lambda other: other.at or 0)  # after a rewind, it is not the last
-        # A running simulation could send it, but only what is planned counts as waiting or unpaid.
-        self._apply(is_in_place=False, keeps_past=False)
+        is_in_place = False
+        if self.over or any((other.at or 0) > at_us for other in verbs):
+            verbs.append(msgspec.structs.replace(verb, at=at_us))
+            verbs.sort(key=lambda other: other.at or 0)  # after a rewind, it is not the last
+        elif self.recording.add_verb(at_us, verb):
+            sent, scenario = self.recording.sent[-1], within_fault_budget(self.recording.whole())
+            sent.on_done = self._keep_block
+            is_in_place = extend_plan(self.simulation, scenario, sent.submissions, len(verbs) - 1)
+        self._apply(is_in_place, keeps_past=False)
 
     def undo(self) -> str | None:
         """Takes back the last change, if any, and re-executes the run; returns its name."""
@@ -356,8 +363,8 @@ class LiveRun:
         self.result = self.halted_by = self.goal = None
         self._settled = self._honest_set_stale = False
         self.executions += 1
-        # Runs no event; only installs the kernel's periodic stop test, as in a normal run.
-        self.simulation.world.run(-1, stop=self._stop)
+        # Boots the nodes, and installs the kernel's periodic stop test, as in a normal run.
+        self.simulation.world.run(0, stop=self._stop)
 
     def _follow(self) -> None:
         info = run_info(self.simulation, len(self.given))

@@ -86,5 +86,6 @@ class Reading:
             for name, read in self._figures.items()
         }
         for figure in worth_showing({name: it for name, it in figures.items() if it}):
-            rows.setdefault(figure.metric.row, []).append(figure)
+            if figure.value or figure.metric.unit != "rate":  # a rate needs two events
+                rows.setdefault(figure.metric.row, []).append(figure)
         return rows

@@ -275,8 +275,8 @@ class Collector:
 
     def market(self, run: LiveRun) -> MarketReader:
         # Each execution of the run has its own log, and so has each branch that its chain takes.
-        settlements = run.simulation.measurement.settlements
-        if self._market is None or self._market.settlements is not settlements:
+        source = run.simulation.measurement.settlements, len(run.simulation.plan)
+        if self._market is None or self._market.source != source:
             self._market = MarketReader(run)
         return self._market
 

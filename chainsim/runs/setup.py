@@ -100,8 +100,8 @@ class Setup:
         self.spec: Final = spec
         self.parameters: Final = self.spec.parameters
         require_memory(scenario)
-        self.plan: Final = tuple(plan or submissions(scenario, self.genesis, self.keys))
-        """Every submission of the workloads and faults, by planned time."""
+        self.plan: Final = list(plan or submissions(scenario, self.genesis, self.keys))
+        """Every submission of the workloads and faults, by planned time; see ``extend_plan``."""
         settings = replace(world_settings(scenario), unsteady_faults=legacy.unsteady_faults)
         if legacy.skips_less:
             settings = replace(settings, estimates_from_us=None)
@@ -120,11 +120,11 @@ class Setup:
         self.world.signer_of = self.keys.validator
 
     @cached_property
-    def places(self) -> tuple[Place | None, ...]:
+    def places(self) -> list[Place | None]:
         """Each planned transaction's ``Place`` in the dependency order; None if it never waits."""
         unannounced = self.scenario.meanings.unannounced_orders
         overlap_us = self.world.settings.answer_us
-        return tuple(places(self.plan, overlap_us, unannounced_orders=unannounced))
+        return list(places(self.plan, overlap_us, unannounced_orders=unannounced))
 
     def release_child(self) -> None:
         """Frees the process of an external protocol; the run can't continue afterwards."""

@@ -127,6 +127,11 @@ class Scheduler:
             if self._latest_near is not None:
                 heappush(self.heap, self._latest_near)
 
+    def client_events(self) -> list[tuple[int, object]]:
+        """The time and the payload of each pending event of ``push_far``, in their order."""
+        entries = sorted(entry for entry in (*self.heap, *self._far) if entry[1] == CLIENT)
+        return [(entry[0], entry[4]) for entry in entries]
+
     def cancel(self, action: Action, payload: object = None) -> None:
         """Remove the events that would call ``action``: all, or those with this ``payload``."""
 

@@ -75,7 +75,7 @@ class MarketReader:
     def __init__(self, run: LiveRun) -> None:
         simulation, info = run.simulation, run.model.info
         measurement = simulation.measurement
-        self.settlements: Final = measurement.settlements
+        self.source: Final = measurement.settlements, len(simulation.plan)
         self._run: Final = run
         requests = measurement.requests(run.now_us)
         self._table: Final = RunningTable(measurement.settlements, measurement.log, requests)

@@ -37,7 +37,8 @@ def finality(scene: Scene, width: int, height: int) -> list[Row]:
         values = [percentile(sorted(own), percent) if own else None for own in waits]
         peak = seconds(max(filter(None, values), default=0))
         rows.append(_spark(f"p{percent}", values, peak))
-    rows.append(_spark("final", finals, per_second(max(finals) * HOUR_US // step_us)))
+    peak = per_second(max(finals) * HOUR_US // step_us) if any(finals) else "-"
+    rows.append(_spark("final", finals, peak))
     waiting = len(requests.open)
     totals = row(
         f" {sum(finals):,} final, ",

@@ -15,6 +15,7 @@ from chainsim.dashboard.market.standing import waiting_state
 from chainsim.dashboard.rows import Row, Span, cells, row, span
 from chainsim.dashboard.scene import Scene
 from chainsim.results.money.summary import wording as amounts
+from scenarios.schema import LONG_RUN_US
 
 AMOUNT: Final = 18
 """The width of a column of amounts."""
@@ -90,6 +91,8 @@ def activity(scene: Scene, width: int, height: int) -> list[Row]:
         return _entry(scene, when, item, wording.result(market, item), width)
 
     recent = [item for item in market.ended if (item.ended_us or 0) >= market.recent_us]
+    if scene.info.clock.is_real and scene.info.duration_us <= LONG_RUN_US:
+        recent = []  # at real speed, the user can follow every transaction
     rows = [entry(item) for item in market.ended[:height]]
     if len(recent) <= height and sum(map(len, rows[: len(recent)])) <= height:
         return [line for lines in rows for line in lines] or [row(span(" nothing yet", "dim"))]
@@ -122,9 +125,11 @@ def _with_rest(
 
 
 def _time(scene: Scene, at_us: int) -> str:
-    """A time to the minute, with its day unless that is today; in compressed days, seconds."""
+    """A time to the minute, with its day unless that is today; a short run shows seconds."""
     if (moment := scene.info.clock.moment(at_us)) is None:
         return scene.info.clock.time(at_us)
+    if scene.info.duration_us <= LONG_RUN_US and moment.date() == scene.today:
+        return f"{moment:%H:%M:%S}"
     return f"{moment:%H:%M}" if moment.date() == scene.today else f"{moment:%m-%d %H:%M}"
 
 

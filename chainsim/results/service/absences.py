@@ -49,7 +49,7 @@ class Absences:
         self._requests: Final = cluster.requests
         self.censors: Final = censors
         self._late_us: Final = late_us
-        self._users: Final = frozenset(users if len(users) > 1 else availability.clients)
+        self.users: Final = set(users if len(users) > 1 else availability.clients)
         self._back_off_us: Final = (
             cluster.context.client_retry_us + cluster.context.link_recovery_us
         )
@@ -75,15 +75,15 @@ class Absences:
         self._blocked.update(at_us, now.blocked)
         self._singled_out.update(at_us, now.singled_out.union(now.lagging))
         apart = now.blocked | now.singled_out
-        is_shared = self._users <= apart and (len(self._users) > 1 or not now.singled_out)
-        self.blocks_all = is_shared and bool(now.blocked) and self._users <= now.blocked
+        is_shared = self.users <= apart and (len(self.users) > 1 or not now.singled_out)
+        self.blocks_all = is_shared and bool(now.blocked) and self.users <= now.blocked
         if is_shared:
             apart = frozenset() if self.blocks_all else now.blocked
         self._apart.update(at_us, apart.union(now.lagging))
 
     def shared_obstacle(self) -> tuple[frozenset[Loss], dict[NodeId, str]]:
         """The losses and the entry nodes that keep all users from a result, if any do."""
-        users = sorted(self._users) if self.blocks_all else []
+        users = sorted(self.users) if self.blocks_all else []
         losses = frozenset[Loss]().union(*(self._availability.losses[user] for user in users))
         return losses, dict(sorted(it for user in users for it in self.now[user].entry_nodes))
 
@@ -109,7 +109,7 @@ class Absences:
     def are_some(self, nodes: Collection[NodeId]) -> bool:
         """Whether ``nodes`` are clients, but not all users."""
         are_clients = bool(nodes) and all(node in self._availability.clients for node in nodes)
-        return are_clients and not self._users.issubset(nodes)
+        return are_clients and not self.users.issubset(nodes)
 
     def was_singled_out(self, node: NodeId, since_us: int) -> bool:
         """Whether a fault has singled out a client at any time since ``since_us``."""

@@ -48,7 +48,7 @@ class Step:
         """``index`` is the step's position in the plan, if any; no ``place`` means no waiting."""
         self.client: Final = client
         self.plan: Final = plan
-        self.index: Final = index
+        self.index = index
         self.place: Final = place
         self.state: Literal["planned", "held", "sent", "parked", "done"] = "planned"
         self.absent: NodeId = ""

@@ -3,10 +3,14 @@
 from __future__ import annotations
 
 import pytest
+from msgspec import to_builtins
+from msgspec.structs import replace
 
 from chainsim.dashboard.app import App
+from chainsim.dashboard.live_run import LiveRun
 from chainsim.dashboard.prompt import PASTE
 from chainsim.dashboard.scene import Statement
+from chainsim.runs.recorded import summarise
 from scenarios.loader import load, load_text
 from tests.unit.dashboard.support import (
     EVENING,
@@ -24,10 +28,10 @@ PAY = "pay 10 USD from bank-a to bank-b"
 SPLIT = "split ministry,central-bank"
 
 
-def market() -> App:
+def market(at_us: int = 3_000_000) -> App:
     settings = ["workload[0].stop=4s", "duration=20s", "consensus.signatures=fast"]
     app = App(live(load("sandbox", settings)), 1_000)
-    until(app.run, 3_000_000)
+    until(app.run, at_us)
     return app
 
 
@@ -168,3 +172,56 @@ def test_a_replay_and_a_run_without_accounts_refuse_a_payment() -> None:
     replay = App(live(), None, replay=lambda _: Statement("", "good", ""))
     press(replay, PASTE + PAY)
     assert "a replay accepts no commands" in screen(replay, 80, 24)
+
+
+def stored(run: LiveRun) -> object:
+    """The summary and the plan of a run, once it is finished."""
+    summary = summarise(run.scenario, finish(run), 0, "", code={})
+    return to_builtins(summary), [replace(step, verb=None) for step in run.simulation.plan]
+
+
+def test_verbs_join_the_running_simulation_as_if_the_file_had_them() -> None:
+    app = market(at_us=1_200_000)  # the scenario's own ordered steps are yet to come
+    command(app, "pay 1 USD from mallory to bank-a", 100_000)
+    command(app, f"{SPLIT}; sell 100 USD BOND from bank-a to bank-b for 99 USD")
+    command(app, PAY)
+    assert "next 10.00 USD Bank A to Bank B" in drawn(app)
+    saved = App(live(app.run.scenario), 1_000)
+    for each in (app, saved):
+        until(each.run, 9_000_000)
+    assert "WAITING 10.00 USD Bank A to Bank B due 03-02 00:00" in drawn(app)
+    assert drawn(app) == drawn(saved)
+    for each in (app, saved):
+        command(each, "heal")
+    assert stored(app.run) == stored(saved.run)
+    assert app.run.executions == 1
+    assert_repeats(app)
+
+
+def drawn(app: App) -> str:
+    """A large frame as one line, down to the parties; a saved run has no typed receipts."""
+    app.player.playing = False
+    return " ".join(screen(app, 100, 90).partition("─ The day")[0].split())
+
+
+@pytest.mark.parametrize("at_us", [500_000, 1_500_000, 3_000_000])
+def test_typed_issues_of_gold_and_the_scenarios_own_are_all_backed(at_us: int) -> None:
+    app = market(at_us)
+    command(app, "issue 5 oz GOLD to bank-b; issue 7 oz GOLD to bank-a")
+    steps = finish(app.run).measures.tables.requests.planned
+    assert [step.code for step in steps if step.type == "COMMODITY_MINT"] == ["OK"] * 3
+
+
+def test_the_first_frames_show_running_validators_seconds_and_no_rate() -> None:
+    app = market(at_us=0)
+    assert "4 of 4 validators take part" in drawn(app)
+    press(app, "tab")
+    for at_us in (0, 50_000, 500_000, 1_050_000):
+        until(app.run, at_us)
+        assert "under 1/h" not in screen(app, 160, 45)
+    press(app, "tab", *"g3", "enter")
+    assert "00:00:02 100,000.00 USD trade" in drawn(app)
+
+
+def test_a_small_payment_leads_the_activity_of_a_short_run() -> None:
+    assert "─ 00:00:05 10.00 USD Bank A to Bank B" in command(market(5_000_000), PAY, 1_000_000)

@@ -1,0 +1,58 @@
+"""Enters an added verb into the plan of a running simulation, which all figures of money read.
+
+The verb's steps get the positions that they have in the saved scenario. Only steps that are not
+yet due move, and no record has named those.
+"""
+
+from __future__ import annotations
+
+from msgspec.structs import replace
+
+from chainsim.runs.build import Simulation
+from chainsim.simulation.dispatch.steps import Step
+from scenarios.faults.byzantine import ByzantineFault
+from scenarios.plan.censoring import stops_all
+from scenarios.plan.order import phase_of
+from scenarios.schema import Scenario
+from scenarios.workload.base import Submission
+
+
+def extend_plan(run: Simulation, scenario: Scenario, added: list[Submission], verb: int) -> bool:
+    """Plan the scheduled steps ``added``, of verb number ``verb`` in the last workload of
+    ``scenario``. If this returns False, the run must be built again."""
+    events, times_us = run.world.scheduler.client_events(), {step.at_us for step in added}
+    for at_us, event in events:
+        if at_us in times_us and (not isinstance(event, Step) or phase_of(event.plan) > 0):
+            return False  # in the saved scenario, the verb would precede this event
+    if _changes_past(run, scenario, added):
+        return False
+    workload = len(scenario.workload) - 1
+    path = f"workload[{workload}].steps[{verb}]"
+    upcoming = [event for _, event in events if isinstance(event, Step)]
+    for index, step in enumerate(upcoming, len(run.plan) + len(added) - len(upcoming)):
+        if step.index < 0:
+            run.plan.insert(index, replace(step.plan, workload=workload, path=path))
+            run.places.insert(index, None)
+            run.measurement.service.absences.users.add(step.client)
+        step.index = index
+    run.scenario = scenario
+    run.measurement.adopt(scenario)
+    return True
+
+
+def _changes_past(run: Simulation, scenario: Scenario, added: list[Submission]) -> bool:
+    """Whether the steps may change what the run has derived from its whole plan at the start."""
+    senders = {step.party for step in run.plan if step.workload is not None}
+    # The senders decide whose absence is an outage, and for whom a cut-off waits.
+    senders_matter = scenario.faults or len(senders) < 2 or any(it.cut_off_us for it in run.plan)
+    if senders_matter and any(step.party not in senders for step in added):
+        return True
+    for fault in scenario.faults:
+        is_named = set(fault.selectors()) <= set(run.genesis.committee.ids)
+        if fault.makes_hostile() and (fault.when or not is_named):
+            return True  # it may now hit a validator that the checks take for honest
+        if isinstance(fault, ByzantineFault) and fault.traits.CENSORS:
+            parties = run.context.clients.values()
+            if stops_all(fault, run.plan, parties) != stops_all(fault, run.plan + added, parties):
+                return True
+    return False
