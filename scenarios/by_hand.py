@@ -16,7 +16,7 @@ from msgspec.structs import replace
 
 from scenarios.errors import ScenarioError, quoted
 from scenarios.expect_spec import Expect
-from scenarios.fault_line import EXAMPLES, fault_table
+from scenarios.fault_line import EXAMPLES, fault_table, positions, with_ids
 from scenarios.market.genesis import USUAL_START
 from scenarios.plan.clients import fault_selectors
 from scenarios.schema import Scenario
@@ -100,6 +100,7 @@ class HandChanges:
         start = calendar.get("start") if isinstance(calendar, dict) else None
         validators = [node.get("id") for node in items_at(self._document, dict, "validators")]
         table = fault_table(line, DEFAULT_AT, start or USUAL_START, validators)
+        table = with_ids(table, positions(validators, self._names()))
         self._kinds[line] = table["kind"]
         faults = self._document.setdefault("faults", [])
         if isinstance(faults, list):
@@ -115,8 +116,7 @@ class HandChanges:
         """Drop the last validators, or add some. These get no role: as exchanges, for example,
         they would change what the exchanges can do together."""
         validators = items_at(self._document, dict, "validators")
-        parties = items_at(self._document, dict, "genesis", "parties")
-        taken = [*node_ids(self._document), *(party.get("id") for party in parties)]
+        taken = self._names()
         free = (f"v{number}" for number in count(len(validators)) if f"v{number}" not in taken)
         added = self._placed([{"id": id_} for id_ in islice(free, max(0, size - len(validators)))])
         self._document["validators"] = [*validators[:size], *added]
@@ -125,6 +125,10 @@ class HandChanges:
             if nodes:
                 names = listed([str(node.get("id")) for node in nodes], 8)
                 self.notes.append(f"{VALIDATORS} {size} {verb} {names}.")
+
+    def _names(self) -> list[Any]:
+        parties = items_at(self._document, dict, "genesis", "parties")
+        return [*node_ids(self._document), *(party.get("id") for party in parties)]
 
     def _placed(self, nodes: list[dict[str, Any]]) -> list[dict[str, Any]]:
         """Put new nodes into the validators' cities in turn."""

@@ -45,6 +45,7 @@ _CLOCK_TIME: Final = re.compile(r"[0-9]{1,2}:[0-9]{2}(:[0-9]{2})?")
 _SPACED: Final = re.compile(r"\s*([=/]|,(?!\s+[\w.]+\s*=))\s*")
 """A separator within a field, with its spaces. A comma before the next field is none."""
 _SELECTING: Final = ("node", "nodes", "from", "to", "groups", "impersonates")
+_NAMING: Final = ("bridge", "receivers", "order", "isolated", "spared", "proposer", "by")
 _SYNONYMS: Final = {"leader": "primary", "all": "all:validators", "random": "random:1"}
 _KEYS: Final = {"behavior": "behaviour", "duration": "for", "nodes": "node"}
 
@@ -54,6 +55,7 @@ def read_fault_line(text: str, scenario: Scenario, now_us: int) -> Fault:
     left to ``changed_by_hand``. Raises ``ScenarioErrors``."""
     validators = [validator.id for validator in scenario.validators]
     table = fault_table(text, f"{now_us}us", scenario.calendar.start, validators)
+    table = with_ids(table, positions_of(scenario))
     converter = Converter({Fault: FAULTS}, Notation(written(scenario), {}, ()).plain)
     fault = converter.struct(Fault, table, "faults[0]")
     errors = converter.errors
@@ -106,6 +108,27 @@ def fault_table(
     if "when" not in table and kind != "stage":  # a stage follows the previous one
         table.setdefault("at", default_at)
     return table
+
+
+def positions(validators: list[str], taken: list[str]) -> dict[str, str]:
+    """The validators that ``v0``, ``v1`` and so on stand for, unless such a name is ``taken``."""
+    return {f"v{place}": id_ for place, id_ in enumerate(validators) if f"v{place}" not in taken}
+
+
+def positions_of(scenario: Scenario) -> dict[str, str]:
+    """The ``positions`` of a loaded scenario."""
+    taken = [node.id for node in (*scenario.validators, *scenario.observers)]
+    taken += (party.id for party in scenario.genesis.parties)
+    return positions([node.id for node in scenario.validators], taken)
+
+
+def with_ids(value: Any, ids: dict[str, str], key: str = "") -> Any:
+    """A raw table, or the value of its ``key``, with ids in place of ``positions``."""
+    if isinstance(value, dict):
+        return {name: with_ids(item, ids, name) for name, item in value.items()}
+    if isinstance(value, list):
+        return [with_ids(item, ids, key) for item in value]
+    return ids.get(value, value) if key in _SELECTING + _NAMING else value
 
 
 def _fields(text: str, words: list[str], types: dict[str, Any]) -> dict[str, str]:

@@ -21,7 +21,8 @@ from scenarios.short_lists import listed
 from scenarios.syntax.shorthands import MAX_VALIDATORS
 
 _SYNTAX: Final = (
-    "A node can also be primary (the default), all, role:exchange, city:karachi, a list like a,b, "
+    "A node can also be primary (the default), v0 for the first validator, v1 for the second, "
+    "all, role:exchange, city:karachi, a list like a,b, "
     f"or a number of random validators. A fault begins at={DEFAULT_AT}, unless you give a time "
     "like at=1m or at=10:15, or an event like when=committed when.count=20. It lasts to the end, "
     "unless it has `for` or `until`."

@@ -17,7 +17,7 @@ from nodes.ledger.codes import E_DUP
 from nodes.ledger.transactions import decode
 from scenarios.by_hand import changed_by_hand
 from scenarios.errors import ScenarioErrors, did_you_mean, quoted
-from scenarios.fault_line import read_fault_line
+from scenarios.fault_line import positions_of, read_fault_line
 from scenarios.faults.membership import LASTING
 from scenarios.market.implied import with_workloads
 from scenarios.schema import Scenario
@@ -88,6 +88,7 @@ def _validate(scenario: Scenario) -> None:
 
 def _heal(run: LiveRun, name: str) -> str:
     """Ends all active faults, or those of the kind or the node ``name``."""
+    name = positions_of(run.scenario).get(name, name)
     hit = {row.index: row.nodes for row in run.model.history.faults}
     active = {}
     for index, fault in enumerate(run.scenario.faults):
