@@ -57,7 +57,7 @@ from scenarios.short_forms import ShortForms
 from scenarios.sources import Source, check_depth, read_text
 from scenarios.syntax import overrides as setting
 from scenarios.syntax import shorthands
-from scenarios.syntax.conversion import Converter, Families, struct_type
+from scenarios.syntax.conversion import Converter, Families, struct_type, whole
 from scenarios.syntax.earlier_amounts import EarlierReading
 from scenarios.syntax.field_remedies import Homes, homes_of
 from scenarios.syntax.minor_units import (
@@ -208,6 +208,8 @@ def load_text(
     errors += [e for e in converter.errors if not any(t.startswith(f"{e.path}.") for t in paths)]
     conflicts: list[ScenarioError] = []
     if isinstance(scenario, Scenario):
+        if is_trial and whole(scenario.duration) and whole(scenario.calendar):
+            is_trial = scenario.duration < scenario.calendar.day  # a longer run keeps real days
         scenario = short.with_long_genesis(scenario, programmes.declared)
         errors += short.errors
         scenario = programmes.expand(scenario, is_sound=not errors)
@@ -229,7 +231,7 @@ def load_text(
     errors += refused
     errors = located(programmes.located(errors))
     errors = [placement.located(it) for it in errors if not (stored and it.only_new_runs)]
-    if errors and is_trial:  # An offer or a date may need a later day, which short days reach.
+    if is_trial and short.needs_short_days(has_errors=bool(errors)):
         return load_text(
             text, source, settings, None, folder, report=report, stored=stored, _real_days=False
         )

@@ -77,14 +77,17 @@ class ShortForms:
 
     def make_implied_days_real(self) -> bool:
         """Give 24 hours to days that only verbs asked for, so that a short outage makes nothing
-        late. Return False if the file states their length, or may count on the usual one."""
+        late. Return False if the file states their length or their hours."""
         calendar = self._document.get("calendar", {})
         if not self._implies_days or not isinstance(calendar, dict) or calendar.keys() - {"start"}:
             return False
-        if any(load.get("kind") not in _UNDATED for load in tables(self._document, "workload")):
-            return False
         self._document["calendar"] = calendar | {"day": "24h"}
         return True
+
+    def needs_short_days(self, *, has_errors: bool) -> bool:
+        """Whether a run of less than a day may need a later one, for an offer, date or workload."""
+        loads = tables(self._document, "workload")
+        return has_errors or any(load.get("kind") not in _UNDATED for load in loads)
 
     def _split(
         self, steps: list[Any], path: str, verbs: Raw, is_verb: Callable[[Any], bool]

@@ -246,9 +246,8 @@ class Planner:
             face.amount,
             self.names.with_role("sbp"),
         )
-        issuer = self.names.owner(series.issuer_account, "")
-        if verb.by not in (None, agent, issuer):
-            raise VerbError("by", f"{series.id} is issued by {issuer}, through {agent}")
+        if (sender := self._issuer(verb, series)) != self.names.owner(series.issuer_account, ""):
+            agent = sender  # the central bank acts only for the issuer, so the ledger refuses this
         rules = auction_rules(series)
         by_rate = rules.by_yield or (rules.sets_coupon and not series.coupon_e4)
         quote_e4 = _quote_e4(verb, by_rate=by_rate)

@@ -112,6 +112,7 @@ def test_verbs_without_times_days_or_calendar_run_in_their_order():
     [
         ('issue = "1000 USD BOND", to = "bob"', "E_FUNDS"),
         ('issue = "1000 USD BOND", to = "carol"', "E_FUNDS"),
+        ('issue = "1000 USD BOND", to = "alice", by = "bob"', "E_ROLE"),
         ('pay = "501 USD", from = "bob", to = "alice"', "E_FREE_BAL"),
         ('sell = "1 oz GOLD", from = "alice", to = "bob", for = "501 USD"', "E_FUNDS"),
     ],
@@ -277,6 +278,8 @@ def test_summary_calls_no_offer_an_auction_and_says_what_pays_coupons():
         ("carol", ['duration="48h"'], 86_400),
         ("bob", ['calendar.day="30s"'], 30),
         ("bob", ['workload=[{ kind = "coupons" }]'], 20),
+        ("bob", ['workload=[{ kind = "coupons" }]', 'duration="4d"'], 86_400),
+        ("bob", ['workload=[{ kind = "coupons" }]', "duration=2027-03-04T17:00:00"], 86_400),
     ],
 )
 def test_implied_days_are_real_unless_the_run_needs_short_ones(buyer, settings, day_s):
