@@ -106,10 +106,7 @@ def _oldest_open(result: RunResult) -> OpenRequest | None:
 
 
 def _attack_waits(result: RunResult) -> AttackWaits | None:
-    # An attack lasts from a validator's first act to its last. The fault may last much longer,
-    # for instance after its leader was voted out, and those quiet hours would hide the delay.
-    acted = (it for fault in result.faults for it in fault.deeds or () if it.counts)
-    attacks = Spans.merged((it.first_us or 0, (it.last_us or 0) + 1) for it in acted)
+    attacks = Spans.merged(_attack_spans(result))
     tables = result.measures.tables
     rows = list(_held_up(attacks, tables.of_workload.requests)) if attacks else []
     during_us = [us for us in map(tables.requests.finality_us, rows) if us is not None]
@@ -122,6 +119,20 @@ def _attack_waits(result: RunResult) -> AttackWaits | None:
         usual_us = [others.wait_us(it) for it in others.rows if (it.client, it.due_us) in planned]
     are_over = not any(row.open for row in rows)
     return AttackWaits(wait_of(during_us), are_over, wait_of(usual_us) if usual_us else None)
+
+
+def _attack_spans(result: RunResult) -> Iterator[tuple[int, int]]:
+    """Yield the time from each attacker's first act to its last, and the outage in which it was
+    then voted out. The fault may last much longer, and those quiet hours would hide the delay."""
+    hostile = {index for index, fault in enumerate(result.faults) if fault.deeds}
+    changes = [it for it in result.service.periods if it.reason.kind == "leader-abandoned"]
+    changes = [it for it in changes if hostile.issuperset(it.reason.faults)]  # no other cause
+    for deeds in (it for fault in result.faults for it in fault.deeds or () if it.counts):
+        last_us = deeds.last_us or 0
+        yield deeds.first_us or 0, last_us + 1
+        change = next((it for it in changes if it.until_us > last_us), None)
+        if change and deeds.has_led and deeds.node in change.reason.nodes:
+            yield change.from_us, change.until_us
 
 
 def _held_up(attacks: Spans, requests: Requests) -> Iterator[RequestRow]:

@@ -15,7 +15,7 @@ from chainsim.results.story.wording import sentences_of
 from chainsim.results.summary import RunSummary, from_json, to_json
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
-from scenarios.loader import load_text
+from scenarios.loader import load, load_text
 from tests.unit.dashboard.support import live, screen, until
 
 SECOND = 1_000_000
@@ -152,6 +152,13 @@ def test_the_waits_of_a_short_attack_leave_out_the_requests_after_it() -> None:
     )
     waits = summary.highlights.attack_waits
     assert (waits.during.requests, summary.transactions.final) == (1, 3)
+
+
+def test_the_waits_of_an_attack_include_the_change_of_leader_after_its_last_act() -> None:
+    scenario = load("sandbox", ["--fault=equivocate", "duration=21s"])
+    summary = summarise(scenario, build(scenario).run(), 0)
+    assert summary.faults[0].deeds[0].last_us < summary.service.longest_outage().from_us
+    assert summary.highlights.attack_waits.during.max > 4 * SECOND
 
 
 def test_an_attack_that_slows_nothing_is_not_told_as_slowing() -> None:
