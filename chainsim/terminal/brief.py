@@ -142,7 +142,8 @@ def _states(summary: RunSummary, nodes: Sequence[NodeLine], room: int) -> list[s
     words = [f"{len(states.pop('caught up'))} at height {top}"]
     if summary.fork or summary.has_unrecorded_fork:
         words, room = [], 3 * room  # the sides matter more than the length of the row
-    return words + [f"{fit_names(ids, room // 3)} {state}" for state, ids in states.items() if ids]
+    named = {state: fit_names(ids, room // 3, " and {} more") for state, ids in states.items()}
+    return words + [f"{names} {state}" for state, names in named.items() if names]
 
 
 def _validators(summary: RunSummary, gap: str, room: int) -> str:

@@ -34,7 +34,7 @@ class Party(NamedTuple):
 def read_parties(
     run: LiveRun, books: Books, table: SettlementTable, held: Iterable[Item], currency: str
 ) -> dict[NodeId, Party]:
-    """The parties by their clients, the worst off first."""
+    """The parties by their clients, troubled ones first."""
     money = run.model.money
     balances = money.balances
     obstacles = run.simulation.measurement.service.absences.now

@@ -127,7 +127,7 @@ def _title(title: str, scene: Scene, name: str, width: int) -> Row:
     if name == "log" and scene.log_back:
         note += f" ({scene.log_back} lines back)"
     if name == "parties":
-        note = f": {len(scene.market.parties):,}, the worst off first"
+        note = f": {len(scene.market.parties):,}, troubled ones first"
     if name == "day" and not scene.info.clock.is_real:
         title = "The run"
     if name == "due" and (until_us := scene.market.extended_until_us):

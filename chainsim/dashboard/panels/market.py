@@ -98,9 +98,8 @@ def activity(scene: Scene, width: int, height: int) -> list[Row]:
         return [line for lines in rows for line in lines] or [row(span(" nothing yet", "dim"))]
     recent.sort(key=lambda item: -item.worth)
     since = f"since {_time(scene, market.recent_us)}"
-    return _with_rest(
-        list(map(entry, recent[:height])), recent, height, partial(_more, scene, since)
-    )
+    rows = list(map(entry, recent[:height]))
+    return _with_rest(rows, recent, height, lambda it: f"{_more(scene, since, it)}; largest first")
 
 
 def _entry(scene: Scene, lead: Span, item: Item, note: Span, width: int | None) -> list[Row]:

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from chainsim.results.money.summary import wording
+from chainsim.results.outcome import LONG_OUTAGE_US
 from chainsim.results.service.periods import State
 from chainsim.results.story.business import NOUNS, counted
 from chainsim.results.story.cost import added_by_faults, own_setbacks
@@ -35,8 +36,8 @@ AMBER: Final[dict[Concern, str]] = {
     "censored": "censored requests",
     "resisted": "a removal that a coalition blocked",
     "dropped": "transactions without a result",
-    "outage": "the length of the outage",
-    "short-outages": "the total length of the outages",
+    "outage": f"an outage of {long_duration(LONG_OUTAGE_US)} or more",
+    "short-outages": f"outages that total {long_duration(LONG_OUTAGE_US)} or more",
     "unserved": "business that waited without service",
     "held": "steps that still wait",
     "doubt": "a warning",

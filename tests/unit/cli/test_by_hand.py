@@ -20,6 +20,9 @@ from tests.unit.cli.conftest import Chainsim
     [
         ("crash", 'node="primary", at="5s"'),
         ("crash leader at 2s for 1s", 'node="primary", at="2s", for="1s"'),
+        ("crash nodes=v2,v3", 'nodes=["exchange-a","exchange-b"], at="5s"'),
+        ("partition groups=v0,v1", 'groups=[["ministry","central-bank"]], at="5s"'),
+        ("crash when=sent when.node=v0", 'node="primary", when={event="sent",node="ministry"}'),
         ("crash 2 at=00:01", 'node="random:2", at="60s"'),
         ("crash node=ministry, vault, at=1s", 'nodes=["ministry","vault"], at="1s"'),
         ("crash when=committed when.count=3", 'node="primary", when={event="committed",count=3}'),
@@ -122,3 +125,19 @@ def test_mistake_is_refused_with_a_remedy(chainsim: Chainsim, command: str, reme
     run = chainsim(*shlex.split(command))
     assert run.returncode == 2
     assert remedy in run.stderr
+
+
+def test_name_goes_before_the_position_of_a_validator() -> None:
+    scenario = load("sandbox", ['observers=[{id="v1", city="dubai"}]', "--fault=crash v0,v1"])
+    assert scenario.faults[0].nodes == ("ministry", "v1")
+    assert read_fault_line("crash v0,v1", scenario, 5_000_000) == scenario.faults[0]
+
+
+def test_summary_names_the_limit_of_an_outage_and_counts_in_words(
+    chainsim: Chainsim, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("chainsim.cli.options.is_brief", lambda: True)
+    done = chainsim("run", "--fault", "crash v2,v3", "--set", "duration=21s")
+    assert "exchange-a and 1 more down" in done.stdout
+    done = chainsim("run", "--fault", "partition for=10s", "--set", "duration=30s")
+    assert "because of an outage of 10 s or more" in " ".join(done.stdout.split())

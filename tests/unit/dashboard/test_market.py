@@ -79,6 +79,7 @@ def test_activity_counts_the_recent_transactions_that_do_not_fit() -> None:
     press(app, "tab")
     until(app.run, 2_200_000)
     assert " more since " in screen(app, 80, 20)
+    assert "; largest first" in screen(app, 80, 20)
 
 
 @pytest.mark.parametrize(("key", "state"), [("c", "down"), ("i", "cut off")])
@@ -116,3 +117,10 @@ def test_next_event_stops_at_the_opening_of_an_auction() -> None:
     app.tick(EVER_NS)
     assert "auction pib-51 is open" in screen(app, 80, 24)
     assert app.scene().footer.endswith("an auction opens")
+
+
+def test_day_says_why_its_gauge_omits_a_payment_that_is_under_way() -> None:
+    app = App(live(), 1_000)
+    press(app, "tab")
+    until(app.run, 2_010_000)
+    assert ") but not yet due" in screen(app, 200, 60)
