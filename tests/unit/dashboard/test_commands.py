@@ -59,6 +59,7 @@ def assert_repeats(app: App) -> None:
         ("freeze bank-a; unfreeze bank-a", "unfreeze bank-a: ✓"),
         ("pay 5 million USD from bank-a to bank-b", "refused in block"),
         (f"{SPLIT}; heal; {PAY}", "✓ final in block"),
+        (f"crash v2,v3; heal v2; {PAY}", "✓ final in block"),
         (f"{PAY}; equivocate leader", "byzantine of ministry"),
         ("crash exchange-b when=executed when.count=40 for 1s", "from its event on"),
     ],
