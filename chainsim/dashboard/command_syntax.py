@@ -76,7 +76,7 @@ def examples(run: Setup, text: str) -> list[str]:
 
 
 def _verb_examples(run: Setup) -> dict[str, str]:
-    """What may follow each verb; empty unless a party can pay another."""
+    """Example arguments for each verb; empty unless a party can pay another."""
     genesis = run.genesis
     owners = {account.id: account.owner for account in genesis.accounts}
     banks = {party.id for party in genesis.parties if party.role == "dealer"}

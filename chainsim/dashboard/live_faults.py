@@ -177,7 +177,7 @@ class FaultSwitch:
         return bool(cuts)
 
     def warning(self, fault: Fault) -> str:
-        """What to add to the message of a fault that exceeds what the protocol tolerates."""
+        """The warning for a fault that exceeds what the protocol tolerates."""
         if not fault.makes_hostile():
             return ""
         scenario = self._run.scenario

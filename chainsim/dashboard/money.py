@@ -49,7 +49,7 @@ class Money:
         self._opening: Final = dict(self.balances)
 
     def change(self, account: str, asset: str) -> int:
-        """How much an account has gained since genesis; negative for a loss."""
+        """The gain of an account since genesis; negative for a loss."""
         return self.balances.get((account, asset), 0) - self._opening.get((account, asset), 0)
 
     @property

@@ -70,7 +70,7 @@ def long_test_warning(scenario: Scenario, total_us: int) -> str:
 
 
 def skipping_obstacle(scenario: Scenario) -> str:
-    """What keeps a scenario from skipping any idle time, with the remedy; empty if nothing does."""
+    """The reason why a scenario skips no idle time, with the remedy; empty if there is none."""
     protocol = scenario.consensus.protocol
     if command_of(protocol) is not None:
         return "the idle time of an external process (--exec) can't be skipped"

@@ -53,7 +53,7 @@ class PartySession:
         self._stepper: Final = cluster.stepper
         self._genesis: Final = self._stepper.simulation.genesis
         self.last: Sequence[Pending] = ()
-        """What the party's last call has sent."""
+        """The requests of the party's last call."""
 
     def verb(self, **fields: object) -> Pending:
         self._check_reference(fields.get("reference"))

@@ -1,4 +1,4 @@
-"""What a simulated party has sent, and its result in the form that a deployed party reports."""
+"""A request of a simulated party, and its result in the form that a deployed party reports."""
 
 from __future__ import annotations
 

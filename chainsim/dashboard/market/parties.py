@@ -28,7 +28,7 @@ class Party(NamedTuple):
     debt: int = 0
     """The credit that the party has drawn and not repaid; ``cash`` includes what is left of it."""
     change: int = 0
-    """How much ``cash`` has grown since genesis."""
+    """The growth of ``cash`` since genesis."""
 
 
 def read_parties(

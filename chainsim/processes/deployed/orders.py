@@ -71,7 +71,7 @@ class Order(NamedTuple):
 
 
 class ChainNow(NamedTuple):
-    """What reading an order needs to know of a deployed or simulated chain."""
+    """The facts of a deployed or simulated chain that are needed to read an order."""
 
     genesis: Genesis
     now_us: int
