@@ -502,7 +502,7 @@ OF_OUTPUTS = (report_agrees, dashboard_agrees, varied_row_agrees, stress_row_agr
 RELATIONS = (*OF_ONE_RUN, *OF_OUTPUTS, browsing_agrees)
 
 
-def survey(seeds: Iterable[int]) -> tuple[Counter[str], list[str]]:
+def survey(seeds: Iterable[int], *, outputs: bool = True) -> tuple[Counter[str], list[str]]:
     """For each relation, the number of scenarios in which it applied; and all its breaches."""
     applied = Counter(dict.fromkeys((relation.__name__ for relation in RELATIONS), 0))
     breaches = []
@@ -511,7 +511,9 @@ def survey(seeds: Iterable[int]) -> tuple[Counter[str], list[str]]:
         for seed in seeds:
             market = site_market(seed, has_verbs=seed % 10 == 4, has_outsider=seed % 10 in (3, 4))
             trial = Trial(market)
-            relations = [*OF_ONE_RUN, OF_OUTPUTS[seed % len(OF_OUTPUTS)]]
+            relations = [*OF_ONE_RUN]
+            if outputs:
+                relations.append(OF_OUTPUTS[seed % len(OF_OUTPUTS)])
             if "steps" in trial.market:
                 relations.append(done_verbs_explain_the_holdings)
             if seed % 4 == 1:  # it runs the market again, to store it

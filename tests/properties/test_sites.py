@@ -4,13 +4,17 @@ from tests.cases import sized
 from tests.properties.site_relations import Trial, done_verbs_explain_the_holdings, survey
 from tests.properties.sites import site_market
 
-SEEDS = (160, 201, 166, 235, 3017, 20_200)
-"""Together, these few markets meet every relation. The last one once had an unknown cause."""
+SEEDS = (160, 201, 166, 19, 3017, 20_200)
+"""With ``STRANDED``, these markets meet every relation. The last one once had an unknown cause."""
+STRANDED = 235
+"""A party of this market must move. Its stress test takes four times as long as that of seed 19."""
 
 
 def test_every_relation_applies_to_some_market_and_holds_in_all():
     applied, breaches = survey(sized(SEEDS, range(60)))
-    assert breaches == []
+    also_applied, more_breaches = survey([STRANDED], outputs=sized(False, True))
+    applied.update(also_applied)
+    assert breaches + more_breaches == []
     assert [name for name, count in applied.items() if not count] == []
 
 
