@@ -52,6 +52,9 @@ def explained(detail: str, body: Body | None, subjects: Subjects) -> str:
         for problem in explained_problems(from_body(body)):
             if problem.detail == detail:
                 return str(problem)
+    role, _, rest = detail.partition(" ")
+    if role in LEDGER_ROLES and rest.startswith(("may not send ", "must co-sign")):
+        return f"the role {plain_role(role)} {rest}"
     return readable(detail, subjects.units, subjects.asset_of(body))
 
 

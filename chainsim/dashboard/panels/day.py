@@ -27,7 +27,8 @@ def day(scene: Scene, width: int, height: int) -> list[Row]:
         outcomes = totals(market, line.asset, is_exact=False)
         texts.append(f"whole run: {', '.join(outcomes)}")
         if scene.mode != "OVER" and market.standing["open"].get(line.asset):
-            texts[-1] += " but not yet due"  # the open ones come last, and the gauge omits them
+            # The open ones come last, and the gauge omits them.
+            texts[-1] += " under way or due later"
     notes = [row(f" {line}") for text in texts for line in wrapped(text, width - 1, 2)]
     space = height - len(notes) - 2
     chart = _chart(scene, width - 2, space) if due and space >= MIN_CHART_ROWS else []

@@ -123,4 +123,4 @@ def test_day_says_why_its_gauge_omits_a_payment_that_is_under_way() -> None:
     app = App(live(), 1_000)
     press(app, "tab")
     until(app.run, 2_010_000)
-    assert ") but not yet due" in screen(app, 200, 60)
+    assert ") under way" in screen(app, 200, 60)

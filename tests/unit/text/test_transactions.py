@@ -112,3 +112,8 @@ def test_refusal_omits_a_detail_that_repeats_its_reason() -> None:
     details = ("the deadline has passed", "t1 expired")
     lines = [refusal_line("E_DEADLINE", detail, None, desk.subjects) for detail in details]
     assert lines == ["the deadline had passed", "the deadline had passed: t1 expired"]
+
+
+def test_a_refusal_names_a_role_as_scenarios_do() -> None:
+    line = refusal_line("E_ROLE", "dealer may not send CASH_MINT", None, LearningDesk().subjects)
+    assert line.endswith("the role bank may not send CASH_MINT")
