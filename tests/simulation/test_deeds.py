@@ -133,7 +133,7 @@ SLOW = byzantine("delay-proposals", "v0", more='delay = "400ms"')
 def test_a_slowing_attack_is_told_with_the_waits_during_it(protocol: str) -> None:
     summary = run(SLOW, protocol=protocol)
     assert summary.highlights.attack_waits.during.max > 400_000
-    assert "During the attack, the " in story(summary)
+    assert "During and just after the attack, the " in story(summary)
     assert "slowed" not in story(summary)  # that is unknown without a comparison
 
 

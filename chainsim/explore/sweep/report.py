@@ -322,7 +322,7 @@ def _scope(one: SweepReport) -> Iterator[Text]:
     """The lines that say what a sweep tried, and what it left out."""
     if one.strategies and STRATEGIES[one.strategy].mixes:
         counts = ", ".join(f"{name} {seeds:,}" for name, seeds in one.strategies.items())
-        yield Text(f"  seeds by strategy: {counts}", style="dim")
+        yield Text(f"  seeds by strategy (a seed may use several): {counts}", style="dim")
     if not one.failures:
         lines = reach_lines(one.reach or Reach(), one.schedules, one.runs, is_node=not one.is_piped)
         yield from (Text(f"  {line}") for line in lines)

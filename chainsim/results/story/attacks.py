@@ -50,7 +50,7 @@ def delay(summary: RunSummary, outcome: Outcome) -> str:
         figures = f"the wait was {longest}"
     requests = plural(during.requests, "request")
     if usual is None:
-        return f"during the attack, {figures} ({requests})"
+        return f"during and just after the attack, {figures} ({requests})"
     limit = PPM + NOTABLE_PPM
     if during.p50 * PPM <= usual.p50 * limit and during.max * PPM <= usual.max * limit:
         return ""
