@@ -88,6 +88,22 @@ def test_resuming_a_sweep_keeps_the_results_in_a_released_journal(chainsim, rele
     assert ("is of another scenario text or other settings" in done.stderr) == (not resumed)
 
 
+@pytest.fixture
+def released_examples(monkeypatch) -> None:
+    """Fingerprints see Paxos and HotStuff as released, before they declared ``skip_idle``."""
+    read_bytes = Path.read_bytes
+
+    def as_released(path: Path) -> bytes:
+        if path.name not in ("paxos.py", "hotstuff.py"):
+            return read_bytes(path)
+        return re.sub(rb"    skip_idle = .*\n", b"", read_bytes(path))
+
+    monkeypatch.setattr(Path, "read_bytes", as_released)
+    # Otherwise this process would take the two versions for an edit since the import.
+    monkeypatch.setattr("chainsim.external.protocol_code._seen", {})
+
+
+@pytest.mark.usefixtures("released_examples")
 @pytest.mark.parametrize(
     ("sample", "version"),
     [
@@ -114,6 +130,7 @@ def test_resuming_a_released_sweep_of_a_node_keeps_its_passed_seed_and_warns_of_
     assert "The remaining seeds may be drawn differently" in notice
 
 
+@pytest.mark.usefixtures("released_examples")
 @pytest.mark.parametrize("commit", sized(NODE_SWEEPS[-1:], NODE_SWEEPS[1:]))
 def test_resuming_a_released_sweep_runs_its_failed_seed_again_and_keeps_the_saved_find(
     chainsim, commit: str
