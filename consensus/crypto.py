@@ -25,7 +25,7 @@ FAST_MEMO_LIMIT: Final = 1 << 11
 MEMO_BYTES: Final = 1 << 26
 """Maximum total size of the payloads in the verification cache: 64 MiB."""
 _UNSTORED: Final = (canonical("reply")[1:], canonical("packet")[1:])
-"""How the signed bytes of replies and of an external protocol's packets begin, after the byte that
+"""The first signed bytes of replies and of an external protocol's packets, after the byte that
 counts their fields. No block, certificate, proof or evidence contains their signatures."""
 
 

@@ -83,7 +83,7 @@ class Stepper:
         return client, 0  # the run had ended, and sent nothing
 
     def request(self, ticket: Ticket) -> RequestRow:
-        """What has become of a request so far."""
+        """The state of a request so far."""
         return self.simulation.measurement.log.rows.get(ticket) or RequestRow(*ticket, self.now_us)
 
     def most_advanced(self) -> Validator | None:

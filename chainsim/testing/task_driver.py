@@ -69,7 +69,7 @@ class TaskDriver:
         self._answered_us: Final[dict[str, int]] = {}
         """When each party last got a result."""
         self._wake_ups = self._idle_wake_ups = 0
-        """How often tasks were woken: in all, and since the last result."""
+        """The number of wake-ups of tasks: in all, and since the last result."""
 
     @property
     def now_us(self) -> int:

@@ -17,7 +17,7 @@ MAY_LAPSE: Final = ("AUCTION_SETTLE", "OFFER_SETTLE")
 
 
 class VerbOutcome(msgspec.Struct, frozen=True):
-    """What became of a verb."""
+    """The outcome of a verb."""
 
     code: str
     """OK if the business happened, or else the ledger's reason; empty if it has given none."""
