@@ -6,8 +6,9 @@
 - A ``toml`` block that begins with ``schema`` is a whole scenario: it is saved as NAME.toml in that
   folder before the first command. One that begins with ``# Add to NAME.toml`` is appended to that
   file, for the commands below it. So is a ``python`` block with that or ``# Save as NAME.py``.
-- An ``sh`` block holds commands that are only parsed: names, arguments and options must exist.
-- In both kinds of block, a command ends where a shell would end it.
+- An ``sh`` or ``bash`` block holds commands that are only parsed: names, arguments and options
+  must exist, also inside loops and lists.
+- In all these blocks, a command ends where a shell would end it.
 - Between ``<!-- generated: NAME -->`` and ``<!-- end -->`` stands what ``GENERATED`` makes.
 
 Wall-clock times are all that may differ.
@@ -18,6 +19,7 @@ from __future__ import annotations
 import os
 import pty
 import re
+import shlex
 import subprocess
 import sys
 import tomllib
@@ -60,6 +62,9 @@ COMMAND = re.compile(
     re.VERBOSE | re.DOTALL,
 )
 OPTION = re.compile(r" *--?[a-z]")
+WORD = re.compile(r"""\d?[<>]+&?|[;&|()]|(?:\\.|'[^']*'|"(?:\\.|[^"\\])*"|[^\s;&|()<>])+""")
+"""Matches a redirection, a separator of commands, or a word with its quotes."""
+KEYWORDS = ("do", "while", "until", "if", "then", "else")
 
 
 class Block(NamedTuple):
@@ -111,16 +116,36 @@ def steps(block: str) -> list[Step]:
 
 
 def listed(block: str) -> list[str]:
-    """The commands of an ``sh`` block, without comments and escaped line breaks."""
+    """The commands of an ``sh`` or ``bash`` block, without comments and escaped line breaks."""
     commands = []
+    indents = [0]  # of the block, and of the body of each open loop
     while block:
-        assert not block.startswith(" "), f"a backslash is missing before: {block}"
+        indent = len(block) - len(block.lstrip(" "))
+        if commands and commands[-1].endswith("; do"):
+            indents.append(indent)
+        elif re.match(r" *done\b", block):
+            indents.pop()
+        assert indent <= indents[-1], f"a backslash is missing before: {block}"
         command = first_command(block)
         # Between single quotes, a shell keeps the backslash and the line break.
         joined = re.sub(r"('[^']*')|\\\n", r"\1", command["words"])
         commands.append(joined.strip())
         block = block[command.end() :]
     return commands
+
+
+def simple_commands(line: str) -> list[list[str]]:
+    """The words of each command in a list, pipeline or loop, without redirections."""
+    commands: list[list[str]] = [[]]
+    words = iter(WORD.findall(line))
+    for word in words:
+        if word in ";&|()":
+            commands.append([])
+        elif re.match(r"\d?[<>]", word):
+            next(words)  # the file
+        elif commands[-1] or word not in KEYWORDS:
+            commands[-1] += shlex.split(word)
+    return [command for command in commands if command]
 
 
 def comparable(output: str) -> str:
@@ -228,10 +253,10 @@ def replayed(page: str, folder: Path, skipped: tuple[str, ...] = ()) -> str:
 
 
 def shell_lines(page: Path) -> list[str]:
-    """Returns the commands of a page's ``sh`` and ``console`` blocks."""
+    """Returns the commands of a page's ``sh``, ``bash`` and ``console`` blocks."""
     lines = []
     for block in blocks(page.read_text("utf-8")):
-        if block.language == "sh":
+        if block.language in ("sh", "bash"):
             lines += listed(block.text)
         elif block.language == "console":
             for step in steps(block.text):

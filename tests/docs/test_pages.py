@@ -31,6 +31,7 @@ from tests.docs.pages import (
     replayed,
     rows,
     shell_lines,
+    simple_commands,
     steps,
 )
 
@@ -90,14 +91,42 @@ def test_every_generated_table_appears_on_a_page() -> None:
 
 @every_page
 def test_documented_commands_have_valid_arguments(page: Path) -> None:
-    for line in (part for it in shell_lines(page) for part in it.split(" && ")):
-        words = shlex.split(line.split(" | ")[0].split(" > ")[0])
-        if words[0] == "make":
-            assert words[1] in targets(), line
-        elif words[0] == "chainsim":
-            command = cli.get_command(click.Context(cli), words[1])
-            assert command is not None, line
-            command.make_context(words[1], words[2:])
+    check_arguments(page)
+
+
+def check_arguments(page: Path) -> None:
+    """Parses each call of chainsim or make on a page."""
+    for line in shell_lines(page):
+        for words in simple_commands(line):
+            if words[0] == "make":
+                assert words[1] in targets(), line
+            elif words[0] == "chainsim":
+                command = cli.get_command(click.Context(cli), words[1])
+                assert command is not None, line
+                command.make_context(words[1], words[2:])
+
+
+@pytest.mark.parametrize(
+    "script",
+    [
+        "chainsim list {} 2>>log & pid=$!",
+        "names=$(chainsim list {})",
+        "for n in 1 2; do chainsim list {}; done",
+        "for n in 1 2; do\n  chainsim list {}\ndone",
+        "chainsim run 'a;b>c' {} >out",
+    ],
+)
+def test_mistakes_in_a_bash_block_are_noticed(script: str, tmp_path: Path) -> None:
+    def check(argument: str) -> None:
+        page = tmp_path / "page.md"
+        page.write_text(f"```bash\n{script.format(argument)}\n```\n")
+        check_arguments(page)
+
+    check("")
+    with pytest.raises(click.UsageError):
+        check("--wrong")
+    with pytest.raises(AssertionError, match="backslash"):
+        check("\n    quick")
 
 
 def targets() -> set[str]:
