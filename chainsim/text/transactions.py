@@ -24,6 +24,7 @@ from nodes.ledger import receipts
 from nodes.ledger import transactions as tx
 from nodes.ledger.codes import OK
 from nodes.ledger.references import shown_code
+from scenarios.market.genesis_spec import plain_role
 
 __all__ = [
     "DEFINING",
@@ -193,6 +194,8 @@ def _field(body: tx.Body, name: str, form: str, sender: str, subjects: Subjects)
         return f"{subjects.units.text(value.amount.amount, value.amount.asset)} from {giver}"
     if isinstance(value, tx.Money):
         return subjects.units.text(value.amount, value.asset)
+    if name == "role" and value != "validator":  # its alias "client" would mislead here
+        return plain_role(value)
     if name.endswith("_e4"):
         return f"{Decimal(value) / 10_000:,f}"
     if name in _QUANTITIES and isinstance(value, int):

@@ -69,8 +69,8 @@ class PartySpec(Table, frozen=True, kw_only=True):
     id: PartyId
     """The party's id on the ledger; if it runs a validator, that validator's id."""
     role: str | None = None
-    """mof, sbp, pvara, secp, vasp, dealer, vault or investor; or the role of its validator
-    (ministry, central-bank, exchange …). A client can only send plain requests."""
+    """ministry, central-bank, licensor, registrar, exchange, bank, vault, investor or client; or
+    the ledger's name (mof, sbp …). A client can only send plain requests."""
     name: str | None = None
     """The party's full name."""
     city: str | None = None

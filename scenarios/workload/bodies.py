@@ -25,6 +25,7 @@ from nodes.ledger.rules import RuleSet
 from nodes.ledger.transactions import BODIES, Body, Money, Pause, Transaction, body_of
 from scenarios.errors import did_you_mean, join, kind_of, quoted
 from scenarios.keys import Keys
+from scenarios.market.genesis_spec import PARTY_ROLES
 from scenarios.syntax.conversion import date_of, struct_type
 from scenarios.syntax.field_remedies import for_choice
 from scenarios.syntax.type_names import wanted
@@ -284,6 +285,8 @@ def _value(type_: inspect.Type, name: str, value: Any, path: str, report: Report
         raise UnitError("expected a string")
     if isinstance(core, inspect.BoolType) and not isinstance(value, bool):
         raise UnitError("expected true or false")
+    if isinstance(core, inspect.LiteralType) and name == "role":
+        return _role(value, path, report)
     if isinstance(core, inspect.LiteralType) and name == "frequency" and value not in core.values:
         report(
             path, f"expected {wanted(core)}, got {quoted(value)}{for_choice(core.values, value)}"
@@ -291,6 +294,15 @@ def _value(type_: inspect.Type, name: str, value: Any, path: str, report: Report
     if isinstance(core, inspect.DateType) and type(value) is not datetime.date:
         raise UnitError("expected a date without a time, like 2026-01-05")
     return value
+
+
+def _role(value: Any, path: str, report: Report) -> str:
+    """The ledger's name for a role, which a body may write as a party of the genesis does."""
+    if not isinstance(value, str):
+        raise UnitError("expected a string")
+    if value not in PARTY_ROLES:
+        report(path, f"unknown role {quoted(value)}{for_choice(PARTY_ROLES, value)}")
+    return PARTY_ROLES.get(value, value)
 
 
 def _as_rupees(value: Any) -> str:

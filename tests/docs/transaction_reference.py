@@ -115,6 +115,8 @@ def _kind(type_: inspect.Type, transaction: str, name: str, ledger_name: str) ->
             low = type_.gt + 1 if type_.gt is not None else type_.ge or 0
             high = type_.lt - 1 if type_.lt is not None else type_.le
             return f"integer from {low}" + (f" to {high:,}" if high and high < 10**9 else "")
+        case inspect.LiteralType() if name == "role":
+            return ", ".join(sorted(f"`{_role(role)}`" for role in type_.values))
         case inspect.LiteralType():
             return ", ".join(f"`{value}`" for value in type_.values)
         case inspect.BytesType():

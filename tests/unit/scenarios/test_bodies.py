@@ -45,6 +45,12 @@ class TestBodies:
         legs = [f"body.payment.{name}" for name in ("source", "target", "amount")]
         assert wrong == ["body.id", *legs]
 
+    def test_a_registration_takes_the_roles_of_a_genesis(self) -> None:
+        for role, stored in (("bank", "dealer"), ("central-bank", "sbp"), ("sbp", "sbp")):
+            assert self.read("PARTY_REGISTER", id="new", role=role).role == stored
+        for wrong in ("bnak", 1, ["bank"]):
+            assert self.read("PARTY_REGISTER", id="new", role=wrong) == ["body.role"]
+
     def test_omitted_public_key_defaults_to_the_partys_derived_key(self) -> None:
         body = self.read("PARTY_REGISTER", id="investor-1", role="investor")
         assert body.public_key == self.KEYS.party("investor-1").public_key  # type: ignore[attr-defined]
