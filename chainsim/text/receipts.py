@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from functools import cached_property
+from functools import cache, cached_property
 from typing import Final
 
 from msgspec.structs import asdict
@@ -13,11 +13,19 @@ from chainsim.text.prose import first_few
 from chainsim.text.subjects import Subjects
 from nodes.ledger import details
 from nodes.ledger.access import ROWS
+from nodes.ledger.compliance.parties import AUTHORITIES
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.instruments.validation import explained_problems
 from nodes.ledger.issuance.series import from_body
 from nodes.ledger.later_rules import advice
-from nodes.ledger.transactions import Body, SeriesDefine, decode
+from nodes.ledger.role_refusals import (
+    NoCosigner,
+    NoSecondAuthority,
+    RoleRefusal,
+    WrongRegistration,
+    WrongSender,
+)
+from nodes.ledger.transactions import Body, SeriesDefine, Transaction, decode
 from nodes.ledger.versions import LATEST_RULES
 from scenarios.keys import Keys
 from scenarios.market.genesis import (
@@ -52,10 +60,38 @@ def explained(detail: str, body: Body | None, subjects: Subjects) -> str:
         for problem in explained_problems(from_body(body)):
             if problem.detail == detail:
                 return str(problem)
-    role, _, rest = detail.partition(" ")
-    if role in LEDGER_ROLES and rest.startswith(("may not send ", "must co-sign")):
-        return f"the role {plain_role(role)} {rest}"
+    if body is not None:
+        detail = with_plain_roles(detail, Transaction(body).type)
     return readable(detail, subjects.units, subjects.asset_of(body))
+
+
+def with_plain_roles(detail: str, transaction: str) -> str:
+    """The ``detail`` of a refused ``transaction`` type, with roles as scenarios name them."""
+    match _role_refusals(transaction).get(detail):
+        case WrongSender(role):
+            return f"the role {plain_role(role)} may not send {transaction}"
+        case WrongRegistration(role, new_role):
+            return f"the role {plain_role(role)} may not register the role {plain_role(new_role)}"
+        case NoCosigner(role):
+            return f"the role {plain_role(role)} must co-sign"
+        case NoSecondAuthority():
+            return f"another of the roles {', '.join(map(plain_role, AUTHORITIES))} must co-sign"
+    return detail
+
+
+@cache
+def _role_refusals(transaction: str) -> dict[str, RoleRefusal]:
+    """The refusals about roles that a type of transaction can get, by their stored details."""
+    refusals: list[RoleRefusal] = [NoSecondAuthority()]
+    for role in LEDGER_ROLES:
+        refusals.append(WrongSender(role, transaction))
+        if transaction == "PARTY_REGISTER":
+            refusals.extend(WrongRegistration(role, new_role) for new_role in LEDGER_ROLES)
+    # The table decides, because "dealer must co-sign" can also name a party with that id.
+    for row in ROWS:
+        if row.transaction == transaction and row.co_signers in LEDGER_ROLES:
+            refusals.append(NoCosigner(row.co_signers))
+    return {refusal.detail: refusal for refusal in refusals}
 
 
 class Refusals:
@@ -79,16 +115,29 @@ class Refusals:
     def of_roles(self, detail: str, submission: Submission) -> str:
         """A ``detail`` about a ledger role, in terms of the scenario's parties; else empty."""
         remedy = f"must co-sign; name it in `{'by' if submission.verb else 'cosigners'}`"
-        if detail == "another of mof, sbp, pvara must co-sign":
-            return f"a second authority ({self._parties('mof', 'sbp', 'pvara')}) {remedy}"
-        for role in LEDGER_ROLES:
-            if detail == f"{role} must co-sign":
+        match _role_refusals(submission.type).get(detail):
+            case NoSecondAuthority():
+                own_role = self._genesis.roles.get(submission.party)
+                others = [role for role in AUTHORITIES if role != own_role]
+                return f"a second authority ({self._parties(*others)}) {remedy}"
+            case NoCosigner(role):
                 return f"{self._parties(role)} {remedy}"
-            if detail == f"{role} may not send {submission.type}":
-                rows = (row for row in ROWS if row.transaction == submission.type)
-                who = self._parties(*(it for row in rows for it in row.initiators if it != role))
-                return f"{submission.party} may not send {submission.type}, but {who} may"
+            case WrongSender(role, transaction):
+                senders = self._senders(transaction, role)
+                return f"{submission.party} may not send {transaction}, but {senders} may"
+            case WrongRegistration():
+                return with_plain_roles(detail, submission.type)
         return ""
+
+    def _senders(self, transaction: str, refused_role: str) -> str:
+        """Names those who may send a type of transaction."""
+        roles: list[str] = []
+        for row in ROWS:
+            if row.transaction == transaction:
+                roles.extend(role for role in row.initiators if role != refused_role)
+        if roles == ["validator"]:  # In the table, this means a member of the set, of any role.
+            return "a validator"
+        return self._parties(*roles)
 
     def _parties(self, *roles: str) -> str:
         ids = first_few(party.id for party in self._genesis.parties if party.role in roles)

@@ -21,6 +21,7 @@ from nodes.ledger.compliance.parties import check_second_authority
 from nodes.ledger.context import TxContext
 from nodes.ledger.governance import validators
 from nodes.ledger.kinds import MINTER, PAUSED
+from nodes.ledger.role_refusals import NoCosigner, WrongSender
 from nodes.ledger.transactions import Body, CashBurn, KeyRotate
 from nodes.ledger.versions import RULES_V1
 
@@ -81,7 +82,7 @@ def check(ctx: TxContext, type_name: str, body: Body) -> None:
     if row is None and ctx.get((MINTER, sender.id)) is not None:
         row = row_for(type_name, "minter")
     if row is None or row.since > ctx.rules_version:
-        raise Refused(E_ROLE, f"{sender.role} may not send {type_name}")
+        raise Refused(E_ROLE, WrongSender(sender.role, type_name).detail)
     if (
         not row.while_paused
         and ctx.get(PAUSED) is not None
@@ -105,7 +106,7 @@ def _overrides_pause(ctx: TxContext, type_name: str) -> bool:
 def _role_signs(role: str) -> Callable[[TxContext, Body], None]:
     def rule(ctx: TxContext, body: Body) -> None:
         if all(party.role != role for party in ctx.cosigners):
-            raise Refused(E_ROLE, f"{role} must co-sign")
+            raise Refused(E_ROLE, NoCosigner(role).detail)
 
     return rule
 

@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from nodes.ledger import transactions as tx
 from nodes.ledger.access import row_for
 from nodes.ledger.genesis import Genesis
+from nodes.ledger.role_refusals import WrongSender
 from nodes.ledger.rules import RuleSet
 
 
@@ -22,7 +23,7 @@ def refusals(genesis: Genesis, sender: str, sent: tx.Transaction) -> Iterator[tu
         return
     yield sent.rules_needed(), "no transaction of a known type and form"
     if row := row_for(sent.type, role):
-        yield row.since, f"{role} may not send {sent.type}"
+        yield row.since, WrongSender(role, sent.type).detail
     if isinstance(body, tx.DvpPropose):
         assets = {body.delivery.amount.asset, body.payment.amount.asset}
         if len(assets.intersection(genesis.currencies)) == 2:

@@ -183,6 +183,15 @@ def test_commodity_without_a_metal_is_not_asked_for_a_maturity():
     assert [error.path for error in caught.value.errors] == ["genesis.series[1].metal"]
 
 
+def test_a_refusal_for_a_role_names_only_those_who_can_help():
+    pause = 'at = "5s", from = "ministry", tx = "PAUSE", body = {}'
+    upgrade = 'at = "6s", from = "bob", tx = "RULES_UPGRADE", body = { version = 2 }'
+    *_, paused, upgraded = expectations(with_steps(pause, upgrade))
+    assert paused.got.startswith("E_ROLE (a second authority (cb")
+    assert "ministry" not in paused.got
+    assert upgraded.got == "E_ROLE (bob may not send RULES_UPGRADE, but a validator may)"
+
+
 def test_missing_cosigner_of_a_transaction_among_verbs_is_named_by_its_id():
     body = '{ series = "GOLD", account = "bob/cash", amount = 1 }'
     mint = f'at = "5s", from = "ministry", tx = "COMMODITY_MINT", body = {body}'

@@ -29,6 +29,7 @@ from nodes.ledger.genesis import Genesis
 from nodes.ledger.identifiers import valid_lei
 from nodes.ledger.kinds import ACCOUNT, BARRED, KEY, LEI, NUMBERS, OLD_KEY, PARTY
 from nodes.ledger.records import Account, Party, Role
+from nodes.ledger.role_refusals import NoSecondAuthority, WrongRegistration
 
 __all__ = ["AccountOpen", "KeyRecover", "KeyRotate", "PartyBar", "PartyReadmit", "PartyRegister"]
 
@@ -57,7 +58,7 @@ def register(ctx: TxContext, body: PartyRegister) -> None:
     """PARTY_REGISTER: custodians register investors; PVARA and SBP register all other roles."""
     is_custodian = ctx.sender.role in CUSTODIANS
     if is_custodian != (body.role == "investor"):
-        raise Refused(E_ROLE, f"{ctx.sender.role} may not register a party of role {body.role}")
+        raise Refused(E_ROLE, WrongRegistration(ctx.sender.role, body.role).detail)
     key = (KEY, body.public_key.hex())
     if ctx.party(body.id) is not None or ctx.get(key) is not None:
         raise Refused(E_DUP, f"{body.id} or its key is registered already")
@@ -97,7 +98,7 @@ def check_second_authority(ctx: TxContext) -> None:
     for party in ctx.cosigners:
         if party.role in AUTHORITIES and party.role != ctx.sender.role:
             return
-    raise Refused(E_ROLE, "another of mof, sbp, pvara must co-sign")
+    raise Refused(E_ROLE, NoSecondAuthority().detail)
 
 
 class KeyRotate(Body, frozen=True, kw_only=True, tag="KEY_ROTATE"):

@@ -114,6 +114,20 @@ def test_refusal_omits_a_detail_that_repeats_its_reason() -> None:
     assert lines == ["the deadline had passed", "the deadline had passed: t1 expired"]
 
 
-def test_a_refusal_names_a_role_as_scenarios_do() -> None:
-    line = refusal_line("E_ROLE", "dealer may not send CASH_MINT", None, LearningDesk().subjects)
-    assert line.endswith("the role bank may not send CASH_MINT")
+BURN = body_of("CASH_BURN", {"account": "dealer/cash", "amount": money(1)})
+MINT = body_of("COMMODITY_MINT", {"series": "GOLD", "account": "a/cash", "amount": 1})
+REGISTER = body_of("PARTY_REGISTER", {"id": "new", "role": "sbp", "public_key": bytes(32)})
+
+
+@pytest.mark.parametrize(
+    ("body", "detail", "shown"),
+    [
+        (BURN, "dealer may not send CASH_BURN", "the role bank may not send CASH_BURN"),
+        (MINT, "sbp must co-sign", "the role central-bank must co-sign"),
+        (BURN, "dealer must co-sign", ": dealer must co-sign"),  # the id of the account's owner
+        (REGISTER, "another of mof, sbp, pvara must co-sign", "licensor must co-sign"),
+        (REGISTER, "vasp may not register a party of role sbp", "register the role central-bank"),
+    ],
+)
+def test_a_refusal_names_a_role_as_scenarios_do(body: Body, detail: str, shown: str) -> None:
+    assert refusal_line("E_ROLE", detail, body, SUBJECTS).endswith(shown)
