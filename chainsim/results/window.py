@@ -10,7 +10,10 @@ from __future__ import annotations
 from collections.abc import Iterable
 from datetime import date
 
+from chainsim.results.measured import Measured
 from chainsim.results.money.clock import starts_of
+from chainsim.results.service.periods import Service
+from chainsim.text.quantities import seconds
 from scenarios.calendar.business_days import CLOCK_DAY_US
 from scenarios.calendar.opening_hours import OpeningHours
 from scenarios.plan.openings import hours_of, planned_days
@@ -46,3 +49,15 @@ def window_end_us(scenario: Scenario, hours: OpeningHours | None, stopped_us: in
         if hours:
             end_us = max(end_us, hours.of_day_at(max(stopped_us, end_us - 1))[1])
     return max(stopped_us, min(end_us, scenario.duration))
+
+
+def labelled(figure: Measured, service: Service, stopped_us: int) -> str:
+    """A figure after its short name. Uptime also names its window if over 1 % of that follows the
+    simulation's stop at ``stopped_us``, since readers would take it for a share of the run."""
+    text = f"{figure.metric.short} {figure}"
+    if figure.name == "uptime_ppm" and stopped_us < service.length_us:
+        window_us = service.counted_us(0, service.length_us)
+        idle_us = service.counted_us(stopped_us, service.length_us)
+        if 100 * idle_us > window_us:
+            text += f" of {seconds(window_us)} (the last {seconds(idle_us)} idle)"
+    return text

@@ -13,6 +13,7 @@ from rich.text import Text
 
 from chainsim.results.outcome import Tone
 from chainsim.results.summary import RunSummary
+from chainsim.results.window import labelled
 from chainsim.text.quantities import seconds
 
 
@@ -54,7 +55,8 @@ def figure_rows(summary: RunSummary, gap: str, without: Collection[str] = ()) ->
     for figure in summary.shown("row"):
         if figure.name in without:
             continue
-        rows.setdefault(figure.metric.row, []).append(f"{figure.metric.short} {figure}")
+        text = labelled(figure, summary.service, summary.virtual_time_us)
+        rows.setdefault(figure.metric.row, []).append(text)
     if summary.service.unknown_us:
         rows["service"] = [f"availability unknown for {seconds(summary.service.unknown_us)}"]
     if hours := summary.service.hours:

@@ -17,6 +17,7 @@ from chainsim.results.measured import Measured
 from chainsim.results.money.summary import credit_wording, wording
 from chainsim.results.money.summary.values import Column
 from chainsim.results.service.periods import LABELS, OUTAGE_STATES, Service, State
+from chainsim.results.window import labelled
 from chainsim.text.prose import first_few, listed, sentences
 from chainsim.text.quantities import plural, seconds
 from chainsim.text.rejections import rejected
@@ -142,7 +143,7 @@ def _figures(scene: Scene, width: int) -> list[Row]:
     is_old = read_us < scene.now_us and scene.mode != "OVER"
     lead = f"at {scene.info.clock.time(read_us)}: " if is_old else ""
     groups = {
-        name.upper(): lead + _listed(own, space - len(lead) - max(0, len(name) - LABEL))
+        name.upper(): lead + _listed(scene, own, space - len(lead) - max(0, len(name) - LABEL))
         for name, own in scene.figures.items()
         if name != SERVICE
     }
@@ -159,9 +160,9 @@ def _figures(scene: Scene, width: int) -> list[Row]:
     return rows
 
 
-def _listed(figures: list[Measured], width: int) -> str:
+def _listed(scene: Scene, figures: list[Measured], width: int) -> str:
     """Joins as many figures as fit into ``width``, and at least the first."""
-    words = [f"{it.metric.short} {it}" for it in figures]
+    words = [labelled(figure, scene.service, scene.now_us) for figure in figures]
     while words[1:] and len(", ".join(words)) > width:
         words.pop()
     return ", ".join(words) or "-"
@@ -254,13 +255,13 @@ def _service(scene: Scene, width: int) -> Row:
     now, figures = service.periods[-1], scene.figures[SERVICE]
     space = width - LABEL - 3 - len(strip)
     state = "" if now.state == "serving" else f"{seconds(now.length_us)} {now}; "
-    if state and len(state + _listed(figures, width)) > space:
+    if state and len(state + _listed(scene, figures, width)) > space:
         state = f"{LABELS[now.state]}; "
     if service.hours and scene.mode != "OVER" and scene.now_us not in service.hours:
         is_extended = scene.info.has_assets and scene.market.extended_until_us
         hours = "day extended" if is_extended else "market closed"
         state = f"{hours}; {LABELS[now.state]}; " if state else f"{hours}; "
-    words = f" {state}{_listed(figures, space - len(state))}"
+    words = f" {state}{_listed(scene, figures, space - len(state))}"
     style = "alarm" if now.state in OUTAGE_STATES else "calm" if now.state == "serving" else "warn"
     return _answer("SERVICE", style, *strip, words)
 
