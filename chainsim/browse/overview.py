@@ -13,6 +13,7 @@ from chainsim.browse.wording import Dates, entry_link, link
 from chainsim.chain import lookup
 from chainsim.text.names import names
 from chainsim.text.quantities import plural, seconds
+from scenarios.plan.probe import PROBE_EXPIRY
 
 
 def overview(value: Blocks, entries: Entries, reader: BlockReader, limit: int | None) -> Screen:
@@ -45,13 +46,27 @@ def overview(value: Blocks, entries: Entries, reader: BlockReader, limit: int | 
     sections = [
         Section("", rows, (">block", ">time", "hash", ">txs", "first transaction"), omitted)
     ]
-    if len(value) == len(source.headers) and entries.all:
-        sections.append(Section("Open next", list(_suggestions(value, entries))))
     total = sum(block.transaction_count for block in value)
+    if len(value) == len(source.headers) and entries.all:
+        if source.summary and (final := source.summary.transactions.final) != total:
+            sections.append(Section("", [(_count_note(final, entries),)]))
+        sections.append(Section("Open next", list(_suggestions(value, entries))))
     title = f"{source.name}: {plural(len(value), 'block')}, {plural(total, 'transaction')}"
     if value.leader_changes:
         title += f", {plural(len(value.leader_changes), 'leader change')}"
     return Screen(title, sections)
+
+
+def _count_note(final: int, entries: Entries) -> str:
+    """Explains why the chain's number of transactions differs from the summary's, ``final``."""
+    text = (
+        f"The run's summary counts {plural(final, 'final transaction')}: those whose user had a "
+        "result by the end. This list counts everything in the stored blocks"
+    )
+    noops = (row.transaction for row in lookup.receipts(entries.source.database, type="NOOP"))
+    if probes := sum(noop.expiry_height == PROBE_EXPIRY for noop in noops if noop):
+        text += f", including {plural(probes, 'probe')} (a NOOP that tests the network in a sale)"
+    return f"{text}."
 
 
 def _changes(value: Blocks, entries: Entries, reader: BlockReader) -> dict[int, list[str]]:
