@@ -29,6 +29,8 @@ class Item(NamedTuple):
     value: Sum = Sum()
     worth: int = 0
     """The value in the home currency if it has a rate; it only orders items."""
+    is_under_way: bool = False
+    """Whether the item's planned time has come, but it has not waited longer than is normal."""
 
     @property
     def is_overdue(self) -> bool:

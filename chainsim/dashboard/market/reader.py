@@ -44,6 +44,7 @@ class Market(msgspec.Struct, frozen=True, kw_only=True, eq=False):
     """The time from which ``ended`` is complete."""
     held: list[Item]
     """The items that have waited longer than is normal: overdue ones first, then by size."""
+    under_way: list[Item]
     upcoming: list[Item]
     parties: Mapping[NodeId, Party]
     day: Day
@@ -131,24 +132,29 @@ class MarketReader:
         items += of_steps(steps, (*finished, *items))
         recent_us = max(0, now_us // self._days.interval_us - 2) * self._days.interval_us
         self._keep(finished, recent_us)
-        ended, held, upcoming = [], [], []
+        ended, held, under_way, upcoming = [], [], [], []
         for item in items:
             waited_us = 0 if item.planned_us is None else now_us - item.planned_us
             if item.ended_us is not None:
                 ended.append(item)
             elif item.is_overdue or waited_us > table.tolerance_us:
                 held.append(item)
-            elif not item.is_routine:
+            elif item.is_routine:
+                continue
+            elif item.planned_us is not None and item.planned_us <= now_us:
+                under_way.append(item._replace(is_under_way=True))
+            else:
                 upcoming.append(item)
         shown = [*self._finished, *(item for item in ended if not item.is_routine)]
         return Market(
             ended=sorted(shown, key=_ended_us, reverse=True),
             recent_us=recent_us,
             held=sorted(held, key=lambda item: (not item.is_overdue, -item.worth)),
+            under_way=sorted(under_way, key=lambda item: -item.worth),
             upcoming=sorted(upcoming, key=lambda item: (item.planned_us is None, item.planned_us)),
             parties=read_parties(run, suite.audit.books, table, held, self._currency),
             currency=self._currency,
-            day=self._days.today(min(now_us, run.scenario.duration - 1), ended + held),
+            day=self._days.today(min(now_us, run.scenario.duration - 1), ended + held + under_way),
             money=money,
             standing=standing_of(money, held, is_over=run.over),
             is_late=self._is_late,

@@ -19,7 +19,9 @@ def day(scene: Scene, width: int, height: int) -> list[Row]:
     market, money = scene.market, scene.market.money
     due, settled = market.day.at(scene.now_us)
     part, whole = (wording.rounded(money, value, market.currency) for value in (settled, due))
-    gauge = span(f" {bar(settled, due, 10)}", "ok" if settled == due else "warn")
+    # Even a healthy network has payments under way, so they are no reason for a warning.
+    under_way = sum(item.value.value for item in market.under_way if item.asset == market.currency)
+    gauge = span(f" {bar(settled, due, 10)}", "ok" if settled + under_way >= due else "warn")
     progress = row(gauge, f" {part} settled of {whole} due so far")
     texts = list(sales(market))
     texts += [f"credit: {figures}" for figures in credit_wording.totals(money)]
@@ -27,7 +29,7 @@ def day(scene: Scene, width: int, height: int) -> list[Row]:
         outcomes = totals(market, line.asset, is_exact=False)
         texts.append(f"whole run: {', '.join(outcomes)}")
         if scene.mode != "OVER" and market.standing["open"].get(line.asset):
-            # The open ones come last, and the gauge omits them.
+            # The open ones come last, and the gauge omits those that are due later.
             texts[-1] += " under way or due later"
     notes = [row(f" {line}") for text in texts for line in wrapped(text, width - 1, 2)]
     space = height - len(notes) - 2

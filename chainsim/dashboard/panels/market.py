@@ -26,13 +26,14 @@ WIDE: Final = 120
 
 
 def due(scene: Scene, width: int, height: int) -> list[Row]:
-    """Draws the overdue items, then the waiting ones, each by size, and then the next ones."""
+    """Draws the overdue items, the waiting ones and those just due, each by size; then the next."""
     market = scene.market
-    entries = [_held(scene, item, width) for item in market.held[:height]]
+    items = market.held + market.under_way
+    entries = [_held(scene, item, width) for item in items[:height]]
     if overdue_height(scene, width, height) > height:
         # A cut note is better than a hidden item.
-        entries = [_held(scene, item, None) for item in market.held[:height]]
-    rows = _with_rest(entries, market.held, height, partial(_more_held, scene))
+        entries = [_held(scene, item, None) for item in items[:height]]
+    rows = _with_rest(entries, items, height, partial(_more_held, scene))
     upcoming = market.upcoming[: height - len(rows)]
     largest = max(market.upcoming, key=lambda item: item.worth, default=None)
     if largest and upcoming[1:] and largest not in upcoming:
@@ -45,18 +46,23 @@ def due(scene: Scene, width: int, height: int) -> list[Row]:
 
 def overdue_height(scene: Scene, width: int, limit: int) -> int:
     """The rows that ``due`` needs to show up to ``limit`` overdue items, and to count the rest."""
-    held = scene.market.held
+    held = scene.market.held + scene.market.under_way
     overdue = [item for item in held[:limit] if item.is_overdue]
     return sum(len(_held(scene, item, width)) for item in overdue) + (len(overdue) < len(held))
 
 
 def _label(scene: Scene, item: Item) -> str:
+    if item.is_under_way:
+        return "due"
     if not item.rows:  # a step such as a bid is no settlement, so no total counts it
         return "waiting"
     return wording.LABELS[waiting_state(item, is_over=scene.mode == "OVER")]
 
 
 def _held(scene: Scene, item: Item, width: int | None) -> list[Row]:
+    if item.is_under_way:
+        since = span(f"since {_time(scene, item.planned_us or 0)}", "dim")
+        return _entry(scene, span(_label(scene, item).ljust(STATE), "dim"), item, since, width)
     label = _label(scene, item).upper().ljust(STATE)
     lead = span(label, "bad" if item.is_overdue else "warn")
     facts = filter(None, (_deadline(scene, item), wording.obstacle(scene.market, item)))
