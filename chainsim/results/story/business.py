@@ -110,6 +110,8 @@ def settled(summary: RunSummary, outcome: Outcome) -> Iterator[str]:
     worth = wording.in_assets(money, cash) or wording.values(money, "on_time", wording.MAX_ASSETS)
     if any(cash.values()) and any(not total.currency for total in totals):
         worth += " in cash"
+    elif count > 1 and any(it.kind in ("mint", "burn") or not it.currency for it in totals):
+        worth = f"a turnover of {worth}"  # "in all" would read as the asset's supply
     elif count > 1:
         worth += " in all"
     is_intact = has_only_false_receipts(summary) or breaks_only_users_rules(summary)
