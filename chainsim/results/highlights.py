@@ -69,6 +69,7 @@ def highlights_of(result: RunResult) -> Highlights:
     )
     held = held_back(result.scenario, requests, table) if result.scenario else None
     fates = (order_fate(escape, steps, table) for escape in result.money.escapes or ())
+    completion, omits_blocked = _completion(result)
     return Highlights(
         receipts=tuple(Tally(*key, count) for key, count in results.items()),
         licences=_licences(steps),
@@ -81,7 +82,8 @@ def highlights_of(result: RunResult) -> Highlights:
         reconfigurations=tuple(_reconfigurations(history)),
         repairs={event: tuple(nodes) for event, nodes in history.repairs.items()},
         tolerated=history.committee.max_byzantine,
-        completion=_completion(result),
+        completion=completion,
+        completion_omits_blocked=omits_blocked or UNSET,
         held_back=held or UNSET,
         order_fates=tuple(fates) or UNSET,
         moves=tuple(moves) or UNSET,
@@ -227,14 +229,16 @@ def _reconfigurations(history: History) -> Iterator[Reconfiguration]:
         )
 
 
-def _completion(result: RunResult) -> Completion:
-    """Judge the rows that fell due on the days of the outages."""
+def _completion(result: RunResult) -> tuple[Completion, bool]:
+    """Judge the rows that fell due on the days of the outages, except those that an order blocked.
+    Also return whether there are such rows."""
     if not result.clock.is_real:
-        return "unknown"
+        return "unknown", False
     table = result.measures.tables.settlements
     stopped = result.service.spans(*OUTAGE_STATES)
     days = Spans.merged(_whole_days(table.clock, *outage) for outage in stopped)
     verdicts: set[Completion] = {"complete"}
+    omits_blocked = False
     for row in table.rows:
         if row.due.at_us is None and row.plan.at_us is not None and row.settled_us:
             # Without opening hours or business days a payment is never late, but its day ends.
@@ -247,8 +251,12 @@ def _completion(result: RunResult) -> Completion:
             verdicts.add("unknown")
             continue
         for account in row.amounts:
-            verdicts.update(_judged(part, table, stopped) for part in portions(row, account, table))
-    return min(verdicts, key=get_args(Completion).index)
+            for part in portions(row, account, table):
+                if part.account in part.row.blocked_by and part.origin != "faults":
+                    omits_blocked = True  # an authority meant it not to settle
+                else:
+                    verdicts.add(_judged(part, table, stopped))
+    return min(verdicts, key=get_args(Completion).index), omits_blocked
 
 
 def _whole_days(clock: BusinessClock, from_us: int, until_us: int) -> tuple[int, int]:
@@ -266,8 +274,6 @@ def _decided_us(row: Movement) -> int:
 
 def _judged(part: Portion, table: SettlementTable, stopped: Spans) -> Completion:
     """The verdict on the day's settlement that follows from a failed or late row."""
-    if part.account in part.row.blocked_by and part.origin != "faults":
-        return "complete"  # an authority meant it not to settle
     if part.origin != "unknown":
         return "apart" if part.origin == "anyway" else "missed"
     ground, code = ground_of(part.row, table)

@@ -77,6 +77,8 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
     """Whether the outages let all that was due on their days settle on time; None if unknown."""
     has_other_breaches: bool = False
     """Whether ``completed`` leaves out settlements that failed or were late for other reasons."""
+    omits_blocked: bool = False
+    """Whether ``completed`` leaves out settlements that an authority's order blocked."""
     is_only_unsold: bool = False
     """Whether unsold securities are all that failed or was late."""
     is_only_late: bool = False
@@ -103,6 +105,9 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
         scope = ""
         if self.completed and self.has_other_breaches:
             scope = "apart from what failed or was late for other reasons"
+        elif self.completed and self.omits_blocked:
+            when = "after the regular close, " if self.is_extended else ""
+            scope = f"{when}apart from what an order blocked"
         elif self.completed and self.is_extended:
             scope = "after the regular close"
         elif self.completed is False and self.is_only_unsold:
@@ -171,6 +176,7 @@ def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
             is_known=is_counted and is_over and completion != "unknown",
         ),
         has_other_breaches=completion == "apart",
+        omits_blocked=bool(summary.highlights and summary.highlights.completion_omits_blocked),
         is_only_unsold=money.is_only_unsold,
         is_only_late=is_sound and is_counted and not (money.count("failed") or money.count("open")),
         is_extended="extended" in outcome.concerns,

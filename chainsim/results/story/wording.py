@@ -189,6 +189,8 @@ def _objectives(story: Story) -> Iterator[str]:
         yield "settlement on the day of the outage was not completed on time"
     elif recovery.completed and recovery.has_other_breaches:
         yield "the faults kept nothing from settling on the day of the outage, but other causes did"
+    elif recovery.completed and recovery.omits_blocked:
+        yield "settlement on the day of the outage was completed, apart from what an order blocked"
     elif recovery.completed:
         yield "settlement on the day of the outage was completed"
 

@@ -187,3 +187,5 @@ class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     """The longest wait comes first. Unset if there is no such party, and up to release 0.10.0."""
     membership_votes: tuple[MembershipVote, ...] | msgspec.UnsetType = msgspec.UNSET
     """The changes that Byzantine validators opposed or had to sign; unset if there were none."""
+    completion_omits_blocked: bool | msgspec.UnsetType = msgspec.UNSET
+    """True if an order blocked a settlement on a day that ``completion`` judges; else unset."""
