@@ -1,0 +1,122 @@
+"""A figure that could be taken for another says what it covers."""
+
+from __future__ import annotations
+
+import pytest
+
+import chainsim
+from chainsim.dashboard.app import App
+from chainsim.results.story.facts import story_of
+from chainsim.results.story.wording import sentences_of
+from chainsim.terminal.layout import figure_rows
+from scenarios.loader import load_text
+from tests.unit.dashboard.support import finish, label, live, screen, until
+
+MARKET = """
+schema = 5
+name = "scope"
+duration = "100s"
+validators = 4
+calendar = { start = 2027-03-01, day = "24h" }
+consensus.signatures = "fast"
+network.latency = { kind = "constant", value = "5ms" }
+genesis.include = "none"
+genesis.currencies = ["USD"]
+genesis.parties = [
+  { id = "ministry", role = "ministry", balance = ["1000.00 USD"] },
+  { id = "cb", role = "central-bank" },
+  { id = "court", role = "licensor" },
+  { id = "vault", role = "vault" },
+  { id = "ash", role = "bank", balance = ["5000.00 USD"] },
+  { id = "oak", role = "bank", balance = ["5000.00 USD"] },
+]
+genesis.series = [
+  { id = "BOND", instrument = "bond", coupon = "6%", maturity_date = 2028-03-01 },
+  { id = "GOLD", instrument = "commodity", metal = "gold" },
+]
+"""
+OUTAGE = 'faults = [{ kind = "crash", nodes = ["v2", "v3"], at = "4s", for = "5s" }]'
+
+
+def pay(at, amount, more=""):
+    return f'{{ at = "{at}", pay = "{amount}", from = "ash", to = "oak"{more} }}'
+
+
+def market(*steps, faults=OUTAGE):
+    return f"{MARKET}steps = [{', '.join(steps)}]\n{faults}"
+
+
+@pytest.fixture
+def run(tmp_path):
+    def run_text(text, *settings):
+        path = tmp_path / "scope.toml"
+        path.write_text(text)
+        return chainsim.run(path, settings)
+
+    return run_text
+
+
+def story(summary):
+    return " ".join(sentences_of(story_of(summary)))
+
+
+def test_uptime_names_its_window_if_the_simulation_stopped_earlier(run):
+    text = market(pay("20s", "1.00 USD"))
+    early, whole = run(text).summary, run(text, "stop_early=false").summary
+    assert early.figures["uptime_ppm"] == whole.figures["uptime_ppm"] == 950_000
+    assert figure_rows(whole, ", ")["service"].startswith("up 95.00 %, down 5 s")
+    expected = "up 95.00 % of 100 s (the last 79.95 s idle), down 5 s"
+    assert figure_rows(early, ", ")["service"].startswith(expected)
+    app = App(live(load_text(text)), 1_000)
+    finish(app.run)
+    app.press("tab")
+    assert expected in label(screen(app, 120, 40), "SERVICE")
+
+
+def test_uptime_ends_when_the_user_leaves_the_dashboard():
+    watched = live(load_text(market(pay("20s", "1.00 USD"))))
+    until(watched, 10_000_000)
+    assert watched.leave().measures.figures["uptime_ppm"].value == 500_000
+
+
+def test_the_list_of_blocks_explains_a_count_that_differs_from_the_summary(run):
+    result = run(market('{ issue = "1000.00 USD BOND", to = "ash" }', faults=""))
+    final = result.summary.transactions.final
+    text = " ".join(repr(result.chain.find("")).split())
+    assert f"blocks, {final + 1} transactions" in text
+    assert f"The run's summary counts {final} final transactions" in text
+    assert "including 1 probe" in text
+    assert "summary" not in repr(result.chain.find("1-2"))
+
+
+def test_a_payment_is_due_from_the_first_moment_of_its_wait():
+    steps = pay("2s", "1.00 USD"), pay("5s", "20.00 USD"), pay("8s", "300.00 USD")
+    app = App(live(load_text(market(*steps))), 1_000)
+    until(app.run, 5_500_000)
+    text = " ".join(screen(app, 100, 40).split())
+    assert "1.00 USD settled of 21.00 USD due so far" in text
+    assert "due 20.00 USD ash to oak since 00:00:05" in text
+    assert "next 300.00 USD" in text
+
+
+@pytest.mark.parametrize(
+    ("at", "remark"), [("20s", "apart from what an order blocked"), ("25h", "")]
+)
+def test_a_completed_day_mentions_what_a_freeze_blocked_on_that_day(run, at, remark):
+    steps = pay("2s", "1.00 USD"), '{ at = "15s", freeze = "ash" }', pay(at, "20.00 USD")
+    summary = run(market(*steps), "duration=26h").summary
+    assert summary.money.blocked
+    assert story_of(summary).recovery.objectives[1][1:] == (True, remark)
+    assert f"the outage was completed{remark and ', '}{remark}." in story(summary)
+
+
+@pytest.mark.parametrize(
+    ("issued", "paid", "total"),
+    [
+        ("10 oz GOLD", "2.5 oz GOLD", "12.500 fine ounces of GOLD"),
+        ("10.00 USD", "2.50 USD", "12.50 USD"),
+    ],
+)
+def test_the_sum_of_a_minting_and_a_transfer_is_called_turnover(run, issued, paid, total):
+    text = market(f'{{ issue = "{issued}", to = "ash" }}', pay("5s", paid), faults="")
+    assert f"settled on time: a turnover of {total}." in story(run(text).summary)
