@@ -20,25 +20,13 @@ pytest_plugins = [
     "tests.shipped_runs",
     "tests.strictness",
     "tests.timing.brief_reports",
+    "tests.timing.forking",
     "tests.timing.frame_stack",
     "tests.timing.plugin",
     "tests.timing.totals",
 ]
 
 GOLDEN = Path(__file__).parent / "golden"
-FORKING = (
-    "simulation/test_both_sites.py",
-    "simulation/test_child_processes.py",
-    "simulation/test_fast_screening.py",
-    "simulation/test_paired_run.py",
-    "simulation/test_screening.py",
-    "simulation/test_shared_run.py",
-    "stored/test_stored_stress_tests.py",
-    "unit/cli/test_full_queue.py",
-    "unit/cli/test_stress_",
-    "unit/stress_testing/",
-)
-"""The files that fork most often. A fork takes longer the more memory its worker has gathered."""
 LONG = (
     "browser/",
     "docs/",
@@ -49,6 +37,7 @@ LONG = (
     "unit/exhaust/",
     "unit/explore/",
     "unit/processes/",
+    "unit/stress_testing/",
     "unit/testing/",
 )
 """Folders with files that take ten seconds and more."""
@@ -85,14 +74,13 @@ def pytest_collection() -> Generator[None, object, object]:
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     """Deselects the tests that are marked ``acceptance``, except at full size or for an update.
 
-    Files that fork come first. Long files follow, so that all workers end at about the same time.
+    Long files come first, so that all workers end at about the same time.
     """
     if not sized(config.getoption("--golden-update"), True):
         left_out = {item for item in items if item.get_closest_marker("acceptance")}
         config.hook.pytest_deselected(items=list(left_out))
         items[:] = [item for item in items if item not in left_out]
     items.sort(key=lambda item: not item.nodeid.removeprefix("tests/").startswith(LONG))
-    items.sort(key=lambda item: not item.nodeid.removeprefix("tests/").startswith(FORKING))
 
 
 @pytest.hookimpl(wrapper=True)

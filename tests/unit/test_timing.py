@@ -210,3 +210,22 @@ def test_total_times_rank_many_short_cases_above_one_longer_test(
     ]
     result.stdout.fnmatch_lines(lines)
     assert "5 passed" in result.outlines[-1]
+
+
+@pytest.mark.parametrize(
+    ("options", "collected"),
+    [
+        ([], {"test_forks", "test_other"}),
+        (["--forking=only"], {"test_forks"}),
+        (["--forking=none"], {"test_other"}),
+    ],
+)
+def test_each_file_is_in_exactly_one_session_of_ci(pytester, options, collected) -> None:
+    pytester.makeini("[pytest]")
+    files = {
+        "tests/unit/cli/test_stress_x": "def test_forks(): pass",
+        "tests/unit/cli/test_x": "def test_other(): pass",
+    }
+    pytester.makepyfile(**files)
+    items, _ = pytester.inline_genitems("-p", "tests.timing.forking", *options)
+    assert {item.name for item in items} == collected
