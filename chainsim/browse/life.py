@@ -157,8 +157,13 @@ class Lives:
                 groups[key].setdefault(record.node, record.at_us)
         for (event, view, _), nodes in groups.items():
             name = f"{self._source.view_word} {view}"
-            text = _VIEW_EVENTS[event].format(nodes=names(sorted(nodes)), view=name)
-            yield Event(min(nodes.values()), event, text)
+            first_us, last_us = min(nodes.values()), max(nodes.values())
+            first = sorted(node for node, at_us in nodes.items() if at_us == first_us)
+            yield Event(first_us, event, _VIEW_EVENTS[event].format(nodes=names(first), view=name))
+            # The others may join hours later, for example once they are up again.
+            if event == "view-change-started" and last_us > first_us:
+                text = f"by now, {names(sorted(nodes.keys() - first))} had also asked for {name}"
+                yield Event(last_us, "view-change-joined", text)
 
     def _faults(self, start_us: int, end_us: int) -> Iterator[Event]:
         if not (summary := self._source.summary):

@@ -150,8 +150,9 @@ def _transactions(value: values.Transactions, limit: int | None) -> Screen:
     rows = []
     for entry in shown:
         waits = [seconds(us) if us else "-" for us in (entry.wait_us, entry.queued_us)]
-        rows.append((entry_link(entry), *waits, entry.outcome, told(entry)))
-    section = Section("", rows, ("id", ">waited", ">queued", "outcome", "what"), omitted)
+        block = link(entry.height, "block") if entry.height else "-"
+        rows.append((entry_link(entry), block, *waits, entry.outcome, told(entry)))
+    section = Section("", rows, ("id", ">block", ">waited", ">queued", "outcome", "what"), omitted)
     return Screen(f"{title} that waited longest; open one to see why", [section])
 
 

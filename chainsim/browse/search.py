@@ -47,7 +47,7 @@ _TYPES: Final[dict[str, tuple[str, ...]]] = {
     "trades": ("DVP_PROPOSE",),
     "bids": ("BID", "BID_COMMIT"),
 }
-_LISTS: Final = ("transactions", "refused", "slowest", "accounts", "parties", "assets")
+_LISTS: Final = ("transactions", "payments", "refused", "slowest", "accounts", "parties", "assets")
 MAX_SLOWEST: Final = 1_000
 """The length of the list ``slowest``; the list ``transactions`` has the waits of all."""
 _NUMBER: Final = r"([0-9]{1,18})"
@@ -212,7 +212,7 @@ class Search:
             return self._assets(word, self._source.assets)
         if word == "parties":
             return self._matches(word, map(self._party, sorted(self._source.parties)))
-        if word in ("slowest", "slow"):
+        if word in ("slowest", "slow", "delayed", "late"):
             word, selected = "slowest", entries.slowest()
         elif word in _OUTCOMES:
             selected = [entry for entry in entries.all if entry.outcome in _OUTCOMES[word]]

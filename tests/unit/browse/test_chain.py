@@ -186,3 +186,16 @@ def test_a_logged_payment_that_stays_queued_is_the_slowest_and_keeps_its_referen
     slowest = chain.find("slowest").transactions[0]
     assert (slowest.outcome, round(slowest.queued_us / 60e6)) == ("waiting", 60)
     assert chain.transaction(slowest.id).references[0] == "FT/21 003"
+
+
+def test_a_life_does_not_say_that_a_validator_asked_for_a_view_while_it_was_down(tmp_path):
+    crash = {"kind": "crash", "nodes": ["v2", "v3"], "at": "1s", "for": "9s"}
+    payment = {"at": "2s", "pay": "1 PKR", "from": "bank-a", "to": "bank-b"}
+    scenario = {"schema": 5, "name": "halt", "validators": 4, "duration": "15s"}
+    scenario |= {"genesis": {"include": "market"}, "faults": [crash], "steps": [payment]}
+    chain = chainsim.run(scenario, settings=FAST, out=tmp_path).chain
+    asked = [event for event in chain.transaction("bank-a#1").life if "asked for" in event.text]
+    first, joined = asked
+    assert first.at_us < 10_000_000 <= joined.at_us
+    assert ["v2, v3" in event.text for event in asked] == [False, True]
+    assert chain.find("delayed payments").transactions[0].id == "bank-a#1"
