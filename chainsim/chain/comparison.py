@@ -31,17 +31,18 @@ def row_difference(
 ) -> str:
     """Describes the first row in which a table differs; empty if all are equal."""
     stored, right = iter(stored), iter(right)
-    for own, other in zip_longest(stored, right):
+    for number, (own, other) in enumerate(zip_longest(stored, right), start=1):
         if own == other:
             continue
         # One row of look-ahead tells a deleted or added row from an edited one.
         if own is None or own == next(right, None):
-            return f"the table {table} lacks a row{_place(columns, other)}"
+            return f"the table {table} lacks a row{_place(columns, other, number)}"
         if other is None or other == next(stored, None):
-            return f"the table {table} has an extra row{_place(columns, own)}"
+            return f"the table {table} has an extra row{_place(columns, own, number)}"
         for column, value, expected in zip(columns, own, other, strict=True):
             if value != expected:
-                return f"{table}.{column}{_place(columns, other)} {_contrast(value, expected)}"
+                place = _place(columns, other, number)
+                return f"{table}.{column}{place} {_contrast(value, expected)}"
     return ""
 
 
@@ -53,10 +54,12 @@ def block_difference(stored: Mapping[str, list[Row]], right: Mapping[str, list[R
     return ""
 
 
-def _place(columns: Sequence[str], row: Row) -> str:
+def _place(columns: Sequence[str], row: Row, number: int) -> str:
     cells = zip(columns, row, strict=True)
-    keys = [f"{name} {str(value)[:_SHOWN]}" for name, value in cells if name in _KEYS]
-    return f" ({', '.join(keys)})" if keys else ""
+    keys = [
+        f"{name} {str(value)[:_SHOWN]}" for name, value in cells if name in _KEYS and value != ""
+    ]
+    return f" ({', '.join(keys)})" if keys else f" (row {number:,})"
 
 
 def _contrast(value: object, expected: object) -> str:

@@ -327,7 +327,7 @@ def _traffic(summary: RunSummary, marks: Marks) -> Table:
     }
     if waits.keys() - {"pool"}:
         lines = (
-            f"{wait.requests:,} waited up to {seconds(wait.max)} {REASONS.get(name, name)}"
+            f"{wait.requests:,} waited {REASONS.get(name, name)} (longest: {seconds(wait.max)})"
             for name, wait in waits.items()
         )
         table.add_row("requests", "\n".join(lines))

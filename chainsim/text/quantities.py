@@ -10,7 +10,7 @@ def seconds(us: int | None) -> str:
         return "never"
     if us < 1000:
         return f"{us} us" if us else "0 s"
-    if us < 1_000_000:
+    if us < 999_950:  # more would be rounded to 1000 ms
         return f"{_tenths(us, 1000)} ms"
     if us < 100_000_000:
         return f"{_tenths(us, 1_000_000, places=2)} s"

@@ -37,3 +37,7 @@ def test_a_table_has_the_scale_of_its_largest_amount_and_hides_no_small_one():
 )
 def test_a_duration_of_an_hour_or_more_is_in_hours_and_minutes(length_s, text):
     assert seconds(length_s * 10**6) == long_duration(length_s * 10**6) == text
+
+
+def test_a_time_that_rounds_to_a_second_is_given_in_seconds():
+    assert [seconds(999_949), seconds(999_950)] == ["999.9 ms", "1 s"]

@@ -368,6 +368,8 @@ def liquidity(summary: Settlements, it: Usage) -> str:
 
 
 def waits(held: HoldUp) -> str:
-    """For how long value was held up before it settled: ``up to 2 h (40 min on average)``."""
+    """For how long value was held up before it settled; the average is weighted by value."""
     longest, mean = map(long_duration, (held.duration_us, held.mean_wait_us))
-    return f"up to {longest}" if mean == longest else f"up to {longest} ({mean} on average)"
+    return (
+        f"up to {longest}" if mean == longest else f"up to {longest} ({mean} on average, by value)"
+    )
