@@ -102,6 +102,9 @@ class Damage(msgspec.Struct, frozen=True):
     def run(self, fault: str) -> Run:
         """Run ``fault`` together with the harmless ``besides``, until the damage is done."""
         settings = (*(() if self.besides else BRIEF), *self.settings)
+        if self.breaks == "liveness":
+            # A stall lasts for the whole duration. After that, a run goes on only to its verdict.
+            settings = ("duration=5s", *settings)
         return Run(
             self.besides + fault,
             n=self.n,
@@ -184,6 +187,7 @@ DAMAGE = {
         besides=LATER_NEEDED,
         seed=3,
         n=7,
+        settings=("duration=25s",),
     ),
     "wrong-digest": Damage(weakened.digest_believed, byzantine("wrong-digest"), "agreement"),
     "delay-proposals": Damage(
@@ -193,7 +197,8 @@ DAMAGE = {
         weakened.one_deadline_for_all,
         byzantine("censor", more='clients = ["dealer-a"]'),
         "liveness",
-        besides=ALL_DAY.replace("59s", "25s"),
+        besides=ALL_DAY.replace("59s", "10s"),
+        settings=("duration=10s",),
     ),
     "reorder-transactions": Damage(
         weakened.no_window,

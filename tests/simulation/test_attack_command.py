@@ -10,6 +10,7 @@ from chainsim.attack_testing.plans import AttackPlan, Planner
 from chainsim.attack_testing.values import Aim, Answer, GoalResult
 from chainsim.results.validators.coalitions import Prospect
 from nodes.byzantine.behaviours.veto import Veto
+from tests.properties.random_powers import short_queue
 from tests.simulation import weakened
 from tests.simulation.attacked_markets import examine, generated
 
@@ -94,7 +95,8 @@ def test_saved_files_and_remedies_give_the_stated_answers_in_a_generated_market(
 @pytest.mark.parametrize("goal", [Aim.HALT, Aim.VETO_BID])
 def test_the_entry_node_through_which_days_and_auctions_open_gets_no_assurance(monkeypatch, goal):
     market = AttackedMarket(chainsim.load("sovereign-week"), ["exchange"])
-    assert isinstance(Planner(market).plan(goal), AttackPlan)
+    with short_queue():  # the first plan fills the payment queue, to try that power
+        assert isinstance(Planner(market).plan(goal), AttackPlan)
     operator = next(step.party for step in market.plan if step.type == "DAY_OPEN")
     monkeypatch.setattr(market.members, "serve", lambda party: party == operator)
     row = Planner(market).plan(goal)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -100,15 +101,17 @@ until = "20s"
     return culprits, text
 
 
-def investigated(n: int, seed: int, faults: str, protocol: str = "pbft") -> Investigation:
-    chosen = [f"consensus.protocol={protocol}"]
+@cache
+def investigated(n: int, seed: int, faults: str, protocol: str) -> Investigation:
+    # A forked network never settles. The load ends at 2.5 s, and the last partition at 20 s.
+    chosen = [f"consensus.protocol={protocol}", "duration=25s"]
     scenario = load_text(BASE.format(n=n) + faults + EXPECT, overrides=chosen, seed=seed)
     return investigate_scenario(scenario)[0]
 
 
 def test_two_colluders_among_four_are_convicted_by_evidence_that_verifies() -> None:
     culprits, faults = colluders(4)
-    found = investigated(4, 1, faults)
+    found = investigated(4, 1, faults, "pbft")
     assert list(found.findings.culprits) == culprits
     assert found.honest == ("v2", "v3")
     files = [evidence_file(proof, found.origin) for proof in found.findings.proofs]
@@ -153,7 +156,7 @@ def test_one_colluder_fewer_than_the_quorum_overlap_causes_no_fork(n: int) -> No
     without = faults.replace(f"nodes = {names(culprits[1:])}", f"nodes = {names(culprits[1:-1])}")
     if len(culprits) == 2:
         without = faults.rsplit("[[faults]]", 1)[0]
-    found = investigated(n, 1, without)
+    found = investigated(n, 1, without, "pbft")
     assert found.findings.forks == ()
     assert found.findings.culprits == ()
 

@@ -245,6 +245,7 @@ def test_block_is_proposed_as_soon_as_it_reaches_the_byte_limit(
 ) -> None:
     run = Run(
         *BURST,
+        f'workload[0].stop="{SECOND + 20 * count}us"',  # transfers for 20 blocks
         f'consensus.protocol="{protocol}"',
         'consensus.block_interval="10s"',
         f"consensus.block_max_bytes={limit}",

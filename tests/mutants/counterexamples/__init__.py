@@ -54,7 +54,7 @@ class Counterexample(msgspec.Struct, frozen=True, kw_only=True):
     def run(self, scenario: Scenario, *, has_bug: bool) -> Outcome:
         further = (SPECIFICATION,) if self.check == SPECIFICATION else ()
         with planted(self.mutant if has_bug else None):
-            return run_scenario(scenario, further=further)
+            return run_scenario(scenario, further=further, until_failed=self.check)
 
     def run_saved(self, *, has_bug: bool) -> Outcome:
         return self.run(self.load(str(self.path), has_bug=has_bug), has_bug=has_bug)
