@@ -80,7 +80,7 @@ class Load:
         recorder.subscribe(Offered, lambda record: self.offered_us.append(record.at_us))
         recorder.subscribe(Final, lambda record: self.final_us.append(record.at_us))
         recorder.subscribe(Reached, self.views_left.append, ("view-change-started",))
-        result = build(load_text(text), recorder).run()
+        result = build(load_text(text), recorder, memoise=True).run()
         self.failed = [f"{it.name}: {it.detail}" for it in result.checks if not it.ok]
 
     @property

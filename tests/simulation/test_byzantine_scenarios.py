@@ -4,13 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from contextlib import AbstractContextManager
+from pathlib import Path
 
 import pytest
 from msgspec.structs import replace
 
+from chainsim.chain.entries import Entry, read_chain
 from chainsim.forensics import investigate_scenario
+from chainsim.results import run_folder
 from chainsim.results.misbehaviour.evidence import evidence_file, judge
 from chainsim.results.run_result import RunResult
+from chainsim.results.summary import RunSummary
 from chainsim.runs.baseline import for_expectations
 from chainsim.runs.build import build
 from chainsim.runs.investigation import origin_of
@@ -20,6 +24,7 @@ from tests.mutants.client_and_disk import one_reply
 from tests.mutants.log import future_unbounded
 from tests.mutants.views import patient_backups
 from tests.mutants.votes import quorum_2f
+from tests.shipped_runs import ShippedRun
 from tests.simulation import weakened
 
 Patch = AbstractContextManager[None]
@@ -87,18 +92,29 @@ def test_bids_can_be_censored_if_the_auction_closes_before_the_time_outs() -> No
     assert "E_LATE" in codes(result, "BID")
 
 
-def test_a_reordering_primary_puts_its_own_bids_first() -> None:
+def stored_entries(summary: RunSummary, type_name: str) -> list[Entry]:
+    """The entries of one transaction type in a run's folder, in chain order."""
+    chain = read_chain(Path(summary.run_dir) / run_folder.CHAIN)
+    return [entry for entry in chain.entries if entry.type == type_name]
+
+
+def test_a_reordering_primary_puts_its_own_bids_first(shipped_run: ShippedRun) -> None:
 
     def dealers(result: RunResult) -> list[str]:
         receipts = (receipt for block in result.chain for receipt in block.receipts)
         return [r.client for r in receipts if r.type == "BID_COMMIT"]
 
-    assert dealers(run("primary-reorders-bids"))[:2] == ["bank-b", "bank-b"]
+    bids = stored_entries(shipped_run("primary-reorders-bids"), "BID_COMMIT")
+    assert [bid.sender for bid in bids[:2]] == ["bank-b", "bank-b"]
     assert dealers(run("primary-reorders-bids", fault_free=True))[0] == "bank-a"
 
 
-def test_a_forged_allotment_does_not_consume_the_genuine_request_number() -> None:
-    found = codes(run("wrong-allotment"), "AUCTION_ALLOT")
+def test_a_forged_allotment_does_not_consume_the_genuine_request_number(
+    shipped_run: ShippedRun,
+) -> None:
+    found = [
+        entry.code for entry in stored_entries(shipped_run("wrong-allotment"), "AUCTION_ALLOT")
+    ]
     assert found[0] == "E_ALLOT_MISMATCH"
     assert found[-1] == "OK"
     assert set(found[1:-1]) == {"E_SIG"}

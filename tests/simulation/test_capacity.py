@@ -152,10 +152,15 @@ Model = Callable[[float, float], float]
 """The backlog's growth per second, given a load's rate per second and its length in seconds."""
 
 
+@pytest.fixture(scope="module")
+def template() -> Row:
+    """The row of a real run, whose figures the model replaces."""
+    return measure(network(()), ())
+
+
 @pytest.fixture
-def model(monkeypatch: pytest.MonkeyPatch) -> Callable[[Model], None]:
+def model(monkeypatch: pytest.MonkeyPatch, template: Row) -> Callable[[Model], None]:
     """Replaces runs with a model of a queue, whose growth shows from 20 requests on."""
-    template = measure(network(()), ())
 
     def modelled(growth: Model, scenario: Scenario, point: Point, load: SteadyLoad) -> Row:
         excess = round(3600 * growth(load.requests_per_hour / 3600, load.length_us / SECOND_US))

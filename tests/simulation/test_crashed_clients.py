@@ -7,6 +7,8 @@ from chainsim.runs.recorded import summarise
 from tests.simulation.market_day import pay, scenario, script
 from tests.simulation.service_runs import SECOND
 
+pytestmark = pytest.mark.usefixtures("shared_runs")
+
 OTHERS = ("treasury", "cb", "vault", "b", "c")
 NO_REQUESTS = '{ kind = "mangle", type = "request", drop = true, at = "5s", until = "60s" }'
 

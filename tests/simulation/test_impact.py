@@ -172,11 +172,15 @@ OUTAGES = [
 ]
 
 
+@pytest.fixture(scope="module")
+def calm():
+    return chainsim.run("sovereign-week", ["faults=[]", "expect={}"])
+
+
 @pytest.mark.parametrize(("node", "at", "struck"), sized(OUTAGES[:3], OUTAGES))
-def test_the_figures_equal_sums_over_two_separate_runs(node, at, struck):
+def test_the_figures_equal_sums_over_two_separate_runs(calm, node, at, struck):
     settings = [f"faults[0].node={node}", f"faults[0].at={at}"]
     run = chainsim.run("sovereign-week", [*settings, BESIDE])
-    calm = chainsim.run("sovereign-week", ["faults=[]", "expect={}"])
     harmed, extra, before = _harmed(run), Counter(), _debits(calm)
     assert harmed
     assert not _harmed(calm)

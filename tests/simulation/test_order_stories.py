@@ -8,6 +8,8 @@ from chainsim.results.story.facts import story_of
 from chainsim.results.story.wording import sentences_of
 from chainsim.results.verdict import result_line, verdict
 
+pytestmark = pytest.mark.usefixtures("shared_runs")
+
 MARKET = """
 schema = 4
 name = "orders"

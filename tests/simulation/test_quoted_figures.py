@@ -256,7 +256,7 @@ def test_delay_of_a_coupon_is_measured_from_the_first_attempt_that_lacked_funds(
 
 @pytest.mark.runs_shipped("overseas-retail-bond")
 def test_each_page_of_an_offer_has_its_own_planned_time():
-    result = build(load("overseas-retail-bond", ["consensus.signatures=fast"])).run()
+    result = build(load("overseas-retail-bond", ["consensus.signatures=fast"]), memoise=True).run()
     assert result.ok
     pages = [row.plan for row in result.measures.tables.requests.planned if row.succeeded]
     planned = {page.at_us for page in pages if page.type == "OFFER_SETTLE"}
