@@ -16,6 +16,7 @@ from operator import attrgetter
 from typing import Any, Final
 
 import msgspec
+from bokeh.core.serialization import Serializer
 from bokeh.document import Document
 from bokeh.resources import Resources
 from markupsafe import Markup
@@ -257,12 +258,11 @@ def embedded(value: Any) -> Markup:
 
 def _document(figures: dict[str, Any]) -> tuple[Any, dict[str, str]]:
     """Serialises the figures for BokehJS; also returns each root's HTML element id."""
-    document = Document()
-    with document.models.freeze():  # or each root has all before it searched again
-        for figure in figures.values():
-            document.add_root(figure)
+    document = Document().to_json(deferred=False)
+    # ``add_root`` would visit all models once more, only to track changes that never come.
+    document["roots"] = Serializer(deferred=False).encode(list(figures.values()))
     places = {figure.id: f"figure-{name}" for name, figure in figures.items()}
-    return document.to_json(deferred=False), places
+    return document, places
 
 
 def _bokeh() -> list[str]:

@@ -112,10 +112,11 @@ def plot(height: int, label: str, **options: Any) -> Any:
         **options,
     )
     drawn.toolbar.logo = None
-    drawn.select(BasicTickFormatter).use_scientific = False
     drawn.outline_line_color = None
     drawn.grid.grid_line_color = GRID
     for axis in drawn.axis:
+        if isinstance(axis.formatter, BasicTickFormatter):
+            axis.formatter.use_scientific = False
         axis.axis_line_color = GRID
         axis.major_tick_line_color = axis.minor_tick_line_color = GRID
         axis.axis_label_text_font = axis.major_label_text_font = FONT
