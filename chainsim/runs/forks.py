@@ -6,6 +6,7 @@ pages that a child writes. A child only computes, so it needs no lock that anoth
 
 from __future__ import annotations
 
+import copyreg
 import os
 import signal
 import traceback
@@ -18,12 +19,18 @@ from multiprocessing.connection import Connection, Pipe, wait
 from socket import socket
 from typing import Any, Final, Generic, NoReturn, Self, TypeVar
 
+from msgspec import UnsetType
+
 from chainsim.stopping import POLL_S, signals_postponed
 
 T = TypeVar("T")
 
 _parent: Final = ContextVar[int]("parent")
 """In a child, the id of the process that forked it."""
+
+# Otherwise pickle asks every module for the name UNSET, and lazy ones such as rich_click answer by
+# importing dozens of others, again in each child.
+copyreg.pickle(UnsetType, lambda _: (UnsetType, ()))
 
 
 class Children:
