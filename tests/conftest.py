@@ -16,6 +16,7 @@ from tests.cases import sized
 
 pytest_plugins = [
     "pytester",
+    "tests.bokeh_defaults",
     "tests.shared_runs",
     "tests.shipped_runs",
     "tests.strictness",
