@@ -2,11 +2,13 @@
 
 import shutil
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 import pytest
 
+from scenarios import loader
+from scenarios.schema import Scenario
 from tests.stored.releases import RELEASES, STORED
 from tests.unit.cli.conftest import chainsim
 
@@ -17,6 +19,22 @@ __all__ = ["chainsim"]
 def release(request) -> Path:
     """The folder with the samples of one release."""
     return STORED / request.param
+
+
+@pytest.fixture(scope="module")
+def equal_scenarios_load_once() -> Iterator[None]:
+    """All folders of a deployment contain the same scenario, and many tests open each sample."""
+    load, loaded = loader.load, {}
+
+    def load_once(path: str, settings: Sequence[str] = ()) -> Scenario:
+        key = Path(path).read_bytes(), tuple(settings)
+        if key not in loaded:
+            loaded[key] = load(path, settings)
+        return loaded[key]
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(loader, "load", load_once)
+        yield
 
 
 @pytest.fixture

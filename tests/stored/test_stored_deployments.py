@@ -20,6 +20,8 @@ from tests.stored.releases import releases_with_deployment
 from tests.stored.upgraded import collected, operate, restored
 from tests.unit.processes.network import VALIDATORS, Network
 
+pytestmark = pytest.mark.usefixtures("equal_scenarios_load_once")
+
 DEPLOYMENTS = [
     (commit, sample)
     for sample in (*SAMPLES, "successor")

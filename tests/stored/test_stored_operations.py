@@ -23,6 +23,8 @@ from tests.unit.processes.network import Network
 
 __all__ = ["blocking", "submit"]
 
+pytestmark = pytest.mark.usefixtures("equal_scenarios_load_once")
+
 RESULT_FIELDS = {
     *("number", "code", "detail", "height", "index", "latency_us", "chain", "repeated"),
     *("reference", "type", "body"),

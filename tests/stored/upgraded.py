@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable
 from pathlib import Path
 from typing import Any
 
@@ -11,8 +11,6 @@ import pytest
 import trio
 import trio.testing
 
-from scenarios import loader
-from scenarios.schema import Scenario
 from tests.stored.archives import unpack
 from tests.stored.deployment import restore_keys
 from tests.stored.releases import STORED
@@ -45,24 +43,9 @@ def operate(folder: Path, work: Callable[..., Awaitable[None]], *arguments: obje
         trio.run(main, clock=clock)
 
 
-def _loading_equal_files_once() -> Callable[..., Scenario]:
-    """A replacement for ``loader.load``: all folders of a deployment contain the same scenario."""
-    load, loaded = loader.load, {}
-
-    def load_once(path: str, settings: Sequence[str] = ()) -> Scenario:
-        key = Path(path).read_bytes(), tuple(settings)
-        if key not in loaded:
-            loaded[key] = load(path, settings)
-        return loaded[key]
-
-    return load_once
-
-
 def collected(chainsim: Chainsim) -> dict[str, Any]:
     """The summary of ``chainsim collect``, which must pass every check."""
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(loader, "load", _loading_equal_files_once())
-        done = chainsim("collect", "net", "--json")
+    done = chainsim("collect", "net", "--json")
     assert done.stdout, done.stderr
     summary = json.loads(done.stdout)
     assert [check for check in summary["checks"] if not check["ok"]] == []
