@@ -11,7 +11,8 @@
 - In all these blocks, a command ends where a shell would end it.
 - Between ``<!-- generated: NAME -->`` and ``<!-- end -->`` stands what ``GENERATED`` makes.
 
-Wall-clock times are all that may differ.
+Wall-clock times are all that may differ. Most of a short command's time goes to imports, so below
+full size such commands run in a fork of the test's process; ``test_readme.py`` starts real ones.
 """
 
 from __future__ import annotations
@@ -30,8 +31,11 @@ from functools import cache
 from pathlib import Path
 from typing import NamedTuple
 
+from chainsim.cli import main
+from chainsim.runs.forks import Children
 from scenarios import loader
 from scenarios.schema import Scenario
+from tests.cases import sized
 
 ROOT = Path(__file__).parents[2]
 FOLDERS = ("chainsim", "consensus", "docs", "nodes", "scenarios", "tests", "tools")
@@ -65,6 +69,10 @@ OPTION = re.compile(r" *--?[a-z]")
 WORD = re.compile(r"""\d?[<>]+&?|[;&|()]|(?:\\.|'[^']*'|"(?:\\.|[^"\\])*"|[^\s;&|()<>])+""")
 """Matches a redirection, a separator of commands, or a word with its quotes."""
 KEYWORDS = ("do", "while", "until", "if", "then", "else")
+FORKABLE = re.compile(
+    r"""chainsim (export|new|run|seats|show|validate|verify) ([\w @./:=,-]|'[^']*'|"[\w =]*")+"""
+)
+"""Matches a short command for which a shell would only split words and remove quotes."""
 
 
 class Block(NamedTuple):
@@ -205,14 +213,18 @@ class Session:
 
     def run(self, command: str) -> str:
         """Runs a command and returns its output as a page shows it."""
-        output = self.shell(command)
+        # The page's own modules, and the workers of --vary, need a process as a user starts it.
+        needs_process = any(self.folder.glob("*.py")) or "--vary" in command
+        if FORKABLE.fullmatch(command) and not sized(needs_process, True):
+            output = self._forked(shlex.split(command))
+        else:
+            output = self.shell(command)
         lines = (line.rstrip() for line in output.strip("\n").splitlines())
         return "".join(f"{line}\n" for line in lines)
 
     def shell(self, command: str) -> str:
         """Runs a shell command on a terminal, and returns its output without progress lines."""
         screen, terminal = pty.openpty()
-        output = b""
         with subprocess.Popen(
             ["sh", "-c", command],
             cwd=self.folder,
@@ -222,11 +234,37 @@ class Session:
             stderr=terminal,
         ):
             os.close(terminal)
-            # Linux reports the end of a terminal's output as an error.
-            with suppress(OSError), os.fdopen(screen, "rb", buffering=0) as reader:
-                while chunk := reader.read(65536):
-                    output += chunk
-        return PROGRESS.sub("", output.decode().replace("\r\n", "\n"))
+            return _read_to_the_end(screen)
+
+    def _forked(self, words: list[str]) -> str:
+        """Like ``shell``, for a call of chainsim in a copy of this process."""
+        screen, terminal = pty.openpty()
+
+        def command() -> None:
+            os.chdir(self.folder)
+            os.environ.clear()
+            os.environ.update(self.environment)
+            sys.argv = words
+            sys.stdout = sys.stderr = os.fdopen(terminal, "w", buffering=1, encoding="utf-8")
+            main(words[1:])
+
+        children = Children()
+        children.fork(command)
+        os.close(terminal)
+        try:
+            return _read_to_the_end(screen)
+        finally:
+            children.end_all()
+
+
+def _read_to_the_end(screen: int) -> str:
+    """Closes a terminal once its programs have ended; returns its text without progress lines."""
+    output = b""
+    # Linux reports the end of a terminal's output as an error.
+    with suppress(OSError), os.fdopen(screen, "rb", buffering=0) as reader:
+        while chunk := reader.read(65536):
+            output += chunk
+    return PROGRESS.sub("", output.decode().replace("\r\n", "\n"))
 
 
 def replayed(page: str, folder: Path, skipped: tuple[str, ...] = ()) -> str:
