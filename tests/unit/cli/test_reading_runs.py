@@ -31,6 +31,12 @@ CRASH_ONLY = {
 """Settings that would be invalid under PBFT's declaration."""
 
 
+@pytest.fixture(autouse=True)
+def _no_rendering(monkeypatch):
+    """Charts are drawn from the run, but not rendered, which reads nothing more of it."""
+    monkeypatch.setattr("chainsim.report.figure_files.svg", lambda _figure: "")
+
+
 @pytest.fixture
 def mark(tmp_path, monkeypatch):
     """The file that an import of the module ``marked`` creates."""
