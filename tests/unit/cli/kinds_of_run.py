@@ -17,34 +17,7 @@ from chainsim.trace.recorder import Recorder
 from scenarios.schema import Scenario
 from tests.stored.releases import STORED
 from tests.unit.cli.conftest import SMALL
-
-
-class Selfish(chainsim.Node):
-    """Decides each token that it gets, without asking anyone."""
-
-    fault_model = "crash"
-
-    def on_boot(self, records):
-        self.count = 0
-
-    def on_submit(self, token):
-        self.count += 1
-        self.send(self.others, token)
-        self.decide(self.count, token)
-
-    def on_message(self, sender, message):
-        pass
-
-
-class Mute(Selfish):
-    def on_submit(self, token):
-        pass
-
-
-class Broken(Selfish):
-    def on_message(self, sender, message):
-        raise ValueError("a mistake of the protocol")
-
+from tests.unit.cli.tiny_nodes import Broken, Mute, Selfish
 
 SELFISH_CHILD = """
 import json, sys
@@ -83,7 +56,7 @@ STEPS = (
 
 def _run(text: str, node: type | None = None, command: str | None = None) -> Callable[[Path], None]:
     def make(out: Path) -> None:
-        settings = {"consensus.protocol": f"{__name__}:{node.__name__}"} if node else {}
+        settings = {"consensus.protocol": f"{node.__module__}:{node.__name__}"} if node else {}
         if node is Broken:
             with suppress(ChildFailure):  # its folder is kept
                 chainsim.run(text, settings, out=out)

@@ -22,8 +22,9 @@ from chainsim.trace.records import Executed
 from tests.cases import sized
 from tests.own_checks import Bookkeeper, Never, NoViewChange, Raises, Voted, setting
 from tests.unit.cli.conftest import SMALL, Chainsim
-from tests.unit.cli.kinds_of_run import FULL, STEPS, Selfish
+from tests.unit.cli.kinds_of_run import FULL, STEPS
 from tests.unit.cli.stress_market import MARKET
+from tests.unit.cli.tiny_nodes import Selfish
 
 NEVER = "tests.own_checks:Never"
 RAISING_LINE = Raises.on_block.__code__.co_firstlineno + 1

@@ -1,6 +1,6 @@
 """``--resume`` says why it runs seeds again."""
 
-from tests.unit.cli.kinds_of_run import Selfish
+from tests.unit.cli.tiny_nodes import Selfish
 from tests.unit.external.support import cli
 
 

@@ -20,7 +20,7 @@ from chainsim.trace.records import Executed, Violation
 from scenarios.loader import load, resolved_toml
 from scenarios.schedule_spec import Deliver
 from tests.stored.releases import STORED
-from tests.unit.cli.kinds_of_run import Mute, Selfish
+from tests.unit.cli.tiny_nodes import Mute, Selfish
 from tests.unit.external.support import cli
 from tests.unit.protocol_run.bench import Ping, Signing, scheduled
 
