@@ -10,6 +10,7 @@ import ast
 import sysconfig
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
+from functools import lru_cache
 from importlib.machinery import PathFinder
 from importlib.util import find_spec, resolve_name
 from pathlib import Path
@@ -100,29 +101,39 @@ def _imported_by(module: Module) -> Iterator[str]:
     """Yield the absolute names that a module may import. Some of them are no modules."""
     assert module.file is not None
     try:
-        tree = ast.parse(module.file.read_bytes())
+        imports = _imports_in(module.file.read_bytes())
     except (OSError, SyntaxError, ValueError):  # such as a compiled extension
         return
     package = module.name if module.folders else module.name.rpartition(".")[0]
-    for node in ast.walk(tree):
+    for node in imports:
         for name in _names_in(node, module.file.parent, package):
             with suppress(ImportError):  # a relative import outside a package
                 yield resolve_name(name, package)
 
 
+@lru_cache(maxsize=256)
+def _imports_in(source: bytes) -> tuple[ast.AST, ...]:
+    """The statements and calls that import. Each sweep and each saved run asks for them again."""
+    return tuple(filter(_is_import, ast.walk(ast.parse(source))))
+
+
+def _is_import(node: ast.AST) -> bool:
+    match node:
+        case ast.Call(func=ast.Name(id=called) | ast.Attribute(attr=called)):
+            return called in IMPORTERS
+    return isinstance(node, ast.Import | ast.ImportFrom)
+
+
 def _names_in(node: ast.AST, folder: Path, package: str) -> list[str]:
-    """The names, absolute or relative, that one statement or call in ``folder`` imports."""
+    """The names, absolute or relative, that an import in ``folder`` may load."""
     match node:
         case ast.Import():
             return [alias.name for alias in node.names]
         case ast.ImportFrom():
             source = "." * node.level + (f"{node.module}." if node.module else "")
             return [source + alias.name for alias in node.names]
-        case ast.Call(func=ast.Name(id=called) | ast.Attribute(attr=called)) if called in IMPORTERS:
-            match node.args:
-                case [ast.Constant(value=str(name)), *_]:
-                    return [name]
-            # The name is computed, so it may be that of any module in the same folder.
-            prefix = "." if package else ""
-            return [sibling.name for sibling in iter_modules([str(folder)], prefix)]
-    return []
+        case ast.Call(args=[ast.Constant(value=str(name)), *_]):
+            return [name]
+    # The name is computed, so it may be that of any module in the same folder.
+    prefix = "." if package else ""
+    return [sibling.name for sibling in iter_modules([str(folder)], prefix)]

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from functools import lru_cache
 from inspect import getmodule
-from typing import Any
+from typing import Any, Final
 
 from chainsim.explore.sweep.probes import FLAGS, ProbedFile, probing
 from chainsim.external.imports import EXAMPLES
@@ -14,6 +14,9 @@ from chainsim.external.node import Node
 from chainsim.external.protocol_code import files_of_class
 from consensus.external import command_of
 from consensus.protocol import find_protocol, is_external
+
+_probed_file: Final = lru_cache(maxsize=64)(ProbedFile)
+"""Compiles each version of a file once, since the variants of a protocol share most files."""
 
 
 class NodeLines:
@@ -67,7 +70,7 @@ def _authors_files(protocol: str, _node_class: type) -> list[ProbedFile]:
         if name == "__init__.py" or any(file.name == name for file in files):
             name = module
         with suppress(OSError, SyntaxError, ValueError, RecursionError):  # no usable source
-            files.append(ProbedFile(name, module, path))
+            files.append(_probed_file(name, module, path, path.read_bytes()))
     return files
 
 

@@ -23,10 +23,9 @@ FLAGS: Final = "__executed__"
 class ProbedFile(ast.NodeTransformer):
     """The functions of a file, by their qualified names, such as ``Paxos.on_boot``."""
 
-    def __init__(self, name: str, module: str, path: Path) -> None:
+    def __init__(self, name: str, module: str, path: Path, source: bytes) -> None:
         self.name: Final = name
         self.module: Final = module
-        source = path.read_bytes()
         self.text: Final = source.splitlines()
         self.statements: Final[dict[str, list[int]]] = {}
         """The first line of each statement of a function."""
