@@ -7,6 +7,7 @@ hundreds of steps, so a pass here goes on from where it was.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from hashlib import sha256
 from itertools import chain, islice
 from typing import Final
 
@@ -37,6 +38,8 @@ class StepShrinker:
         self.runs = 1
         self._failure: Final = failure
         self._tell: Final = tell
+        self._rejected: Final[set[bytes]] = set()
+        """The digests of the candidates that didn't fail alike. Passes propose many again."""
 
     def minimise(self) -> bool:
         """Simplify the scenario as far as possible; False if time ran out first."""
@@ -104,8 +107,12 @@ class StepShrinker:
         if any(schedule_problems(msgspec.structs.replace(candidate, schedule=without_steps))):
             return None
         self.runs += 1
+        digest = sha256(repr((candidate, recovers)).encode()).digest()
+        if digest in self._rejected:
+            return None
         finished = run_steps(candidate, recovers=recovers)
         if not outcome_of_steps(finished).fails_like(self._failure):
+            self._rejected.add(digest)
             return None
         taken = scenario_of(finished.kernel)
         has_times = recovers or any(step.at is not None for step in steps_of(candidate))
