@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import atexit
+import gc
 import os
 import sys
 import threading
@@ -82,6 +84,7 @@ class WithoutMain(Executor):
 
 def _prepare_worker() -> None:
     standard_streams.protect()  # a user's protocol may print
+    atexit.register(gc.freeze)  # or the pool would wait while Python scans all modules for garbage
     _end_with_parent()
 
 

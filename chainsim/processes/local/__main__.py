@@ -3,16 +3,20 @@
 from __future__ import annotations
 
 import ctypes
+import gc
 import signal
 import sys
-
-from chainsim import event_loop
-from chainsim.processes.local.commands import EXIT_IO_ERROR
-from chainsim.processes.local.member import serve
 
 PR_SET_PDEATHSIG = 1
 
 if __name__ == "__main__":
+    gc.disable()  # imports leave almost no garbage, and looking for it delays the start
+    from chainsim import event_loop
+    from chainsim.processes.local.commands import EXIT_IO_ERROR
+    from chainsim.processes.local.member import serve
+
+    gc.freeze()
+    gc.enable()
     # A stopped process whose parent dies gets SIGHUP and SIGCONT; it still has files to remove.
     signal.signal(signal.SIGHUP, signal.SIG_IGN)
     if sys.platform == "linux":  # it gets neither while a thread in an fsync hasn't stopped yet
