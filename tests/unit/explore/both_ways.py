@@ -79,4 +79,6 @@ def compared(strategy: str, seed: int) -> tuple[bool, bool]:
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(world, "MIN_LOOK_AHEAD_NODES", 1)
         short, ahead = came_to(scenario, plain=False)
-    return short == came_to(scenario, plain=True)[0], ahead
+        plain, plain_ahead = came_to(scenario, plain=True)
+    assert not plain_ahead, "a plain run must not look ahead"
+    return short == plain, ahead

@@ -76,15 +76,16 @@ def test_the_shipped_protocols_recover(protocol):
 
 
 @pytest.mark.parametrize(
-    ("owner", "name", "defect"),
+    ("owner", "name", "defect", "known_seed"),
     [
-        (Sources, "expire", lambda _self: None),
-        (StateTransfer, "_later", property(lambda _self: None, lambda _self, _target: None)),
-        (EntryClient, "entry_node", property(lambda self: self._nodes[0])),
+        (Sources, "expire", lambda _self: None, 7),
+        (StateTransfer, "_later", property(lambda _self: None, lambda _self, _target: None), 7),
+        (EntryClient, "entry_node", property(lambda self: self._nodes[0]), 2),
     ],
     ids=["silent source", "dropped state", "failed entry node"],
 )
-def test_a_node_that_never_moves_on_stalls_a_run(monkeypatch, owner, name, defect):
+def test_a_node_that_never_moves_on_stalls_a_run(monkeypatch, owner, name, defect, known_seed):
     monkeypatch.setattr(owner, name, defect, raising=False)
-    affected = (it for it in runs() if it.clients or owner is not EntryClient)
+    affected = [it for it in runs() if it.clients or owner is not EntryClient]
+    affected.sort(key=lambda it: it.seed != known_seed)  # trying it first saves the search
     assert any(found.kind == "liveness" for it in affected for found in run_scenario(it).found)

@@ -38,6 +38,8 @@ pytest.importorskip("distributed", reason="the extra cluster is wanted")
 
 BOUND_S = 120
 """The time-out of every wait."""
+HANDLER_S = "0.5"
+"""The time after which a worker ends an endless handler of a user's protocol."""
 BRIEF = QUICK.replace("260ms", "110ms")
 ASKED = ("explore", "./base.toml", "--kinds", "partition,crash", "--no-shrink", "--json")
 SHORT = ("--set", "expect.within=40ms", "--fail-late")
@@ -69,7 +71,7 @@ def started(
     with (folder / "log").open("ab") as log:
         process = subprocess.Popen(
             [sys.executable, "-m", *command], cwd=root, stdout=log, stderr=log,
-            env=environment(PYTHONPATH=path, **UNMONITORED),
+            env=environment(PYTHONPATH=path, CHAINSIM_EXEC_TIMEOUT=HANDLER_S, **UNMONITORED),
         )  # fmt: skip
     try:
         yield process
@@ -130,7 +132,9 @@ def shared_folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
 @pytest.fixture(scope="module")
 def address(shared_folder: Path) -> Iterator[str]:
     """A cluster of one worker, for the tests that kill only the workers that they add."""
-    with cluster(shared_folder) as shared:
+    modules = shared_folder / "modules"
+    modules.mkdir()
+    with cluster(shared_folder, modules=modules) as shared:
         yield shared.address
 
 
@@ -153,7 +157,7 @@ def base(tmp_path: Path) -> Path:
 def test_a_cluster_sweep_equals_a_local_one_despite_a_killed_worker(
     chainsim: Chainsim, base: Path, address: str, shared_folder: Path
 ) -> None:
-    seeds = ("--seeds", str(3 * CHUNK), *SHORT)
+    seeds = ("--strategy", "random", "--no-spec", "--seeds", str(3 * CHUNK), *SHORT)
     local = json.loads(chainsim(*ASKED, *seeds, "--out", "local").stdout)["sweeps"][0]
     assert 0 < local["failures"] < local["runs"]
     with second_worker(shared_folder) as worker:
@@ -284,10 +288,13 @@ ENDLESS = "def on_submit(self, token):\n        while True: pass"
 
 
 def test_a_worker_runs_the_current_code_of_a_node_or_check_or_is_refused(
-    chainsim: Chainsim, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    chainsim: Chainsim,
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    address: str,
+    shared_folder: Path,
 ) -> None:
-    here, there = tmp_path / "here", tmp_path / "there"
-    monkeypatch.setenv("CHAINSIM_EXEC_TIMEOUT", "0.5")
+    here, there = tmp_path / "here", shared_folder / "modules"
     monkeypatch.syspath_prepend(here)
 
     def install(folder: Path, base: str) -> None:
@@ -302,26 +309,25 @@ def test_a_worker_runs_the_current_code_of_a_node_or_check_or_is_refused(
     asked = ("explore", "explore-protocol", *own, "--no-shrink", "--json")
     install(here, NODE)
     install(there, NODE)
-    with cluster(tmp_path, modules=there) as (address, *_):
-        far = (*asked, "--executor", f"dask:{address}")
-        local, remote = (json.loads(chainsim(*it).stdout)["sweeps"][0] for it in (asked, far))
-        assert (remote["exit_code"], remote["digest"]) == (0, local["digest"])
+    far = (*asked, "--executor", f"dask:{address}")
+    local, remote = (json.loads(chainsim(*it).stdout)["sweeps"][0] for it in (asked, far))
+    assert (remote["exit_code"], remote["digest"]) == (0, local["digest"])
 
-        install(here, NODE.replace("pass", ENDLESS))
-        refused = chainsim(*far)
-        assert refused.returncode == 2
-        assert "another version of the module far_base" in " ".join(refused.stderr.split())
+    install(here, NODE.replace("pass", ENDLESS))
+    refused = chainsim(*far)
+    assert refused.returncode == 2
+    assert "another version of the module far_base" in " ".join(refused.stderr.split())
 
-        install(there, NODE.replace("pass", ENDLESS))
-        [group] = json.loads(chainsim(*far).stdout)["sweeps"][0]["groups"]
-        assert (group["check"], group["category"]) == ("child-failure", "hang")
+    install(there, NODE.replace("pass", ENDLESS))
+    [group] = json.loads(chainsim(*far).stdout)["sweeps"][0]["groups"]
+    assert (group["check"], group["category"]) == ("child-failure", "hang")
 
-        ruled = ("explore", "quick", "--set", 'expect.checks=["far_node:Own"]', "--seeds", "1")
-        far = (*ruled, "--strategy", "ledger", "--no-shrink", "--executor", f"dask:{address}")
-        install(here, CHECK)
-        assert "another version of the module" in " ".join(chainsim(*far).stderr.split())
-        install(there, CHECK)
-        assert chainsim(*far).returncode == 3
+    ruled = ("explore", "quick", "--set", 'expect.checks=["far_node:Own"]', "--seeds", "1")
+    far = (*ruled, "--strategy", "ledger", "--no-shrink", "--executor", f"dask:{address}")
+    install(here, CHECK)
+    assert "another version of the module" in " ".join(chainsim(*far).stderr.split())
+    install(there, CHECK)
+    assert chainsim(*far).returncode == 3
 
 
 def test_a_cluster_of_multithreaded_workers_is_refused(chainsim: Chainsim, base: Path) -> None:

@@ -65,6 +65,7 @@ def test_a_coverage_sweep_has_the_same_result_with_any_number_of_jobs(
     assert one.states == several.states > 0
 
 
+@pytest.mark.usefixtures("shared_seeds")
 def test_a_resumed_coverage_sweep_equals_an_uninterrupted_one(tmp_path: Path) -> None:
     job = a_job(COVERAGE, mutant=COMMIT_BUG)
     uncut = whole()
@@ -93,6 +94,7 @@ def test_first_seed_changes_the_journal_digest_only_for_the_coverage_strategy() 
     assert job_digest(plain) == job_digest(replace(plain, origin=CHUNK))
 
 
+@pytest.mark.usefixtures("shared_seeds")
 def test_a_coverage_failure_stores_a_scenario_that_reproduces_it(monkeypatch) -> None:
     monkeypatch.setattr(Outcome, "key", property(lambda run: run.seed))  # a group for each failure
     groups = sweep(a_job(COVERAGE, mutant=COMMIT_BUG), 0, SEEDS, Here()).findings.groups

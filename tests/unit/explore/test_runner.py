@@ -37,6 +37,7 @@ def uncut() -> Sweep:
     return sweep(a_job(mutant=COMMIT_BUG), 0, SEEDS, Here())
 
 
+@pytest.mark.usefixtures("shared_seeds")
 def test_a_sweep_has_the_same_result_with_one_or_two_jobs() -> None:
     job = a_job(mutant=COMMIT_BUG)
     alone = uncut()
@@ -46,6 +47,7 @@ def test_a_sweep_has_the_same_result_with_one_or_two_jobs() -> None:
     assert alone.failures, "the planted bug reached the workers"
 
 
+@pytest.mark.usefixtures("shared_seeds")
 def test_chunks_that_finish_out_of_order_are_merged_in_seed_order() -> None:
     job = a_job()
     assert facts(sweep(job, 3, 9, Backwards(), jobs=3)) == facts(sweep(job, 3, 9, Here()))
@@ -57,6 +59,7 @@ def test_a_thread_pool_gives_the_same_sweep_as_the_inline_executor() -> None:
         assert facts(sweep(job, 3, 6, executor)) == facts(sweep(job, 3, 6, Here()))
 
 
+@pytest.mark.usefixtures("shared_seeds")
 def test_a_resumed_sweep_equals_an_uninterrupted_one(tmp_path: Path) -> None:
     job = a_job(mutant=COMMIT_BUG)
     whole = uncut()
@@ -99,6 +102,7 @@ class Breaking(Here):
         return future
 
 
+@pytest.mark.usefixtures("shared_seeds")
 def test_a_sweep_whose_workers_die_exits_70_and_can_be_resumed(tmp_path: Path) -> None:
     job = a_job()
     journal = Journal(folder_of(tmp_path, job), job, resume=False)
@@ -133,6 +137,7 @@ def test_the_journal_of_another_sweep_is_refused(tmp_path: Path) -> None:
         Journal(tmp_path, a_job("random"), resume=True)
 
 
+@pytest.mark.usefixtures("shared_seeds")
 def test_stop_on_failure_ends_at_the_same_seed_with_any_number_of_jobs() -> None:
     job = a_job(mutant=COMMIT_BUG, stop_on_failure=True)
     alone = sweep(job, 0, 1000, Here())
@@ -146,6 +151,7 @@ def test_a_zero_time_limit_runs_no_seeds() -> None:
     assert (found.runs, found.failures) == (0, 0)
 
 
+@pytest.mark.usefixtures("shared_seeds")
 def test_chunks_lie_on_fixed_boundaries_so_that_a_longer_sweep_shares_them() -> None:
     seeds: list[tuple[int, int]] = []
 

@@ -20,7 +20,7 @@ from consensus.pbft.tally import Tally
 from consensus.qbft.copies import Copies
 from scenarios.loader import load_text
 from tests.cases import sized
-from tests.unit.explore.both_ways import BUSY, came_to, compared, drawn_foreseen, went_ahead
+from tests.unit.explore.both_ways import BUSY, came_to, compared, went_ahead
 
 
 @pytest.fixture(autouse=True)
@@ -45,7 +45,6 @@ def test_fast_and_plain_paths_agree_under_random_faults(strategy: str) -> None:
     found = [compared(strategy, seed) for seed in range(sized(4, 8))]
     assert [seed for seed, (same, _) in enumerate(found) if not same] == []
     assert sum(ahead for _, ahead in found) > 0, "some faults are always waited for"
-    assert not came_to(drawn_foreseen(strategy, 0), plain=True)[1]
 
 
 @pytest.mark.parametrize(

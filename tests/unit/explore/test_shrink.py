@@ -62,7 +62,8 @@ def test_twins_and_pct_scenarios_shrink_to_valid_candidates() -> None:
 
 def test_a_failure_shrinks_to_a_file_that_reproduces_it() -> None:
     with planted(Planted("tests.mutants", 2)):
-        seed = next(s for s in range(200) if run_seed(quick_base(), "random", MODEL, s).found)
+        seeds = (20, *range(200))  # the first is known to fail, which saves the search
+        seed = next(s for s in seeds if run_seed(quick_base(), "random", MODEL, s).found)
         drawn = STRATEGIES["random"].draw(quick_base(), MODEL, seed)
         with patch.object(shrinker, "OTHER_SEEDS", sized(0, shrinker.OTHER_SEEDS)):
             small = shrink(drawn, limit_s=UNREACHED_LIMIT_S)

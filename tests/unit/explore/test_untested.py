@@ -13,18 +13,9 @@ from chainsim.explore.sweep.chunks import run_chunk
 from chainsim.explore.sweep.outcome import Outcome
 from tests.known_bugs.paxos import Paxos
 from tests.unit.explore.support import a_job
+from tests.unit.protocol_run.small_nodes import Idle
 
-
-class Idle(api.Node):
-    """Elects a leader, which passes the check of elections, and never decides."""
-
-    fault_model = "crash"
-
-    def on_boot(self, records):
-        self.set_leader(1, self.peers[0])
-
-
-IDLE = f"{__name__}:Idle"
+IDLE = f"{Idle.__module__}:Idle"
 PAXOS = f"{Paxos.__module__}:Paxos"
 
 

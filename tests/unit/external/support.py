@@ -37,6 +37,12 @@ def scenario(bug: str = "", more: str = "") -> Scenario:
     return load_text(SCENARIO + more, overrides=[setting(command(bug))])
 
 
+def stalling(bug: str = "", more: str = "") -> Scenario:
+    """A run that stalls lasts until its progress bound, which follows the longest time-out."""
+    overrides = [setting(command(bug)), "consensus.view_change_timeout=500ms"]
+    return load_text(SCENARIO + more, overrides=overrides)
+
+
 def cli(*arguments: str) -> object:
     with pytest.raises(SystemExit) as end:
         main(arguments)

@@ -26,7 +26,7 @@ from chainsim.trace.recorder import Recorder, read_trace
 from chainsim.trace.records import Final, MessageMoved
 from consensus.external import MAX_SHOWN, Packet
 from scenarios.loader import load, load_text
-from tests.unit.external.support import RESTART, SCENARIO, cli, command, scenario
+from tests.unit.external.support import RESTART, SCENARIO, cli, command, scenario, stalling
 
 FORK = """faults = [
   { kind = "restart", node = "a", at = "1s", downtime = "100ms" },
@@ -44,7 +44,7 @@ def _in_empty_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterato
 
 
 def test_deciding_only_no_ops_is_neither_a_deadlock_nor_a_leader_change() -> None:
-    result = build(scenario("no-ops"), Recorder()).run()
+    result = build(stalling("no-ops"), Recorder()).run()
     finding = next(it for it in result.checks if it.name == "liveness").findings[0]
     assert finding.category == "empty-blocks"
     assert " blocks were empty" in finding.what
@@ -55,7 +55,7 @@ def test_deciding_only_no_ops_is_neither_a_deadlock_nor_a_leader_change() -> Non
 
 def test_overdue_request_finding_says_when_the_wait_began_and_that_recovery_was_due() -> None:
     crash = 'faults = [{ kind = "crash", node = "a", at = "1s" }]'
-    result = build(scenario(more=crash), Recorder()).run()
+    result = build(stalling(more=crash), Recorder()).run()
     finding = next(it for it in result.checks if it.name == "liveness").findings[0]
     assert finding.category == "deadlock"
     assert finding.what.startswith("From 1 s on, ")

@@ -2,42 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from chainsim import Node
 from chainsim.external.child import TIMEOUT_VARIABLE, ChildFailure
 from chainsim.external.node_class import greeting_of
 from chainsim.testing import CheckFailed, Cluster, cluster
 from consensus.errors import ConfigurationError
 from tests.unit.cli.conftest import Chainsim, chainsim
+from tests.unit.external.counting_nodes import Counting, StartsOnce
 
 __all__ = ["chainsim"]
-
-
-class Counting(Node):
-    """Counts its starts."""
-
-    fault_model = "byzantine"
-    signers = ()
-
-    def on_boot(self, records: list[Any]) -> None:
-        self.starts = len(records) + 1
-        self.store("start")
-        self.on_timer("tick")
-
-    def on_timer(self, name: str) -> None:
-        self.set_timer(name, 400_000)
-
-
-class StartsOnce(Counting):
-    @classmethod
-    def invariant(cls, nodes: Sequence[Counting]) -> None:
-        for node in nodes:
-            assert node.starts == 1, f"{node.id} has {{restarted}}"
 
 
 def stating(invariant: Callable[[Any], object], monkeypatch: pytest.MonkeyPatch) -> Cluster:
@@ -52,6 +30,18 @@ def test_a_violation_is_reported_once_with_the_authors_message() -> None:
     c.crash("r2", for_="1s")
     c.run_for("3s")
     with pytest.raises(CheckFailed, match=r"(?m)invariant: at 2\S* s, node r2: r2 has {\w+}$"):
+        c.check("invariant")
+
+
+def test_a_violation_omits_the_explanation_that_pytest_adds(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    def invariant(nodes: list[Counting]) -> None:
+        assert len(nodes) < 4, "too many"
+
+    c = stating(invariant, monkeypatch)
+    c.run_for("1ms")
+    with pytest.raises(CheckFailed, match=r"(?m): too many$"):
         c.check("invariant")
 
 
@@ -116,7 +106,7 @@ def test_an_invariant_that_is_an_instance_method_is_refused(method: object) -> N
 def test_a_sweep_finds_shrinks_and_replays_a_violation(chainsim: Chainsim) -> None:
     Path("idle.toml").write_text(
         'name = "idle"\nduration = "3s"\nvalidators = 4\nexpect.liveness = "ignore"\n'
-        f'consensus.protocol = "{__name__}:StartsOnce"\n'
+        f'consensus.protocol = "{StartsOnce.__module__}:StartsOnce"\n'
     )
     sweep = chainsim("explore", "idle.toml", "--kinds", "crash", "--jobs", "1", "--stop-on-failure")
     assert sweep.returncode == 3, sweep.stdout + sweep.stderr

@@ -26,7 +26,7 @@ from chainsim.testing.strategies import schedules
 from chainsim.trace.recorder import Recorder
 from scenarios.loader import load_text
 from tests.unit.dashboard.support import finish, live, screen, until
-from tests.unit.external.support import RESTART, SCENARIO, cli, command, scenario
+from tests.unit.external.support import RESTART, SCENARIO, cli, command, scenario, stalling
 
 
 @pytest.fixture(autouse=True)
@@ -77,7 +77,7 @@ def test_crash_keeps_a_prefix_of_unsynced_writes_only_if_the_disk_tears(
 
 def test_lost_leader_that_is_never_replaced_violates_liveness() -> None:
     crash = 'faults = [{ kind = "crash", node = "primary", at = "300ms" }]'
-    assert checks(run_scenario(scenario(more=crash))) == {"liveness"}
+    assert checks(run_scenario(stalling(more=crash))) == {"liveness"}
 
 
 def test_token_that_was_never_submitted_violates_validity() -> None:

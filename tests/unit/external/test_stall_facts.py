@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import shlex
-import subprocess
 import sys
 from collections.abc import Callable, Iterator
 from io import StringIO
@@ -22,6 +21,9 @@ from chainsim.runs.recorded import summarise
 from chainsim.terminal.summary import print_summary
 from chainsim.trace import activity
 from scenarios.loader import load_text
+from tests.unit.cli.conftest import Chainsim, chainsim, process
+
+__all__ = ["chainsim", "process"]
 
 # v0 orders the tokens, and the others poll it for its log.
 CHILD = """
@@ -171,19 +173,21 @@ def test_a_fault_that_removes_the_quorum_is_named_as_the_cause(run: Run) -> None
     assert (stall.cause, stall.setting, stall.facts) == ("validators-down", "faults[0]", None)
 
 
-def test_a_sweep_prints_the_facts_of_its_first_stall(tmp_path: Path) -> None:
+@commands.temporary_permissions()
+def test_a_sweep_prints_the_facts_of_its_first_stall(
+    chainsim: Chainsim, process: Chainsim, tmp_path: Path
+) -> None:
     (tmp_path / "child.py").write_text(CHILD, "utf-8")
     (tmp_path / "facts.toml").write_text(SCENARIO, "utf-8")
     child = shlex.join([sys.executable, "-S", str(tmp_path / "child.py"), "deaf"])
-    command = [sys.executable, "-m", "chainsim", "explore", str(tmp_path / "facts.toml")]
-    command += ["--exec", child, "--seeds=1", "--jobs=1", "--no-shrink", f"--out={tmp_path}"]
-    output = subprocess.run(command, capture_output=True, text=True, check=False).stdout
+    command = ["explore", "./facts.toml", "--exec", child, "--seeds=1", "--jobs=1", "--no-shrink"]
+    output = chainsim(*command).stdout
     assert "in 1 seed, first with seed 0" in output
     assert "poll: at v1, v2, v3 it keeps firing" in output
-    done = subprocess.run([*command, "--json"], capture_output=True, check=False)
+    done = process(*command, "--json")
     [sweep] = json.loads(done.stdout)["sweeps"]
     assert sweep["groups"][0]["stall"]["facts"]["quorum"] == 3
-    assert b"waited" not in done.stderr
+    assert "waited" not in done.stderr
 
 
 @pytest.mark.parametrize(("until_ms", "category"), [(700, "deadlock"), (60_000, "livelock")])

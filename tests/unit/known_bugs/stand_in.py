@@ -5,8 +5,8 @@ are set, restarts nodes with all they stored, and lets at most f nodes lie witho
 node's signature.
 """
 
-import copy
 import dataclasses
+import pickle
 
 A, B, C = "a" * 16, "b" * 16, "c" * 16
 
@@ -23,14 +23,14 @@ class Host:
     def send(self, to, message, **_):
         self._net.signed.update(signatures(message))
         for peer in [to] if isinstance(to, str) else to:
-            packet = self.id, peer, copy.deepcopy(message)
+            packet = self.id, peer, copied(message)
             self._net.flight.append(packet)
             self._net.history.append(packet)
 
     def store(self, record, *, replace=False):
         if replace:
             self._net.disks[self.id].clear()
-        self._net.disks[self.id].append(copy.deepcopy(record))
+        self._net.disks[self.id].append(copied(record))
 
     def set_timer(self, name, after_us):
         self._net.timers[self.id, name] = self._net.now + after_us
@@ -44,6 +44,11 @@ class Host:
 
     def set_leader(self, term, leader):
         pass
+
+
+def copied(value):
+    """A deep copy, several times faster than that of the module ``copy``."""
+    return pickle.loads(pickle.dumps(value))
 
 
 def signatures(value):
@@ -85,7 +90,7 @@ class Net:
             others = tuple(other for other in self.peers if other != peer)
             vars(node).update(_net=self, id=peer, peers=self.peers, others=others)
             vars(node).update(max_faulty=self.f, quorum=self.quorum)
-            node.on_boot(copy.deepcopy(self.disks[peer]))
+            node.on_boot(copied(self.disks[peer]))
 
     def submit(self, nodes, token):
         for peer in ids(nodes):
@@ -104,7 +109,7 @@ class Net:
                 wanted = not kinds or type(message).__name__ in kinds.split()
                 if wanted and sender in senders and receiver in receivers:
                     del self.flight[position]
-                    self.nodes[receiver].on_message(sender, copy.deepcopy(message))
+                    self.nodes[receiver].on_message(sender, copied(message))
                     break
             else:
                 return
@@ -127,7 +132,7 @@ class Net:
         for signed in signatures(message):
             assert signed.signer in self.liars or signed in self.signed, "a forged signature"
         for peer in ids(to):
-            self.nodes[peer].on_message(sender, copy.deepcopy(message))
+            self.nodes[peer].on_message(sender, copied(message))
 
     def heal(self, seconds=10):
         end = self.now + seconds * 1e6

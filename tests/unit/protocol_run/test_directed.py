@@ -74,18 +74,20 @@ def test_a_vote_for_an_id_supports_the_value_of_the_proposal_that_caused_it():
 
 
 @pytest.mark.parametrize(
-    ("flawed", "step"),
+    ("flawed", "step", "first"),
     [
-        (basic_hotstuff.ParentNotChecked, spec.Lie),
-        (basic_hotstuff.VotesNotStored, spec.Reboot),
-        (qbft.RepeatedSeals, spec.Lie),
-        (paxos.PromiseNotStored, spec.Reboot),
-        (simplex.FinalizesAfterTimeout, spec.Timer),
+        (basic_hotstuff.ParentNotChecked, spec.Lie, 188),
+        (basic_hotstuff.VotesNotStored, spec.Reboot, 49),
+        (qbft.RepeatedSeals, spec.Lie, 11),
+        (paxos.PromiseNotStored, spec.Reboot, 0),
+        (simplex.FinalizesAfterTimeout, spec.Timer, 0),
     ],
 )
-def test_a_directed_run_finds_a_fork_that_repeats_from_its_file(flawed, step):
+def test_a_directed_run_finds_a_fork_that_repeats_from_its_file(flawed, step, first):
+    """One of 400 runs must fork. To save time, they begin near one that is known to."""
+    numbers = (*range(first, 400), *range(first))
     runs = studied(base(flawed), sizes=(3 if flawed.fault_model == "crash" else 4,))
-    fork = next(run for run in map(runs.directed, range(400)) if run.kernel.judge.has_failed)
+    fork = next(run for run in map(runs.directed, numbers) if run.kernel.judge.has_failed)
     assert step in kinds_of_step(fork)
     assert repeats(fork)
 

@@ -23,6 +23,7 @@ from scenarios import schedule_spec as spec
 from scenarios.loader import load
 from tests.cases import sized
 from tests.unit.protocol_run.bench import base, repeats
+from tests.unit.protocol_run.small_nodes import Busy, Chatty, Switched, Switching
 
 REPAIRED = "chainsim.examples.hotstuff:Repaired"
 
@@ -116,20 +117,6 @@ def test_a_find_that_does_not_repeat_is_reported_as_nondeterminism(tmp_path):
     assert protocol_runs.run_schedules(own, 0, own.base).worst.category == "nondeterminism"
 
 
-class Chatty(Node):
-    fault_model = "crash"
-
-    def on_boot(self, records):
-        self.on_timer("")
-
-    def on_timer(self, name):
-        self.send(self.others, "hello")
-        self.set_timer("talk", 10_000)
-
-    def on_message(self, sender, message):
-        pass
-
-
 @pytest.mark.parametrize(
     ("protocol", "unjudged"), [(Chatty, ("safety", "liveness")), (REPAIRED, ("liveness",))]
 )
@@ -141,12 +128,6 @@ def test_a_seed_in_which_nothing_is_decided_has_not_judged_safety(
     assert protocol_runs.run_schedules(own, 0, own.base).unjudged == unjudged
 
 
-class Busy(Chatty):
-    def on_timer(self, name):
-        super().on_timer(name)
-        self.decide(self.last_decided + 1, None)
-
-
 @pytest.mark.parametrize(
     ("protocol", "limit"), [(Chatty, "MAX_MESSAGES"), (Busy, "MAX_DECIDING_MESSAGES")]
 )
@@ -154,21 +135,6 @@ def test_a_full_run_without_progress_is_given_up_as_undecided(monkeypatch, proto
     monkeypatch.setattr(patience, limit, 300)
     outcome = run_scenario(replace(base(protocol), explore=None), gives_up=True)
     assert (outcome.undecided, outcome.found) == (True, ())
-
-
-class Switching(Node):
-    """All nodes decide the same two blocks, but the second may build on a third."""
-
-    fault_model = "crash"
-    parent = "left"
-
-    def on_boot(self, records):
-        self.decide(1, None, block="left", parent="genesis")
-        self.decide(2, None, block="top", parent=self.parent)
-
-
-class Switched(Switching):
-    parent = "right"
 
 
 @pytest.mark.parametrize(("protocol", "forks"), [(Switching, False), (Switched, True)])
