@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import sys
-from importlib import import_module
 from importlib.machinery import ModuleSpec
 from importlib.util import find_spec
+from pkgutil import resolve_name
 from types import CodeType, ModuleType
 
 MOVED = ("acceptance", "campaigns", "goals", "growth", "mutation")
@@ -27,7 +27,9 @@ class _ToolImporter:
         return None
 
     def exec_module(self, module: ModuleType) -> None:
-        sys.modules[module.__name__] = import_module(_new_name(module.__name__))
+        # A call of ``import_module`` would put all neighbours of this file, and what they import,
+        # into the fingerprint of every protocol and check that a test defines.
+        sys.modules[module.__name__] = resolve_name(f"{_new_name(module.__name__)}:")
 
     def get_code(self, name: str) -> CodeType:
         """Returns the code that ``python -m`` runs."""
