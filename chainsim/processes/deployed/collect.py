@@ -316,9 +316,10 @@ def _merged(nodes: Iterable[History], replaced: Container[tuple[NodeId, int]]) -
     heads = {each: next(each) for each in map(History.records, nodes)}
     top, now_us = 0, min(head.at_us for head in heads.values())
     while heads:
-        source = min(
-            heads, key=lambda it: (_required_height(heads[it], replaced) > top, heads[it].at_us)
-        )
+        source = min(heads, key=lambda it: heads[it].at_us)
+        if _required_height(heads[source], replaced) > top:  # rare, so only then ask the others
+            ready = [it for it in heads if _required_height(heads[it], replaced) <= top]
+            source = min(ready, key=lambda it: heads[it].at_us, default=source)
         record = heads[source]
         if isinstance(record, Executed):
             top = max(top, record.sequence)
