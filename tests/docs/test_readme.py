@@ -57,7 +57,7 @@ def shortened(command: str) -> str:
     """A command in which a stress test takes a small market and few outages."""
     if found := re.fullmatch(r"chainsim stress (\S+)", command):
         assert found[1] in shipped()
-        return "chainsim stress small.toml --every 3h"
+        return "chainsim stress small.toml --every 3h --targets city:north,birch"
     return command
 
 
