@@ -73,10 +73,11 @@ class Simulation(Setup):
         legacy: Legacy = CURRENT,
         verify_own: bool = False,
         plan: Sequence[Submission] = (),
+        has_checks: bool = True,
     ) -> None:
         """``hostile`` names the Byzantine validators (None: derive them). ``further`` and
         ``verify_own`` are as in ``build``. If ``world`` runs real processes, use only
-        ``measurement``."""
+        ``measurement``. Without ``has_checks``, use only that and ``world``."""
         super().__init__(scenario, recorder, world, genesis, legacy, plan)
         scheme, is_simulated = self.keys.scheme, self.world.KIND == "simulated"
         if isinstance(scheme, Ed25519Scheme) and is_simulated and not verify_own:
@@ -103,7 +104,7 @@ class Simulation(Setup):
         if names_digests and scenario.expect.safety != "ignore":
             DigestGuard(self.context).listen(self.world.recorder)
         audited = genesis is not None or has_assets(scenario)  # a deployment may inherit assets
-        usual = checks_of(self.context.protocol, has_assets=audited)
+        usual = checks_of(self.context.protocol, has_assets=audited) if has_checks else ()
         own = scenario.expect.checks or ()
         self.suite: Final = CheckSuite(self.context, (*usual, *further, *own))
         self.measurement: Final = Measurement(

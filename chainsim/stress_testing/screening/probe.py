@@ -284,7 +284,13 @@ class Probe:
         never = [(duration_us + 1, party) for party in market.clients.values()]  # creates clients
         plan = [replace(Submission.of(*step, Noop()), ordering="none") for step in sent + never]
         run = Simulation(
-            scenario, recorder, frozenset(), ExecutionMemo(), genesis=market.genesis, plan=plan
+            scenario,
+            recorder,
+            frozenset(),
+            ExecutionMemo(),
+            genesis=market.genesis,
+            plan=plan,
+            has_checks=False,  # a probe gives no verdict
         )
         world, availability = run.world, run.context.availability(run.world.faults.fault)
 
