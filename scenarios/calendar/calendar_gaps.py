@@ -91,7 +91,9 @@ def _further_closures(code: str, closed: ClosedDays, first: date) -> _Gaps:
 
 
 def _no_settlement(code: str, closed: ClosedDays, first: date) -> _Gaps:
-    if _RESTRICTED not in _calendar(code, first).supported_categories:
+    import holidays
+
+    if _RESTRICTED not in getattr(holidays, code)().supported_categories:
         return
     restricted = _calendar(code, first, _RESTRICTED)
     # "No cable settlement" in Buenos Aires concerns only dollars that are held abroad.

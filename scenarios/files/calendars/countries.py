@@ -9,6 +9,7 @@ from __future__ import annotations
 import warnings
 from collections import Counter
 from datetime import date, timedelta
+from functools import cache
 from itertools import chain
 from typing import Any, Final
 
@@ -124,15 +125,21 @@ def _warn_of_regions(national: Any, closed: set[date], years: range, summary: Fi
 def _markets_of(national: Any) -> list[str]:
     """The markets that the package derives from a country. It doesn't link all of them, so without
     any, those that are closed on all the country's holidays in a sample of years."""
-    import holidays
-
-    codes = (entry[1] for entry in holidays.registry.FINANCIAL.values())
-    markets = {f"market:{code}": getattr(holidays, code)() for code in codes}
+    markets = _all_markets()
     parents = {name: getattr(it, "parent_entity", None) or () for name, it in markets.items()}
     if derived := [name for name, parent in parents.items() if isinstance(national, parent)]:
         return derived
     days = [day for day in type(national)(years=_SAMPLE_YEARS) if not national.is_weekend(day)]
     return [name for name, market in markets.items() if all(day in market for day in days)]
+
+
+@cache
+def _all_markets() -> dict[str, Any]:
+    """Each market's calendar by its name. It works out a year when it is first asked about it."""
+    import holidays
+
+    codes = (entry[1] for entry in holidays.registry.FINANCIAL.values())
+    return {f"market:{code}": getattr(holidays, code)() for code in codes}
 
 
 def _calendar(name: str, years: range) -> Any:
