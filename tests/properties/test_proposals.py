@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import tomllib
+from functools import cache
 from typing import Any
 
 import pytest
@@ -47,6 +48,11 @@ LOOKALIKES = ["Betrag", "Dest", "Orig", "Amt", "Kurs", "Inhaber", "Shares", "Dat
 def read(kind: str, options: dict[str, Any]) -> object:
     field, source, _ = CLEAN[kind]
     return meaning(load_text(source, overrides=[f"{field}={inline(options)}"]))
+
+
+@cache
+def clean_meaning(kind: str) -> object:
+    return read(kind, renamed(CLEAN[kind][2], {}))
 
 
 def asked(kind: str, options: dict[str, Any]) -> dict[str, Any]:
@@ -113,7 +119,7 @@ def test_renamed_file_is_refused_until_its_questions_are_answered_and_is_then_ri
         options = filled_in(proposed, truth)
     else:
         pytest.fail(f"still refused after {MAX_ROUNDS} rounds of true answers: {options}")
-    assert result == read(kind, renamed(text, {}))
+    assert result == clean_meaning(kind)
 
 
 @pytest.mark.parametrize("kind", ["balances", "bids", "payments", "trades", "calendar"])

@@ -1,5 +1,7 @@
 """What generated markets say about parties and outages agrees with their traces."""
 
+import pytest
+
 from tests.cases import sized
 from tests.properties.site_relations import Trial, done_verbs_explain_the_holdings, survey
 from tests.properties.sites import site_market
@@ -10,6 +12,7 @@ STRANDED = 235
 """A party of this market must move. Its stress test takes four times as long as that of seed 19."""
 
 
+@pytest.mark.usefixtures("shared_runs")
 def test_every_relation_applies_to_some_market_and_holds_in_all():
     applied, breaches = survey(sized(SEEDS, range(60)))
     also_applied, more_breaches = survey([STRANDED], outputs=sized(False, True))
@@ -19,5 +22,7 @@ def test_every_relation_applies_to_some_market_and_holds_in_all():
 
 
 def test_generated_verbs_that_are_reported_as_done_explain_the_holdings():
-    trial = Trial(site_market(4, has_verbs=True))
+    market = site_market(4, has_verbs=True)
+    del market["expect"]["beside"]  # this relation doesn't read the run without faults
+    trial = Trial(market)
     assert list(done_verbs_explain_the_holdings(trial)) == [""] * 6

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -25,12 +26,13 @@ workload = [{{ kind = "requests", rate = "5/s", start = "0s", stop = "400ms" }}]
 """
 AMNESIA = 'faults = [{ kind = "crash", node = "v0", mode = "amnesia", at = "100ms" }]'
 MAX_EXECUTIONS = 60
+load_once = cache(load_text)
 
 
 def started(protocol: str, folder: Path, more: str = "") -> App:
     """A dashboard at 50 ms. The test fails, and doesn't hang, if it keeps executing the run."""
     recorders = (Recorder() for _ in range(MAX_EXECUTIONS))
-    run = LiveRun(load_text(TEXT.format(protocol) + more), recorders.__next__)
+    run = LiveRun(load_once(TEXT.format(protocol) + more), recorders.__next__)
     until(run, 50_000)
     return App(run, 1_000, folder=folder)
 

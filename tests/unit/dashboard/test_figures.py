@@ -45,6 +45,7 @@ def label_style(app: App, name: str) -> str:
     [small(), outage(), outage(""), load("coupon-day-partition", ["consensus.signatures=fast"])],
     ids=["crash", "outage", "endless-outage", "coupons"],
 )
+@pytest.mark.usefixtures("shared_runs")
 def test_final_frame_shows_the_figures_of_the_summary(scenario: Scenario, tmp_path: Path) -> None:
     app = App(live(scenario), 1_000)
     for at_us in range(0, scenario.duration, scenario.duration // 7):

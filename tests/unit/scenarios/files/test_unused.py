@@ -5,6 +5,7 @@ from __future__ import annotations
 import csv
 import io
 import json
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -23,6 +24,11 @@ def as_csv(rows: list[list[str]]) -> str:
     text = io.StringIO()
     csv.writer(text).writerows(rows)
     return text.getvalue()
+
+
+@cache
+def clean_meaning(kind: str) -> object:
+    return meaning(loaded(kind, CLEAN[kind][2]))
 
 
 PHRASE = st.lists(WORD, min_size=1, max_size=3).map(" ".join)
@@ -53,7 +59,7 @@ def test_extra_columns_titles_and_notes_are_either_ignored_or_refused(
             continue
         if text.splitlines() != CLEAN[kind][2].splitlines():
             reached("ignored")
-        assert meaning(changed) == meaning(loaded(kind, CLEAN[kind][2]))
+        assert meaning(changed) == clean_meaning(kind)
 
 
 @settings(max_examples=40, deadline=None, derandomize=True)
