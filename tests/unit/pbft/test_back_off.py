@@ -6,6 +6,7 @@ import pytest
 from msgspec.structs import replace
 
 from consensus.common.back_off import IDLE_INTERVALS, NOTIFY_INTERVALS, VALID_INTERVALS
+from consensus.events import LeaveView
 from consensus.messages import Status, signed
 from tests.unit.pbft.bench import CHAIN, Bench
 
@@ -124,6 +125,21 @@ def test_rule_17_idle_replica_asks_for_a_proposal_that_a_peers_status_shows(benc
     bench.run_for(SECOND)
     assert bench["r3"].replica.executed == 1
     assert bench["r3"].replica.view == 0
+
+
+def test_rule_17_idle_replica_asks_for_a_view_change_that_a_peers_status_shows(
+    bench: Bench,
+) -> None:
+    # After this time, r0 no longer notifies peers whose state differs from its own.
+    bench.run_for(NOTIFY_INTERVALS * SECOND)
+    isolate(bench, "r3")
+    bench["r3"].handle(LeaveView(bench.now_us, 1))
+    bench.settle()
+    views = bench["r0"].replica.core.views
+    assert "r3" not in views.received
+    repair(bench)
+    bench.run_for(SECOND)
+    assert "r3" in views.received
 
 
 def test_rule_17_a_member_that_missed_its_removal_is_notified(bench: Bench) -> None:

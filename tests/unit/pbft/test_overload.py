@@ -66,6 +66,15 @@ def test_rule_7_new_leader_derives_its_block_size_limit_from_recent_throughput(
     assert pacer.limit == limit
 
 
+def test_rule_7_new_leader_counts_only_the_busier_of_the_last_two_throughput_periods() -> None:
+    parameters = Parameters()
+    pacer = Pacer(parameters)
+    for period, executed in enumerate((1_000, 100, 20)):
+        pacer.executed(executed, period * parameters.request_timeout_us)
+    pacer.restart()
+    assert pacer.limit == 150
+
+
 def test_rule_7_primary_overlaps_blocks_only_up_to_its_limit_on_requests_in_flight() -> None:
     bench = Bench(4, block_max_txs=2, block_interval_us=1)
     bench.submit(1)
