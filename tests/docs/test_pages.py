@@ -118,7 +118,7 @@ def check_arguments(page: Path) -> None:
 )
 def test_mistakes_in_a_bash_block_are_noticed(script: str, tmp_path: Path) -> None:
     def check(argument: str) -> None:
-        page = tmp_path / "page.md"
+        page = tmp_path / "README.md"
         page.write_text(f"```bash\n{script.format(argument)}\n```\n")
         check_arguments(page)
 
