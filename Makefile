@@ -182,6 +182,7 @@ lock:
 	$(LOCK) --extra report --extra test -c requirements/dev.lock -o requirements/test.lock
 	$(LOCK) --extra report -c requirements/dev.lock -o requirements/report.lock
 	$(LOCK) -c requirements/dev.lock -o requirements/run.lock
+	echo pip | $(LOCK:setup.cfg=-) --upgrade -o requirements/pip.lock
 
 clean:
 	rm -rf .venv .mypy_cache .ruff_cache .pytest_cache .import_linter_cache .hypothesis build dist

@@ -97,6 +97,9 @@ if [ -n "${WHEELS:-}" ]; then
     set -- --no-index --find-links "$WHEELS"
 else
     set --
+    # The pip that comes with Python 3.11 takes about twice as long to install a lock.
+    $venv/bin/python -m pip install --quiet --disable-pip-version-check --no-input --compile \
+        --no-deps --require-hashes -r requirements/pip.lock >&2
 fi
 # The lock lists every package, so pip must not resolve dependencies: older versions of pip look up
 # a name with an extra, such as coverage[toml], in the index and take its newest release.
