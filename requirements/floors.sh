@@ -12,18 +12,18 @@ import configparser
 setup = configparser.ConfigParser()
 setup.read("setup.cfg")
 for line in setup["options"]["install_requires"].split("\n"):
-    line = line.partition("#")[0].replace(" ", "")
+    line = line.partition("#")[0].strip()
     if line:
         print(line.replace(">=", "=="))')
 
 rm -rf $venv
 "$python" -m venv --without-pip $venv
 # Indirect dependencies keep their locked versions, so that no later release can break this test.
-direct=$(printf '%s\n' "$floors" | sed 's/[=<].*//; s/_/-/g' | paste -s -d '|' -)
+direct=$(printf '%s\n' "$floors" | sed 's/[ =<].*//; s/_/-/g' | paste -s -d '|' -)
 sed -n 's/^\([a-z].*\) \\$/\1/p' requirements/run.lock | grep -ivE "^($direct)==" >$venv/indirect.txt
-# shellcheck disable=SC2086  # one argument a line
+printf '%s\n' "$floors" >$venv/direct.txt
 "$python" -m pip --python $venv/bin/python install --quiet --disable-pip-version-check --no-input \
-    --no-compile --constraint $venv/indirect.txt $floors
+    --no-compile --constraint $venv/indirect.txt -r $venv/direct.txt
 printf '%s\n' BEGIN:VCALENDAR BEGIN:VEVENT DTSTART:20260323 RRULE:FREQ=YEARLY END:VEVENT \
     END:VCALENDAR >$venv/days.ics
 printf '%s\n' Date,Time,From,To,Amount '3 mars 2021,오전 12:00,bank-a,bank-b,Rs 5' >$venv/log.csv
