@@ -18,7 +18,7 @@ SENTENCES = """\
 - Set up like a lightly loaded testbed, chainsim matched the median confirmation times of etcd and
   BFT-SMaRt {latency} ([method]({testbed})).
 
-These are the results of version {versions}.
+These are the results of {versions}.
 """
 
 
@@ -41,5 +41,5 @@ def section() -> str:
         hold_ups=starts[f"targets {worst_starts.NEAR_HOLD_UP}"],
         testbed=f"{VALIDATION}#etcd-and-bft-smart-on-a-testbed",
         latency=_largest_error("etcd |", "BFT-SMaRt |"),
-        versions=" and ".join(versions),
+        versions=f"version{'s' if len(versions) > 1 else ''} {' and '.join(versions)}",
     )
