@@ -101,7 +101,7 @@ class Restraints(MoneyProperty):
     def held(self) -> str:
         counts = self.books.counts
         held = f"{counts['unfrozen']:,} amounts unfrozen by order, "
-        held += f"{counts['inflows']:,} inflows to licensed firms"
+        held += f"{counts['inflows']:,} inflows to licensed exchanges"
         restrained = counts["restrained"]
         return held + (f", {restrained:,} full freezes or bans imposed" if restrained else "")
 
