@@ -1,4 +1,4 @@
-"""What the dashboard shows: the user's selection, overlays and messages, drawn as frames."""
+"""Keeps the dashboard's selection, overlays and messages, and draws them as frames."""
 
 from __future__ import annotations
 
