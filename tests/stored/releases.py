@@ -17,6 +17,7 @@ RULES_VERSIONS = {
     "e9ebb4c": 7,
     "d26e56b": 7,
     "c971011": 7,
+    "54e9525": 8,
 }
 """The latest version of the ledger's rules in each release, which its deployments use."""
 RELEASES = tuple(RULES_VERSIONS)

@@ -50,6 +50,9 @@ SPENT_TWICE = "spend-twice-1-06ff15fa"
 ESCAPED = "delay-freeze-1-a82dec65"
 OWN_CHECK = "own-check-1-5c6bc630"
 """A run that can be repeated only with the user's module, from the fixture ``own_code``."""
+VERBS = "verbs-1-94f1160f"
+OUTSIDER = "outsider-1-84c7d942"
+LICENSOR = "delay-freeze-1-617dbe82"
 EXTERNALS = (EXTERNAL, PAXOS, TENDERMINT)
 """The runs that can be repeated only with ``--exec``."""
 

@@ -1,4 +1,4 @@
-"""An attack test of release 0.11.0, and a run and a sweep with a user's checks and attack."""
+"""Attack tests of releases 0.11.0 and 0.12.0, and a run and a sweep with a user's own code."""
 
 from __future__ import annotations
 
@@ -12,17 +12,19 @@ import pytest
 import chainsim as api
 from tests.stored.outputs import json_keys
 from tests.stored.releases import STORED
-from tests.stored.runs import ESCAPED, OWN_CHECK, RUNS, SPENT_TWICE, flat, summary_of
+from tests.stored.runs import ESCAPED, LICENSOR, OWN_CHECK, RUNS, SPENT_TWICE, flat, summary_of
 from tests.unit.cli.conftest import Chainsim
 
 SAMPLES = STORED / "c971011"
 ATTACK = json.loads((SAMPLES / "attack.json").read_bytes())
 FOLDER = (SAMPLES / ATTACK["page"]).parent
+LATER_SAMPLES = STORED / "54e9525"
+"""An attack test of the licensor, which reports the powers of its role."""
 
 
-def recorded_arguments(command: str) -> list[str]:
+def recorded_arguments(command: str, samples: Path = SAMPLES) -> list[str]:
     """The arguments with which the release ran ``command``, beginning with its name."""
-    lines = (SAMPLES / "command.txt").read_text("utf-8").splitlines()
+    lines = (samples / "command.txt").read_text("utf-8").splitlines()
     (line,) = [line for line in lines if line.startswith(f"chainsim {command} ")]
     return shlex.split(line.partition(" > ")[0])[1:]
 
@@ -42,6 +44,23 @@ def test_a_repeated_attack_test_keeps_its_released_fields_answers_and_files(
     assert answers(ATTACK) <= answers(current)
     written = {file.name for file in Path(current["page"]).parent.iterdir()}
     assert {file.name for file in FOLDER.iterdir()} <= written
+
+
+def test_a_repeated_attack_test_keeps_the_released_powers_of_a_role(chainsim: Chainsim) -> None:
+    released = json.loads((LATER_SAMPLES / "attack.json").read_bytes())
+    shutil.copy(LATER_SAMPLES / "bill.toml", ".")
+    done = chainsim(*recorded_arguments("attack", LATER_SAMPLES))
+    assert done.returncode == 0, done.stderr
+    current = json.loads(done.stdout)
+    assert sorted(set(json_keys(released)) - set(json_keys(current))) == []
+    assert answers(released) <= answers(current)
+    assert {"mint", *released["findings"]["powers"]} <= set(current["findings"]["powers"])
+
+
+def test_a_saved_demonstration_gives_the_recorded_fate_of_its_order() -> None:
+    (file,) = LATER_SAMPLES.glob("bill-attack-*/delay-freeze.toml")
+    for run in (api.open_run(RUNS[LICENSOR]), api.run(file)):
+        assert run.summary.order_fates == ("other",)
 
 
 def test_each_saved_demonstration_loads() -> None:

@@ -5,6 +5,8 @@ Never record these samples again to make a test pass: a failure means that opera
 
 from __future__ import annotations
 
+import sqlite3
+from contextlib import closing
 from pathlib import Path
 
 import pytest
@@ -78,6 +80,15 @@ def test_a_released_deployment_replays_its_chain_accepts_a_payment_and_passes_co
     operate(tmp_path, restart_and_pay, expected, sample != "snapshot")
     summary = collected(chainsim)
     assert summary["height"] == summary["transactions"]["final"] == len(expected["blocks"]) + 1
+
+
+def test_collect_keeps_the_signed_checkpoints_in_the_traces_of_released_nodes(
+    chainsim, tmp_path: Path
+) -> None:
+    height, _, _ = restored("54e9525", "snapshot", tmp_path)["blocks"][-1]
+    with closing(sqlite3.connect(Path(collected(chainsim)["run_dir"], "chain.sqlite"))) as chain:
+        stored = [row[0] for row in chain.execute("SELECT height FROM checkpoints ORDER BY 1")]
+    assert stored == list(range(4, height + 1, 4))  # the sample's checkpoint interval
 
 
 async def lose_the_quorum(network: Network, expected: dict) -> None:

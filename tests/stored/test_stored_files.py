@@ -23,8 +23,13 @@ OTHER_FILE = re.compile(rb"\b(extends|file)\s*=|\.(csv|xlsx|ics)\b")
 """Matches a scenario's reference to another file, which may differ between releases."""
 NODE_SWEEPS = ("dfea528", "e9ebb4c", "d26e56b")
 """The releases whose stored sweep is of a ``chainsim.Node``."""
-PLAIN_SWEEPS = [release for release in RELEASES if release not in (*NODE_SWEEPS, "c971011")]
-"""Those whose sweep needs no user's code. ``test_stored_attacks.py`` resumes that of c971011."""
+PLAIN_SWEEPS = [
+    release for release in RELEASES if release not in (*NODE_SWEEPS, "c971011", "54e9525")
+]
+"""Those whose sweep needs neither a user's code nor a hash seed.
+
+``test_stored_attacks.py`` resumes that of c971011.
+"""
 
 
 def preserved_fields(stored: dict, loaded: msgspec.Struct) -> dict:
@@ -147,6 +152,18 @@ def test_resuming_a_released_sweep_runs_its_failed_seed_again_and_keeps_the_save
     assert {file.name for file in find} >= {"scenario.toml", "smallest.toml", "summary.json"}
     for file in find:
         assert (folder / file.relative_to(stored)).read_bytes() == file.read_bytes()
+
+
+@pytest.mark.parametrize(("hash_seed", "resumed"), [("7", 1), ("8", 0)])
+def test_a_released_sweep_with_a_hash_seed_resumes_only_under_that_seed(
+    chainsim, hash_seed: str, resumed: int
+) -> None:
+    folder = Path(shutil.copytree(STORED / "54e9525/sweep", "runs"))
+    variable, _program, *arguments = shlex.split((folder / "command.txt").read_text("utf-8"))
+    assert variable == "PYTHONHASHSEED=7"
+    done = chainsim(*arguments, "--out", "runs", "--resume", "--json", PYTHONHASHSEED=hash_seed)
+    assert done.returncode == 0, done.stderr
+    assert json.loads(done.stdout)["sweeps"][0]["resumed"] == resumed
 
 
 def test_a_released_benchmark_file_loads_without_loss(release: Path) -> None:

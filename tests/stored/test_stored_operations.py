@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from nodes.ledger.kinds import DEBT, PAYMENT
+from nodes.ledger.kinds import DEBT, PARTY, PAYMENT, QUEUE_SHARE
 from tests.cases import sized
 from tests.stored.deployment import INVOICE, SAMPLES
 from tests.stored.releases import RULES_VERSIONS, releases_with_deployment
@@ -213,6 +213,27 @@ def test_a_stored_chain_keeps_its_pledges_its_overnight_credit_and_its_urgent_pa
         assert await free(call, "bank-b/urgent") == 20_00 + 30_00
 
     restored("dfea528", sample, tmp_path)
+    operate(tmp_path, work)
+
+
+@pytest.mark.parametrize("sample", ["pbft", "snapshot"])
+def test_a_stored_chain_keeps_its_joint_admission_and_the_queue_share_of_a_firm(
+    call, tmp_path: Path, sample: str
+) -> None:
+    """``deployment.toml`` registers bank-c, and queues a payment of a customer of exchange-b."""
+
+    async def work(network: Network) -> None:
+        ledger = network.services["v0"].validator.ledger
+        assert ledger.get(PARTY, "bank-c").role == "dealer"
+        alone = f'id = "bank-d", role = "dealer", public_key = "{"02" * 32}"'
+        assert (await call("pvara", "PARTY_REGISTER", "--body", alone))["code"] == "E_ROLE"
+
+        assert ledger.get(QUEUE_SHARE, "exchange-b") == 1
+        cancelled = await call("client-2", "PAYMENT_CANCEL", "--body", 'id = "customer"')
+        assert cancelled["code"] == "OK"
+        assert not ledger.get(QUEUE_SHARE, "exchange-b")
+
+    restored("54e9525", sample, tmp_path)
     operate(tmp_path, work)
 
 

@@ -11,7 +11,8 @@ has schema 3, rules version 5, and the tables ``settlements``, ``liquidity`` and
 intraday credit under rules version 7, and the fork of a ``chainsim.Node``. ``e9ebb4c/`` has entry
 nodes and standby sites. ``d26e56b/`` has forks with their branches, one with a chain that mixes
 them, and the faults ``diverge`` and ``sites``. ``c971011/`` has the attacks of coalitions, and a
-user's checks. Stored samples never change; each release adds a folder.
+user's checks. ``54e9525/`` has schema 5 with verbs, rules version 8, an outsider, and the tables
+that verification needs. Stored samples never change; each release adds a folder.
 """
 
 from __future__ import annotations
@@ -48,6 +49,7 @@ from tests.stored.runs import (
     LATE,
     LATER_BESU,
     LATER_OVERSEAS,
+    LICENSOR,
     MIXED,
     NAMED,
     NODE,
@@ -62,6 +64,7 @@ from tests.stored.runs import (
     SPENT_TWICE,
     STANDBY,
     TENDERMINT,
+    VERBS,
     assert_recorded_figures,
     copied,
     summary_of,
@@ -97,7 +100,7 @@ def run(request: pytest.FixtureRequest, tmp_path: Path) -> str:
 REPORTED = (FORK, REAL, RETAIL, EXTERNAL, RAFT, OVERSEAS, ABSENCE, NAMED, EXTENDED, CREDIT, STANDBY)
 
 
-@pytest.mark.parametrize("run", sized([*REPORTED, MIXED, OWN_CHECK], RUNS), indirect=True)
+@pytest.mark.parametrize("run", sized([*REPORTED, MIXED, OWN_CHECK, VERBS], RUNS), indirect=True)
 def test_the_report_of_a_stored_run_shows_its_recorded_summary(
     chainsim: Chainsim, run: str
 ) -> None:
@@ -302,7 +305,7 @@ def test_a_stored_run_is_loaded_with_its_recorded_chain_id(chainsim: Chainsim, r
     genesis = make_genesis(scenario, Keys(scenario.seed, scenario.consensus.signatures))
     earlier_rules = {TENDERMINT: 4, LATE: 5, NODE: 4, STANDBY: 5}  # their schemas' defaults
     earlier_rules |= dict.fromkeys((BOND_FORK, MIXED, DIVERGED, BOTH_SITES), 5)
-    earlier_rules |= dict.fromkeys((SPENT_TWICE, ESCAPED, OWN_CHECK), 5)
+    earlier_rules |= dict.fromkeys((SPENT_TWICE, ESCAPED, OWN_CHECK, LICENSOR), 5)
     recorded = earlier_rules.get(run, RULES_VERSIONS[RUNS[run].parent.name])
     assert genesis.rules_version == recorded
     with closing(sqlite3.connect(Path("runs", run, "chain.sqlite"))) as chain:

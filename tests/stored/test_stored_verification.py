@@ -19,9 +19,17 @@ MIXED = (
     runs.NODE,
     runs.MIXED,
 )
+COMPLETE = (runs.VERBS, runs.OUTSIDER, runs.LICENSOR)
+"""The runs since 0.12.0, which store their origin, signed requests and checkpoints."""
 
 
-@pytest.mark.parametrize("name", runs.RUNS)
+@pytest.mark.parametrize("name", COMPLETE)
+def test_a_stored_run_with_its_signed_requests_passes_completely(name):
+    result = verify_folder(runs.RUNS[name])
+    assert (result.intact, result.complete) == (True, True)
+
+
+@pytest.mark.parametrize("name", [name for name in runs.RUNS if name not in COMPLETE])
 def test_a_stored_run_passes_incompletely_unless_it_mixes_branches(name):
     result = verify_folder(runs.RUNS[name])
     assert (result.intact, result.complete) == (name not in MIXED, False)
@@ -35,7 +43,7 @@ def test_edits_of_a_stored_run_are_found_except_where_it_lacks_the_data(tmp_path
     assert missed == {"transactions.body", "transactions.cosigners", "blocks.reply_root"}
 
 
-def test_a_replay_finds_an_edited_transaction_in_a_run_of_the_last_release(chainsim, tmp_path):
+def test_a_replay_finds_an_edited_transaction_in_a_run_without_signed_requests(chainsim, tmp_path):
     name = runs.copied(runs.SPENT_TWICE, tmp_path)
     assert chainsim("replay", name, "--verify").returncode == 0
     execute(tmp_path / "runs" / name, "UPDATE transactions SET body = '{}'")
