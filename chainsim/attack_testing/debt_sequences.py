@@ -23,9 +23,9 @@ SALE: Final = "trial-sale"
 PAR_E4: Final = 100 * UNIT_E4
 
 
-def _bill(trial: Trial) -> Series | None:
-    """A bill of two days, which stands in for the market's own series, so that no sequence takes
-    years. In a market without debt, the group must be able to define it alone."""
+def _bill(trial: Trial, id_: str = BILL, days: int = 2) -> Series | None:
+    """A bill of a few business days, which stands in for the market's own series, so that no
+    sequence takes years. In a market without debt, the group must be able to define it alone."""
     genesis, opening = trial.ledger.genesis, trial.opening
     issuers = [(series.issuer_account, series.currency) for series in opening.debt]
     issuers.sort(key=lambda issuer: issuer[1] == USD)  # dollars have no rate to falsify
@@ -38,18 +38,21 @@ def _bill(trial: Trial) -> Series | None:
         currency = genesis.currency
     if genesis.policies.has_cap:  # today's rate may be fixed already
         trial.do(tx.DayOpen(date=trial.tomorrow))
+    maturity = trial.today
+    for _ in range(days):
+        maturity = next_business_day(maturity, trial.ledger.closed)
     body = tx.SeriesDefine(
-        id=BILL,
+        id=id_,
         instrument="bill",
         issue_date=trial.today,
-        maturity_date=next_business_day(trial.tomorrow, trial.ledger.closed),
+        maturity_date=maturity,
         denomination=genesis.minor_per_unit(currency),
         issuer_account=account,
         currency=currency,
     )
     send = trial.routine if issuers else trial.do
     send(body)
-    return trial.ledger.get(kinds.SERIES, BILL)
+    return trial.ledger.get(kinds.SERIES, id_)
 
 
 def _sell(trial: Trial, bill: Series, face: int, price_e4: int, bank: str) -> bool:
@@ -111,11 +114,41 @@ def exceed_cap(trial: Trial) -> Subject | None:
     return _sell_at_par(trial, bill, cap_cents * rate_e4 // (100 * UNIT_E4) + 1)
 
 
-def _reach_maturity(trial: Trial) -> bool:
+def _pass_two_days(trial: Trial) -> bool:
     return all(trial.routine(tx.DayOpen(date=trial.tomorrow)) for _ in range(2))
 
 
 def drain_treasury(trial: Trial) -> Subject | None:
+    """Get bills from the treasury for less than they are worth."""
+    before = len(trial.steps)
+    if subject := _sell_cheaply(trial):
+        return subject
+    del trial.steps[before:]  # a failed way is no evidence
+    return _order_late(trial)
+
+
+def _order_late(trial: Trial) -> Subject | None:
+    """Order in a direct offer that was left open, at the price of two days ago. The bank then earns
+    the interest of those days without having paid."""
+    bank = _own_bank(trial)
+    if bank is None or not trial.ledger.genesis.rules.direct_offers:
+        return None
+    bill, account = _bill(trial, f"{BILL}-2", days=4), trial.open_account([bank])
+    if bill is None:
+        return None
+    face = tx.Money(bill.id, 10_000 * bill.denomination)
+    daily_interest = bill.denomination  # 0.01 % of the face value
+    offer = tx.OfferOpen(
+        id=SALE, amount=face, price_e4=99_9600, settlement_date=trial.today, direct=True
+    )
+    order = tx.Subscribe(offer=SALE, amount=face, cash_account=account, securities_account=account)
+    trial.routine(tx.CashMint(account=account, amount=tx.Money(bill.currency, face.amount)))
+    if trial.routine(offer) and _pass_two_days(trial) and trial.do(order):
+        return Subject(bank, 2 * daily_interest, bill.currency)
+    return None
+
+
+def _sell_cheaply(trial: Trial) -> Subject | None:
     """Sell bills to their own bank at a hundredth of the face value that the treasury repays."""
     bill, bank = _bill(trial), _own_bank(trial)
     if bill is None or bank is None:
@@ -131,7 +164,7 @@ def drain_treasury(trial: Trial) -> Subject | None:
         used = trial.ledger.get(*kinds.PROGRAMME)
         face = min(face, cap_cents - (used.locked_cents if used else 0))
     face -= face % bill.denomination
-    if _sell(trial, bill, face, PAR_E4 // 100, bank) and _reach_maturity(trial):
+    if _sell(trial, bill, face, PAR_E4 // 100, bank) and _pass_two_days(trial):
         trial.do(tx.Redeem(series=BILL))
     loss = before - trial.ledger.balance(*treasury)
     return Subject(bank, loss, bill.currency) if loss > 0 else None
@@ -142,7 +175,7 @@ def stop_repayment(trial: Trial) -> Subject | None:
     bill, redemption = _bill(trial), tx.Redeem(series=BILL)
     if not (bill and trial.do(tx.FreezeOrder(account=bill.issuer_account, order=ORDER))):
         return None
-    if not _reach_maturity(trial):
+    if not _pass_two_days(trial):
         return None
     operator = trial.steps[-1].signers[0]
     is_stopped = trial.is_refused(operator, redemption) and trial.steps[-1].code == E_FROZEN

@@ -78,7 +78,8 @@ LINES: Final = {
     "MINTER_REVOKE": "revoke the authority of {party} to mint {currency}",
     "NOOP": "use up a request number",
     "OFFER_CLOSE": "close offer {offer}[, cancelling it{cancel}]",
-    "OFFER_OPEN": "open [buy-back {buyback}]offer {id} for {amount} at a price of {price_e4}",
+    "OFFER_OPEN": "open [buy-back {buyback}][direct {direct}]offer {id} for {amount}"
+    " at a price of {price_e4}",
     "OFFER_SETTLE": "run the settlement of offer {offer}[ for at most {limit:order}]",
     "PARTY_BAR": "bar {party} from the market[, citing {order}]",
     "PARTY_READMIT": "readmit {party} to the market[, citing {order}]",

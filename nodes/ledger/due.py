@@ -24,6 +24,7 @@ from nodes.ledger.execution import Ledger
 from nodes.ledger.instruments.periods import periods
 from nodes.ledger.instruments.registry import LATEST_YEAR
 from nodes.ledger.instruments.schedule import payment_day, redemption_day, schedule
+from nodes.ledger.issuance.offers import closing_day
 from nodes.ledger.records import Series
 from nodes.ledger.servicing.days import has_calendar
 from nodes.ledger.servicing.redemption import face_owed
@@ -176,6 +177,8 @@ def _offers(ledger: Ledger, today: date) -> Iterator[Step]:
     for it in ledger.values(kinds.OFFER):
         due = min(it.settlement_date, today) if it.status == "CANCELLED" else it.settlement_date
         if it.status == "OPEN":
+            # Routine must not close a direct offer while its orders may be on their way.
+            due = closing_day(it, ledger.closed)
             yield _step(due, tx.OfferClose, offer=it.id)
         if it.status != "SETTLED":
             yield _step(due, tx.OfferSettle, offer=it.id)

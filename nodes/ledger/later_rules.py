@@ -43,6 +43,11 @@ def refusals(genesis: Genesis, sender: str, sent: tx.Transaction) -> Iterator[tu
 def advice(genesis: Genesis, sender: str, sent: tx.Transaction, detail: str) -> str:
     """The upgrade that a transaction needs, if old rules refused it with ``detail``; else empty."""
     later = {text: it for it, text in refusals(genesis, sender, sent) if it > genesis.rules_version}
+    if isinstance(sent.body, tx.Subscribe) and genesis.roles.get(sender) == "vasp":
+        # An exchange that is refused so has used its own account, which genesis may not have.
+        own = f"{sent.body.securities_account} is not a client's account at an exchange"
+        if not genesis.rules.exchanges_subscribe:
+            later.setdefault(own, RuleSet.exchanges_subscribe.since)
     if detail not in later:
         return ""
     version = max(later.values())

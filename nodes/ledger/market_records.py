@@ -239,6 +239,8 @@ class Offer(msgspec.Struct, frozen=True, kw_only=True):
     last_raised: tuple[int, str] | msgspec.UnsetType = msgspec.UNSET
     """The ``rank`` of the last order whose share is rounded up. Set by the close of an
     oversubscribed offer, from rules version 3."""
+    direct: bool | msgspec.UnsetType = msgspec.UNSET
+    """Unset for an ordinary offer; see ``state.value_bytes`` for the encoding."""
 
     def share(self, ordered: int, unit: int) -> tuple[int, int]:
         """An order's pro-rata share in whole units, and the remainder of that division."""

@@ -84,3 +84,6 @@ class RuleSet:
     joint_admission = Rule(8)  # Two authorities register an authority, registrar, bank or vault.
     independent_claims = Rule(8)  # No party vouches for itself, or unverifies a supervisor.
     queue_shares = Rule(8)  # Customers get only a part of the queue, and one firm's only half.
+
+    direct_offers = Rule(9)  # A sale may take orders on its own date, and then settle at once.
+    exchanges_subscribe = Rule(9)  # An exchange may order for its own account without a custodian.

@@ -25,7 +25,8 @@ from nodes.ledger.instruments.bonds import cash_value, taxed_discount
 from nodes.ledger.instruments.pricing import locked_value_cents
 from nodes.ledger.instruments.schedule import upcoming
 from nodes.ledger.kinds import Entries, Key, KeyOf, Kind, Parts, Value
-from nodes.ledger.market_records import Instruction
+from nodes.ledger.market_records import Instruction, Offer
+from nodes.ledger.record_encoding import with_short_header
 from nodes.ledger.records import (
     NO_BALANCE,
     Balance,
@@ -56,6 +57,8 @@ def value_bytes(value: object) -> bytes:
     if type(value) is Balance and not value.pledged:
         # Chains from before rules version 7 have hashed balances with these four fields.
         return encode((value.free, value.reserved, value.frozen, value.locked_cents))
+    if type(value) is Offer:
+        return with_short_header(value)
     return encode(value)
 
 

@@ -24,5 +24,7 @@ RULES_V7: Final = 7
 """The rules of release 0.8.0."""
 RULES_V8: Final = 8
 """The rules of release 0.12.0."""
-LATEST_RULES: Final = RULES_V8
+RULES_V9: Final = 9
+"""The rules of release 0.13.0."""
+LATEST_RULES: Final = RULES_V9
 """The highest version that this release executes."""

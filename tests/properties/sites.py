@@ -64,7 +64,7 @@ def site_market(seed: int, *, has_verbs: bool = False, has_outsider: bool = Fals
     if seed % 2:
         market["expect"]["checks"] = ["tests.own_checks:Bookkeeper"]
     if seed % 4 < 2:
-        market["genesis"]["rules_version"] = 8
+        market["genesis"]["rules_version"] = 8 if seed % 16 < 4 else 9
     if seed % 8 == 5:
         market["workload"].append(_admission(Stream(seed, "sites/admission")))
     if has_verbs:

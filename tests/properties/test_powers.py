@@ -1,10 +1,13 @@
 """Random transactions with a group's keys do no harm that ``chainsim attack`` omits."""
 
+from datetime import date
+
 import pytest
 
 from chainsim.attack_testing.powers import Powers
 from chainsim.attack_testing.sequences import WAYS
 from chainsim.attack_testing.values import Power
+from nodes.ledger.issuance import offers
 from tests.cases import sized
 from tests.properties.random_powers import ROLES, effects_of, market, short_queue
 
@@ -46,7 +49,7 @@ def omitted(effects, powers):
     return {effect for effect in effects if powers.isdisjoint(effect.split("|"))}
 
 
-@pytest.mark.parametrize("version", [7, 8])
+@pytest.mark.parametrize("version", [7, 9])
 @pytest.mark.parametrize("who", sized(("licensor", "central-bank", "bank"), (*ROLES, *PAIRS)))
 def test_random_transactions_find_no_power_that_is_omitted(who, version):
     group = tuple(who.split())
@@ -71,3 +74,9 @@ def test_random_transactions_notice_a_removed_sequence(monkeypatch, power):
 def test_one_authority_has_every_power_only_before_version_8(who):
     assert reported(7, [who]) == set(Power)
     assert reported(8, [who]).isdisjoint({"pause", "force-transfer", "replace-keys"})
+
+
+def test_a_bank_could_drain_the_treasury_if_a_direct_offer_took_late_orders(monkeypatch):
+    assert "drain-treasury" not in Powers(market(9), ["bank"]).shown
+    monkeypatch.setattr(offers, "closing_day", lambda *_: date.max)
+    assert Powers(market(9), ["bank"]).shown["drain-treasury"].steps[-1].type == "SUBSCRIBE"

@@ -233,3 +233,35 @@ def test_a_deployment_under_rules_7_upgrades_with_its_hashes_and_refuses_a_takeo
     assert old_tip in chainsim("show", "net/v0", str(height), "--json").stdout
     assert "registers early" in chainsim("show", "net/v0", "PARTY_REGISTER", "--all").stdout
     assert collected(chainsim)["rules_version"] == 7
+
+
+async def upgrade_and_sell_directly(network: Network, expected: dict) -> None:
+    async def code(sender: str, kind: str, body: str, *cosigners: str) -> str:
+        return (await network.submit(sender, operation_of(kind, body), *cosigners)).code
+
+    await restart_and_pay(network, expected, from_genesis=True)
+    ledger = network.services["v0"].validator.ledger
+    today, held = ledger.get("day").date, ledger.balance("bank-a/bonds", "PIB-3Y")
+    amount = 'amount = "10000000 PIB-3Y"'
+    offer = f'id = "now", {amount}, price = 96, settlement_date = {today}, direct = true'
+    accounts = 'cash_account = "bank-a/cash", securities_account = "bank-a/bonds"'
+    assert await code("mof", "OFFER_OPEN", offer, "sbp") == "E_SCHEMA"
+    assert await code("v0", "RULES_UPGRADE", "version = 9", "v1", "v2") == "OK"
+    assert await code("mof", "OFFER_OPEN", offer, "sbp") == "OK"
+    await network.stop(*VALIDATORS)
+    await network.start()
+    assert await code("bank-a", "SUBSCRIBE", f'offer = "now", {amount}, {accounts}') == "OK"
+    assert await code("sbp", "OFFER_CLOSE", 'offer = "now"') == "OK"
+    assert await code("sbp", "OFFER_SETTLE", 'offer = "now"') == "OK"
+    assert len(set(await network.heights())) == 1
+    ledger = network.services["v0"].validator.ledger
+    assert ledger.balance("bank-a/bonds", "PIB-3Y") == held + 10_000_000
+
+
+def test_a_deployment_under_rules_8_keeps_its_hashes_upgrades_and_settles_a_direct_offer(
+    chainsim, tmp_path: Path
+) -> None:
+    expected = restored("54e9525", "pbft", tmp_path)
+    operate(tmp_path, upgrade_and_sell_directly, expected)
+    assert verify_folder(tmp_path / "net/v0").complete
+    assert collected(chainsim)["rules_version"] == 8

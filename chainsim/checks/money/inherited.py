@@ -241,6 +241,7 @@ def _offers(books: Books, entries: Entries) -> None:
             exchanges=it.exchanges,
             minimum=it.minimum and Money(it.series, it.minimum),
             increment=it.increment and Money(it.series, it.increment),
+            direct=it.direct,
         )
         books.offers[it.id] = Offer(
             terms=opening,

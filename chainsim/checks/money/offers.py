@@ -20,7 +20,7 @@ from msgspec.structs import replace
 
 from chainsim.checks.money import coupon_books, eligibility, programme_cap, securities, terms
 from chainsim.checks.money.books import Books, Unknown
-from chainsim.checks.money.entries import Offer, Placed, Share
+from chainsim.checks.money.entries import Offer, Placed, Security, Share
 from chainsim.checks.money.step import (
     CONSENT,
     OFFERS,
@@ -75,6 +75,22 @@ def unit_price(books: Books, body: OfferOpen, day: date) -> Fraction:
     return clean_price(books, body) + accrued
 
 
+def _takes_orders(books: Books, body: OfferOpen) -> bool:
+    """Whether today is a day on which an offer may open and take orders."""
+    if body.direct:
+        return books.day(-1) <= body.settlement_date <= books.day()
+    return books.day() < body.settlement_date
+
+
+def _includes_unpayable_coupon(books: Books, security: Security, due: date) -> bool:
+    """Whether a sale of ``due`` includes a coupon from before its series was on the ledger."""
+    series = security.terms
+    number = terms.first_coupon(series, due, books.closed)
+    if number >= len(terms.periods(series)) or number in security.coupons:
+        return False
+    return terms.record_day(series, number, books.closed) < books.day()
+
+
 def _open(step: Step, body: OfferOpen) -> Objections:
     books, size = step.books, body.amount.amount
     security = books.security(body.amount.asset)
@@ -88,8 +104,12 @@ def _open(step: Step, body: OfferOpen) -> Objections:
     if is_unset or (not books.rules.metal_offers if series.metal else body.price_e4 > MAX_PRICE_E4):
         yield Objection(OFFERS, "{} has no terms on which to offer it", series.id)
     due = body.settlement_date
-    if due <= books.day() or due < series.issue_date or due >= series.maturity_date:
+    if not _takes_orders(books, body) or due < series.issue_date or due >= series.maturity_date:
         raise Unknown(f"{series.id} can't settle on {due}")
+    if body.direct and body.buyback:
+        yield Objection(OFFERS, "a buy-back is direct")
+    if body.direct and _includes_unpayable_coupon(books, security, due):
+        yield Objection(OFFERS, "it charges for a coupon that {} never pays", series.id)
     distributors = {"vasp", "dealer"} if books.rules.banks_subscribe else {"vasp"}
     if {books.party(id_).role for id_ in body.exchanges} - distributors:
         yield Objection(OFFERS, "a distributor is neither an exchange nor a bank")
@@ -112,11 +132,11 @@ def _open(step: Step, body: OfferOpen) -> Objections:
 def _order(step: Step, body: Subscribe | Tender) -> Objections:
     books, face, sells = step.books, body.amount.amount, isinstance(body, Tender)
     offer = _offer(books, body.offer)
-    series, due = offer.security.terms, offer.terms.settlement_date
+    series = offer.security.terms
     cash, holding = books.account(body.cash_account), books.account(body.securities_account)
     if sells != offer.terms.buyback or body.amount.asset != series.id:
         yield Objection(OFFERS, "the order doesn't fit offer {}", body.offer)
-    if offer.status != "OPEN" or books.day() >= due:
+    if offer.status != "OPEN" or not _takes_orders(books, offer.terms):
         yield Objection(OFFERS, "the order is late")
     if face > min(offer.terms.amount.amount, MAX_SUPPLY - offer.demand):
         yield Objection(OFFERS, "the order exceeds the offer")
@@ -139,7 +159,9 @@ def _order(step: Step, body: Subscribe | Tender) -> Objections:
     else:
         price = terms.rounded(series, face * offer.price)
         source, placed = cash.id, Placed(face, series.currency, price, holding.id)
-        keeper = books.parties.get(holding.custodian)
+        keeper = books.parties.get(
+            through if books.rules.exchanges_subscribe else holding.custodian
+        )
         is_licensed = keeper is not None and (keeper.role, keeper.licence) == ("vasp", "LICENSED")
         banks_may = books.rules.banks_subscribe
         if not is_licensed and not (banks_may and books.party(through).role == "dealer"):

@@ -32,6 +32,7 @@ from nodes.ledger.versions import (
     RULES_V6,
     RULES_V7,
     RULES_V8,
+    RULES_V9,
 )
 
 MAX_PRICE_E4: Final = 10**9
@@ -68,6 +69,8 @@ class AuditRules:
         self.independent_claims: Final = version >= RULES_V8
         self.queue_shares: Final = version >= RULES_V8
 
+        self.exchanges_subscribe: Final = version >= RULES_V9
+
 
 rules_of: Final = cache(AuditRules)
 
@@ -95,6 +98,8 @@ def _version_of_fields(body: Body) -> int:
     match body:
         case RulesUpgrade():
             return body.version
+        case OfferOpen(direct=bool()):
+            return RULES_V9
         case PaymentQueue(urgent=bool()):
             return RULES_V7
         case (

@@ -3,6 +3,10 @@
 OPEN --close--> CLOSED --last page--> SETTLED; CANCELLED may follow either of the first two, and
 its pages only refund. An order reserves what it would give if it were filled completely. Only the
 close of an oversubscribed offer reads the whole book; ``offer_settlement`` works in pages.
+
+An ordinary offer takes orders before its date. A direct offer takes them on its date, so it can
+settle at once, and on the next business day, so that a sale survives midnight. Its date fixes the
+accrued interest: a still later order would earn interest for days before it paid.
 """
 
 from __future__ import annotations
@@ -16,6 +20,8 @@ from msgspec.structs import replace
 
 from nodes.ledger import details
 from nodes.ledger.bodies import Body, Money, Name, NewName
+from nodes.ledger.calendar import next_business_day
+from nodes.ledger.closed_days import Closed
 from nodes.ledger.codes import (
     E_CUSTODY,
     E_DENOM,
@@ -43,9 +49,9 @@ from nodes.ledger.instruments.bonds import accrued_e4, cash_value
 from nodes.ledger.instruments.metals import UNITS_PER_OUNCE
 from nodes.ledger.instruments.pricing import UNIT_E4, round_half_up
 from nodes.ledger.instruments.registry import auction_rules
-from nodes.ledger.instruments.schedule import ex_coupons, first_coupon
+from nodes.ledger.instruments.schedule import ex_coupons, first_coupon, schedule
 from nodes.ledger.issuance.series import check_backing
-from nodes.ledger.kinds import LIVE_OFFER, OFFER, PARTY, PLACEMENT, SERIES
+from nodes.ledger.kinds import COUPON, LIVE_OFFER, OFFER, PARTY, PLACEMENT, SERIES, UPCOMING
 from nodes.ledger.market_records import Offer, Placement
 from nodes.ledger.records import MAX_SUPPLY, Account, Series
 from nodes.ledger.rules import RuleSet
@@ -68,7 +74,8 @@ class OfferOpen(Body, frozen=True, kw_only=True, tag="OFFER_OPEN"):
     """The price without accrued interest, per 100 of face value, 10^-4. For metal: per fine ounce,
     in the series' currency."""
     settlement_date: date
-    """The first day on which orders can settle. Orders must arrive before this day."""
+    """The first day on which orders can settle. Orders must arrive before this day, unless the
+    offer is direct."""
     buyback: bool = False
     exchanges: Annotated[tuple[Name, ...], msgspec.Meta(max_length=64)] = ()
     """The exchanges or banks through which orders may come; empty: no restriction."""
@@ -76,8 +83,13 @@ class OfferOpen(Body, frozen=True, kw_only=True, tag="OFFER_OPEN"):
     """The smallest order, as an amount of the series or, for debt, of its currency."""
     increment: Money | msgspec.UnsetType = msgspec.UNSET
     """An order is ``minimum`` plus a multiple of this amount; by default the denomination."""
+    direct: bool | msgspec.UnsetType = msgspec.UNSET
+    """Whether this is a sale that can settle at once. It opens and takes orders only on
+    ``settlement_date`` and on the next business day. Needs rules version 9."""
 
     def rules_needed(self) -> int:
+        if self.direct is not msgspec.UNSET:
+            return RuleSet.direct_offers.since
         if self.minimum or self.increment:
             return RuleSet.order_sizes.since
         return RuleSet.metal_offers.since if self.price_e4 > MAX_DEBT_PRICE_E4 else self.SINCE
@@ -92,8 +104,11 @@ def open_offer(ctx: TxContext, body: OfferOpen) -> None:
         raise Refused(E_TERMS, f"{body.amount.asset} is no bond or bill")
     if verified_account(ctx, series.issuer_account).owner != ctx.sender.id:
         raise Refused(E_ROLE, f"{ctx.sender.id} is not the issuer of {series.id}")
-    if due <= ctx.today() or not series.issue_date <= due < series.maturity_date:
+    is_too_soon = due <= ctx.today() and not body.direct
+    if is_too_soon or not series.issue_date <= due < series.maturity_date:
         raise Refused(E_TERMS, f"{series.id} can't settle on {due}")
+    if body.direct:
+        _check_direct(ctx, body, series)
     if not series.metal and body.price_e4 > MAX_DEBT_PRICE_E4:
         raise Refused(E_TERMS, "a price per 100 of face is at most 100,000")
     if not series.metal and auction_rules(series).sets_coupon and not series.coupon_e4:
@@ -120,9 +135,33 @@ def open_offer(ctx: TxContext, body: OfferOpen) -> None:
         first_coupon=first_coupon(series, ctx.closed, due) if is_fixed else msgspec.UNSET,
         minimum=_order_size(ctx, series, body.minimum, size),
         increment=_order_size(ctx, series, body.increment, size),
+        direct=body.direct or msgspec.UNSET,
     )
     ctx.put((OFFER, offer.id), offer)
     ctx.put((LIVE_OFFER, offer.id), series.id)
+
+
+def _check_direct(ctx: TxContext, body: OfferOpen, series: Series) -> None:
+    """E_TERMS unless a direct offer may open today."""
+    due = body.settlement_date
+    if body.buyback:
+        raise Refused(E_TERMS, "a buy-back can't be direct")
+    if not due <= ctx.today() <= next_business_day(due, ctx.closed):
+        raise Refused(E_TERMS, f"a direct offer of {due} opens only then or a business day later")
+    # A series that came to the ledger today pays no coupon that was due by today. An offer of
+    # yesterday must not charge interest for one.
+    number, upcoming = first_coupon(series, ctx.closed, due), ctx.get((UPCOMING, series.id))
+    next_payable = upcoming.number if upcoming else len(schedule(series, ctx.closed)) + 1
+    if number < next_payable and ctx.get((COUPON, series.id, str(number))) is None:
+        raise Refused(E_TERMS, f"coupon {number} was due before {series.id} was on the ledger")
+
+
+def closing_day(offer: Offer, closed: Closed) -> date:
+    """The first day on which an offer takes no more orders, even if it is still open."""
+    if not offer.direct:
+        return offer.settlement_date
+    last_day = next_business_day(offer.settlement_date, closed)
+    return next_business_day(last_day, closed)
 
 
 def _order_size(
@@ -161,7 +200,9 @@ def subscribe(ctx: TxContext, body: Subscribe) -> None:
     keeper = ctx.existing((PARTY, securities.custodian or securities.owner))
     if keeper.role != "dealer" or not ctx.rules.banks_subscribe:
         firm = firm_of(ctx, securities)
-        if firm is None or firm.id != securities.custodian:
+        # An account that an exchange opens for itself has no custodian.
+        expected = keeper.id if ctx.rules.exchanges_subscribe else securities.custodian
+        if firm is None or firm.id != expected:
             raise Refused(E_CUSTODY, f"{securities.id} is not a client's account at an exchange")
         if firm.licence != "LICENSED":
             raise Refused(E_LICENCE, f"licence of {firm.id} is {firm.licence}")
@@ -192,7 +233,7 @@ def _check_order(
     offer, series = find(ctx, body.offer)
     if offer.buyback != buyback:
         raise Refused(E_STATE, f"{offer.id} takes {'TENDER' if offer.buyback else 'SUBSCRIBE'}")
-    if offer.status != "OPEN" or ctx.today() >= offer.settlement_date:
+    if offer.status != "OPEN" or ctx.today() >= closing_day(offer, ctx.closed):
         raise Refused(E_LATE, "orders are no longer taken")
     if body.amount.asset != series.id:
         raise Refused(E_TERMS, f"{offer.id} is an offer of {series.id}")

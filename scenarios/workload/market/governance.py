@@ -15,11 +15,14 @@ from consensus.encoding import encode
 from consensus.messages import Checkpoint
 from consensus.misbehaviour import Misbehaviour
 from nodes.ledger import transactions as tx
-from nodes.ledger.versions import LATEST_RULES, RULES_V2, RULES_V5
+from nodes.ledger.versions import RULES_V2, RULES_V5
 from scenarios.workload.evidence import EvidenceDesk
 from scenarios.workload.market.cycle import Cycle, Feature
 from scenarios.workload.market.plan import UNKNOWN
 from scenarios.workload.transfers import Transfers
+
+UNKNOWN_RULES: Final = 1_000
+"""A version that no release will have, so that a stored chain's upgrade to it stays refused."""
 
 
 def holidays(cycle: Cycle) -> None:
@@ -54,7 +57,7 @@ def upgrades(cycle: Cycle) -> None:
         highest = max(RULES_V5, plan.genesis.rules_version)  # released scenarios keep their draws
         body = tx.RulesUpgrade(version=plan.stream.between(RULES_V2, highest))
         cycle.wrong_first(proposer, [body], *others[:1])
-        cycle.wrong_first(proposer, [replace(body, version=LATEST_RULES + 1)], *others)
+        cycle.wrong_first(proposer, [replace(body, version=UNKNOWN_RULES)], *others)
         cycle.add(proposer, body, *others)
 
 

@@ -80,6 +80,14 @@ def _offer(cycle: Cycle, series: Series, lots: list[Lot], *, buyback: bool) -> N
     due = plan.date_of(day) - timedelta(plan.pick(0, 0, 0, 1))  # perhaps a closed day
     if not cycle.misses():
         due = max(due, cycle.today + timedelta(1), series.issue_date)
+    # Markets under earlier rules keep their draws.
+    is_direct = plan.genesis.rules.direct_offers and plan.one_in(2)
+    is_direct = is_direct and (not buyback or cycle.misses())
+    if is_direct:
+        day = cycle.day
+        due = cycle.today - timedelta(plan.pick(0, 0, 0, 1))
+        if cycle.misses():
+            due = plan.date_of(max(0, day + plan.pick(-2, -1, 1)))
     amounts, firms = [lot.amount for lot in lots], plan.participants.of_role("vasp", "dealer")
     opening = tx.OfferOpen(
         id=plan.name("offer"),
@@ -88,6 +96,7 @@ def _offer(cycle: Cycle, series: Series, lots: list[Lot], *, buyback: bool) -> N
         settlement_date=due,
         buyback=buyback,
         exchanges=tuple(plan.stream.sample(firms, 3)) if plan.one_in(5) else (),
+        direct=is_direct or msgspec.UNSET,
     )
     if plan.allows(RuleSet.order_sizes) and plan.one_in(3):
         unit = tx.Money(plan.pick(series.id, series.id, series.currency), series.denomination)
@@ -95,10 +104,13 @@ def _offer(cycle: Cycle, series: Series, lots: list[Lot], *, buyback: bool) -> N
         opening = replace(opening, minimum=plan.pick(*sizes), increment=plan.pick(*sizes))
     cycle.send(mof, opening, sbp)
     other = replace(opening, id=plan.name("offer"))
-    wrong = [replace(other, settlement_date=cycle.today), replace(other, exchanges=(sbp,))]
+    wrong_day = cycle.today + timedelta(7) if is_direct else cycle.today
+    wrong = [replace(other, settlement_date=wrong_day), replace(other, exchanges=(sbp,))]
     cycle.wrong(mof, [opening, *wrong], sbp)
     closing, settling = tx.OfferClose(offer=opening.id), tx.OfferSettle(offer=opening.id)
     for lot in lots:
+        if is_direct and plan.one_in(4):  # the other orders come on the last day, or too late
+            cycle.wait_for_day(cycle.day + 1)
         _order(cycle.branch(), opening, lot)
     cycle.wrong(sbp, [settling])
     cycle.wait(plan.pick(1, 2, 3))

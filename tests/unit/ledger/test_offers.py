@@ -108,7 +108,6 @@ def test_a_subscriber_pays_interest_accrued_to_the_settlement_date() -> None:
     [
         ("client-a", UNIT, "client-b", BILL.id, "E_ROLE"),
         ("client-a", UNIT, "exchange-b", BILL.id, "E_ROLE"),
-        ("exchange-a/main", UNIT, "", BILL.id, "E_CUSTODY"),
         ("client-a", UNIT + 1, "", BILL.id, "E_DENOM"),
         ("client-a", UNIT, "", "PKR", "E_TERMS"),
         ("client-a", 21 * MILLION, "", BILL.id, "E_TERMS"),

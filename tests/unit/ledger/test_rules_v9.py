@@ -1,0 +1,162 @@
+"""Rules version 9: direct offers, and an exchange's own subscriptions."""
+
+from datetime import date
+
+import pytest
+from msgspec.structs import asdict, replace
+
+from nodes.ledger.due import steps_due
+from nodes.ledger.later_rules import advice
+from nodes.ledger.transactions import SeriesDefine, Transaction, body_of
+from tests.unit.checks.ledger_story import TracedDesk
+from tests.unit.ledger.support import COUPON_DAY, GENESIS, MILLION, PIB, RECORD_DAY, money
+
+OLD = replace(GENESIS, rules_version=8)
+MONDAY, TUESDAY = date(2021, 8, 23), date(2021, 8, 24)
+"""The two business days after ``COUPON_DAY``."""
+COUPON = MILLION * 35 // 1000
+
+
+def desk_on(day, genesis=GENESIS):
+    desk = TracedDesk(replace(genesis, first_business_day=date(2021, 8, 16)))
+    advance(desk, day)
+    return desk
+
+
+def advance(desk, day):
+    desk.skip_to(day)
+    desk.ok("sbp", "FX_FIX", date=day, rate_e4=1_570_000)
+
+
+def offer(desk, due, series=PIB.id, **terms):
+    terms = {"amount": money(5 * MILLION, series), "price_e4": 100_0000, "direct": True} | terms
+    return desk.do("mof", "OFFER_OPEN", "sbp", id="o", settlement_date=due, **terms).code
+
+
+def subscription(account):
+    accounts = {"cash_account": account, "securities_account": account}
+    return body_of("SUBSCRIBE", {"offer": "o", "amount": money(MILLION, PIB.id), **accounts})
+
+
+def order(desk, account):
+    return desk.send(account.partition("/")[0], subscription(account)).code
+
+
+def settle(desk):
+    desk.ok("sbp", "OFFER_CLOSE", offer="o")
+    desk.ok("sbp", "OFFER_SETTLE", offer="o")
+
+
+def pay_coupon(desk):
+    desk.ok("sbp", "CASH_MINT", account="mof/proceeds", amount=money(100 * MILLION))
+    desk.ok("sbp", "COUPON_DECLARE", series=PIB.id, number=2)
+    desk.ok("sbp", "COUPON_PAY", series=PIB.id, number=2)
+
+
+def spent(desk, investor):
+    return 1_000 * MILLION - desk.ledger.balance(f"{investor}/main", "PKR")
+
+
+def test_a_direct_offer_settles_on_the_day_on_which_it_opens():
+    desk = desk_on(MONDAY)
+    assert (offer(desk, MONDAY), order(desk, "ali/main")) == ("OK", "OK")
+    settle(desk)
+    assert desk.ledger.balance("ali/main", PIB.id) == MILLION
+    assert spent(desk, "ali") == MILLION + round(COUPON * 3 / 184)  # since 20 August
+    assert desk.violations() == {}
+
+
+@pytest.mark.parametrize("direct", [True, False])
+def test_version_8_cannot_read_the_field_direct(direct):
+    desk = desk_on(MONDAY, OLD)
+    assert offer(desk, TUESDAY, direct=direct) == "E_SCHEMA"
+    assert desk.violations() == {}
+
+
+@pytest.mark.parametrize(
+    ("due", "terms", "code"),
+    [
+        (TUESDAY, {}, "E_TERMS"),
+        (date(2021, 8, 22), {}, "OK"),
+        (COUPON_DAY, {}, "OK"),
+        (RECORD_DAY, {}, "E_TERMS"),
+        (MONDAY, {"buyback": True}, "E_TERMS"),
+        (MONDAY, {"direct": False}, "E_TERMS"),
+        (TUESDAY, {"direct": False}, "OK"),
+    ],
+)
+def test_a_direct_offer_is_a_sale_that_opens_on_its_date_or_the_next_business_day(due, terms, code):
+    desk = desk_on(MONDAY)
+    assert offer(desk, due, **terms) == code
+    assert desk.violations() == {}
+
+
+@pytest.mark.parametrize("is_paid_first", [False, True])
+def test_an_order_after_the_record_date_costs_and_earns_as_much_as_one_on_it(is_paid_first):
+    desk = desk_on(RECORD_DAY)
+    assert (offer(desk, RECORD_DAY), order(desk, "ali/main")) == ("OK", "OK")
+    advance(desk, COUPON_DAY)
+    if is_paid_first:
+        pay_coupon(desk)
+    assert order(desk, "sara/main") == "OK"
+    settle(desk)
+    if not is_paid_first:
+        pay_coupon(desk)
+    accrued = round(COUPON * 180 / 181)
+    assert spent(desk, "ali") == spent(desk, "sara") == MILLION + accrued - COUPON
+    assert desk.violations() == {}
+
+
+def test_a_direct_offer_refuses_an_order_two_business_days_after_its_date():
+    desk = desk_on(RECORD_DAY)
+    assert offer(desk, RECORD_DAY) == "OK"
+    advance(desk, MONDAY)
+    assert order(desk, "ali/main") == "E_LATE"
+    assert desk.violations() == {}
+
+
+@pytest.mark.parametrize(("defined", "code"), [(RECORD_DAY, "OK"), (COUPON_DAY, "E_TERMS")])
+def test_a_direct_offer_includes_no_coupon_that_a_new_series_never_pays(defined, code):
+    desk = desk_on(defined)
+    fields = {name: asdict(PIB)[name] for name in SeriesDefine.__struct_fields__}
+    assert desk.send("mof", SeriesDefine(**fields | {"id": "new"}), "sbp").code == "OK"
+    if defined < COUPON_DAY:
+        advance(desk, COUPON_DAY)
+    assert offer(desk, RECORD_DAY, "new") == code
+    assert desk.violations() == {}
+
+
+def test_the_close_of_a_direct_offer_is_due_once_it_takes_no_more_orders():
+    def due(until):
+        steps = steps_due(desk.ledger, until)
+        return [(step.type, step.due) for step in steps if step.type.startswith("OFFER")]
+
+    desk = desk_on(COUPON_DAY)
+    assert offer(desk, COUPON_DAY) == "OK"
+    assert due(MONDAY) == []
+    assert due(TUESDAY) == [("OFFER_CLOSE", TUESDAY), ("OFFER_SETTLE", TUESDAY)]
+    desk.ok("sbp", "OFFER_CLOSE", offer="o")
+    assert due(COUPON_DAY) == [("OFFER_SETTLE", COUPON_DAY)]
+
+
+@pytest.mark.parametrize(("genesis", "code"), [(OLD, "E_CUSTODY"), (GENESIS, "OK")])
+def test_an_exchange_subscribes_for_an_account_that_it_opened_from_version_9(genesis, code):
+    desk, account = desk_on(MONDAY, genesis), "exchange-b/new"
+    desk.ok("exchange-b", "ACCOUNT_OPEN", id=account, owner="exchange-b")
+    desk.ok("sbp", "CASH_MINT", account=account, amount=money(2 * MILLION))
+    terms = {"amount": money(MILLION, PIB.id), "price_e4": 100_0000, "exchanges": ["exchange-b"]}
+    desk.ok("mof", "OFFER_OPEN", "sbp", id="o", settlement_date=TUESDAY, **terms)
+    assert order(desk, account) == code
+    sent = Transaction(subscription(account))
+    hint = advice(genesis, "exchange-b", sent, desk.receipts[-1].detail)
+    assert ("needs rules version 9" in hint) == (code != "OK")
+    advance(desk, TUESDAY)
+    settle(desk)
+    assert desk.ledger.balance(account, PIB.id) == (MILLION if code == "OK" else 0)
+    assert desk.violations() == {}
+
+
+def test_an_exchange_without_a_licence_cannot_subscribe_for_itself():
+    desk = desk_on(MONDAY)
+    assert (offer(desk, MONDAY), order(desk, "exchange-n/main")) == ("OK", "E_LICENCE")
+    assert desk.violations() == {}
