@@ -104,14 +104,14 @@ def _withhold_days(trial: Trial) -> Subject | None:
 
 
 def _new_customer(trial: Trial, firm: str) -> str | None:
-    """Register an investor with an account of the same id, and return that id."""
+    """Register an investor with the account ``ID/cash``, and return that id."""
     id_ = f"invented-{len(trial.keys)}"
     if not trial.send(
         [firm], tx.PartyRegister(id=id_, role="investor", public_key=chosen_key(id_))
     ):
         return None
     trial.keys.append(id_)
-    return id_ if trial.send([firm], tx.AccountOpen(id=id_, owner=id_)) else None
+    return id_ if trial.send([firm], tx.AccountOpen(id=f"{id_}/cash", owner=id_)) else None
 
 
 def _invent_customer(trial: Trial) -> Subject | None:
@@ -142,7 +142,7 @@ def _crowd_queue(trial: Trial) -> Subject | None:
     signers = list(trial.keys)
     for firm in signers:
         while customer := _new_customer(trial, firm):
-            if not fill(customer, customer):
+            if not fill(customer, f"{customer}/cash"):
                 break
     accounts = {each.party.id: each.account for each in trial.opening.holdings}
     for signer in signers:

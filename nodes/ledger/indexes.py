@@ -17,6 +17,7 @@ GROUPED: Final = frozenset(
         kinds.COLLATERAL,
         kinds.LIVE_OFFER,
         kinds.MARKET_CLAIMS,
+        kinds.PARTY,
         kinds.PLACEMENT,
         kinds.RECORDED,
         kinds.UPCOMING,
@@ -44,7 +45,7 @@ def groups_of(key: Key, value: object) -> tuple[tuple[Key, str], ...]:
 
     The indexes list holders by asset, record-date holdings by coupon, accounts by owner, orders by
     offer and by account, live offers, series with unpaid coupons, series with terms as collateral
-    and trades with market claims.
+    and trades with market claims; see also ``_spellings``.
     Live trades are listed by series, by source account, and together (series, ``SEPARATOR``, id).
     """
     kind = key[0]
@@ -57,7 +58,9 @@ def groups_of(key: Key, value: object) -> tuple[tuple[Key, str], ...]:
     if kind == kinds.LIVE_OFFER:
         return ((("offers",), key[1]),)
     if type(value) is Account:
-        return ((("accounts", value.owner), key[1]),)
+        return ((("accounts", value.owner), key[1]), *_spellings(kind, key[1]))
+    if kind == kinds.PARTY:
+        return _spellings(kind, key[1])
     if type(value) is Instruction:
         return (
             (("live", value.series), key[1]),
@@ -75,6 +78,17 @@ def groups_of(key: Key, value: object) -> tuple[tuple[Key, str], ...]:
     if kind == kinds.COLLATERAL:
         return ((("collateral",), key[1]),)
     return ()
+
+
+def _spellings(kind: str, id_: str) -> tuple[tuple[Key, str], ...]:
+    """Lists a party's or account's id under its lower case, for comparing a new party's id with it.
+
+    Most ids are left out, to save memory: one in lower case is found by its key, and no new party's
+    id has a slash.
+    """
+    if "/" in id_ or id_ == id_.casefold():
+        return ()
+    return ((("spellings", kind, id_.casefold()), id_),)
 
 
 def is_indexed(value: object) -> bool:

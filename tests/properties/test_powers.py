@@ -49,7 +49,7 @@ def omitted(effects, powers):
     return {effect for effect in effects if powers.isdisjoint(effect.split("|"))}
 
 
-@pytest.mark.parametrize("version", [7, 9])
+@pytest.mark.parametrize("version", [7, 8, 9])
 @pytest.mark.parametrize("who", sized(("licensor", "central-bank", "bank"), (*ROLES, *PAIRS)))
 def test_random_transactions_find_no_power_that_is_omitted(who, version):
     group = tuple(who.split())

@@ -9,6 +9,7 @@ from collections import Counter, defaultdict
 from collections.abc import Mapping
 from datetime import date, timedelta
 from fractions import Fraction
+from functools import cached_property
 from itertools import count
 from math import ceil
 from typing import Final
@@ -184,6 +185,11 @@ class Books:
                 self.opening_cents += ceil(cents)
                 self.roundings += 1
         self.programme_cents = sum(self.cents.values(), Fraction(0))
+
+    @cached_property
+    def names(self) -> set[str]:
+        """The ids of all parties and accounts, without case. Few runs need them."""
+        return {id_.casefold() for id_ in (*self.parties, *self.accounts)}
 
     def party(self, id_: str) -> Party:
         if id_ not in self.parties:

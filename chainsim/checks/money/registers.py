@@ -92,7 +92,11 @@ def _register(step: Step, body: PartyRegister) -> Objections:
         yield Objection(REGISTERS, "{}, its key or its LEI is registered already", body.id)
     if body.lei and not (re.fullmatch(LEI, body.lei) and int(terms.digits(body.lei)) % 97 == 1):
         yield Objection(REGISTERS, "{} is not a valid LEI", body.lei)
+    is_plain = re.fullmatch(r"[^/\n]+", body.id)
+    if books.rules.protected_names and (not is_plain or body.id.casefold() in books.names):
+        yield Objection(REGISTERS, "{} looks like another party or an account", body.id)
     if step.succeeded:
+        books.names.add(body.id.casefold())
         custodian = step.sender if by_custodian else ""
         books.parties[body.id] = Party(**asdict(body), custodian=custodian)
         books.keys.add(body.public_key)
@@ -128,6 +132,9 @@ def _open_account(step: Step, body: AccountOpen) -> Objections:
     books, owner = step.books, step.books.party(body.owner)
     if body.id in books.accounts:
         yield Objection(REGISTERS, "account {} exists", body.id)
+    is_named = any(body.id.startswith(f"{party}/") for party in (owner.id, step.sender))
+    if books.rules.protected_names and not is_named:
+        yield Objection(REGISTERS, "{} is named after neither its owner nor its custodian", body.id)
     if not eligibility.is_verified(books, owner):
         yield Objection(REGISTERS, "{} is not verified", owner.id)
     if books.party(step.sender).role == "mof" and not books.rules.ministry_accounts:
@@ -144,6 +151,7 @@ def _open_account(step: Step, body: AccountOpen) -> Objections:
         custodian = "" if owner.id == step.sender else step.sender
         books.accounts[body.id] = Account(id=body.id, owner=owner.id, custodian=custodian)
         books.accounts_of[owner.id].append(body.id)
+        books.names.add(body.id.casefold())
 
 
 def _commence(step: Step, body: RegulationsCommence) -> Objections:

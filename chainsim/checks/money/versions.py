@@ -70,6 +70,7 @@ class AuditRules:
         self.queue_shares: Final = version >= RULES_V8
 
         self.exchanges_subscribe: Final = version >= RULES_V9
+        self.protected_names: Final = version >= RULES_V9
 
 
 rules_of: Final = cache(AuditRules)

@@ -20,6 +20,7 @@ from nodes.ledger.codes import (
     E_NO_ORDER,
     E_ROLE,
     E_STATE,
+    E_TERMS,
     E_UNVERIFIED,
     Refused,
 )
@@ -46,6 +47,7 @@ class PartyRegister(Body, frozen=True, kw_only=True, tag="PARTY_REGISTER"):
     version 8, a second authority co-signs for an authority, registrar, bank or vault."""
 
     id: NewName
+    """From rules version 9: without ``/``, and unlike every party and account, ignoring case."""
     role: Role
     public_key: PublicKey
     lei: Text = ""
@@ -69,6 +71,8 @@ def register(ctx: TxContext, body: PartyRegister) -> None:
         raise Refused(E_DUP, f"{body.lei} is registered already")
     if ctx.rules.joint_admission and is_admitted_jointly(ctx.genesis, body.role):
         check_second_authority(ctx)
+    if ctx.rules.protected_names:
+        _check_party_id(ctx, body.id)
     party = Party(
         id=body.id,
         role=body.role,
@@ -83,6 +87,17 @@ def register(ctx: TxContext, body: PartyRegister) -> None:
     ctx.put(key, body.id)
     if body.lei:
         ctx.put(entity, body.id)
+
+
+def _check_party_id(ctx: TxContext, id_: str) -> None:
+    """Refuse an id that a payer could take for another party, or for one of its accounts."""
+    if "/" in id_ or id_.endswith("\n"):  # the pattern of ``NewName`` lets a last line break pass
+        raise Refused(E_TERMS, "a party's id has no slash or line break")
+    lower = id_.casefold()
+    for kind, namesake in ((PARTY, ctx.party(lower)), (ACCOUNT, ctx.account(lower))):
+        taken = namesake.id if namesake else next(ctx.group("spellings", kind, lower), "")
+        if taken:
+            raise Refused(E_DUP, f"{kind} {taken} has that name")
 
 
 def is_admitted_jointly(genesis: Genesis, role: str) -> bool:
@@ -201,6 +216,7 @@ class AccountOpen(Body, frozen=True, kw_only=True, tag="ACCOUNT_OPEN"):
     """Opens an account for the sender or for one of its customers."""
 
     id: NewName
+    """From rules version 9: the id of the owner or of the sender, a ``/``, and any name."""
     owner: Name
 
 
@@ -214,6 +230,10 @@ def open_account(ctx: TxContext, body: AccountOpen) -> None:
         _change_custodian(ctx, owner)
     if ctx.account(body.id) is not None:
         raise Refused(E_DUP, f"account {body.id} exists")
+    # Otherwise a bank could open "elm/usd", and receive money that was meant for elm.
+    if ctx.rules.protected_names and not body.id.startswith((f"{owner.id}/", f"{ctx.sender.id}/")):
+        keeper = "" if own else f" or {ctx.sender.id}/"
+        raise Refused(E_TERMS, f"the account's id must begin with {owner.id}/{keeper}")
     custodian = "" if own else ctx.sender.id
     ctx.put((ACCOUNT, body.id), Account(id=body.id, owner=owner.id, custodian=custodian))
 

@@ -50,7 +50,7 @@ def upgrades(cycle: Cycle) -> None:
     the ministry has tried to open an account, which old rules refuse."""
     plan = cycle.plan
     if mof := plan.participants.mof:
-        cycle.put(mof, tx.AccountOpen(id=plan.name("ministry"), owner=mof))
+        cycle.put(mof, tx.AccountOpen(id=plan.account_name(mof, "ministry"), owner=mof))
     members = [seat.id for seat in plan.genesis.validators if seat.id in plan.participants.parties]
     if members:
         *others, proposer = members

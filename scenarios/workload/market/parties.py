@@ -53,6 +53,9 @@ def _register(
         replace(twin, lei="", public_key=body.public_key),
     ]
     cycle.wrong(registrar, wrong, *cosigners)
+    if plan.genesis.rules.protected_names:
+        aliases = (id_.upper(), registrar.title(), f"{registrar}/new")
+        cycle.wrong(registrar, [replace(twin, id=alias, lei="") for alias in aliases], *cosigners)
     return id_
 
 
@@ -76,6 +79,9 @@ def onboarding(cycle: Cycle) -> None:
         cycle.wrong(issuer, wrong)
         cycle.send(issuer, claim)
     cycle.wrong(participants.sbp, [opening])
+    if plan.genesis.rules.protected_names:
+        aliases = (client, f"{client}-2/main", f"{participants.sbp}/{client}")
+        cycle.wrong(custodian.id, [replace(opening, id=alias) for alias in aliases])
     cycle.send(custodian.id, opening, affects=(custodian,))
     funding = tx.CashMint(account=opening.id, amount=cycle.cash(100_000))
     cycle.send(participants.sbp, funding, affects=(custodian,))
@@ -95,12 +101,11 @@ def _change_custodian(cycle: Cycle) -> None:
     if investors and plan.one_in(2):
         investor = plan.trader(among=investors)
         custodian = plan.trader(among=participants.trading("dealer", "vasp"))
-        opening = tx.AccountOpen(id=plan.name("moved"), owner=investor.id)
+        opening = tx.AccountOpen(id=plan.account_name(custodian.id, "moved"), owner=investor.id)
         cycle.wrong_first(custodian.id, [opening])
         if (firm := plan.trader(custodian)).role != "investor":
-            cycle.wrong(
-                custodian.id, [replace(opening, id=plan.name("moved"), owner=firm.id)], firm.id
-            )
+            account = plan.account_name(custodian.id, "moved")
+            cycle.wrong(custodian.id, [replace(opening, id=account, owner=firm.id)], firm.id)
         cycle.send(custodian.id, opening, investor.id)
 
 

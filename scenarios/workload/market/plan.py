@@ -107,6 +107,11 @@ class Plan:
         self._names += 1
         return f"{prefix}-m{self.context.index}-{self._names}"
 
+    def account_name(self, party: str, prefix: str) -> str:
+        """A new id for an account that ``party`` owns or keeps."""
+        # Markets under earlier rules keep their names, and so their digests.
+        return self.name(f"{party}/{prefix}" if self.genesis.rules.protected_names else prefix)
+
     def key_of(self, party: str) -> bytes:
         """The public key with which a party's client signs."""
         return self.context.keys.party(party).public_key

@@ -22,7 +22,7 @@ def draw(cycle: Cycle) -> Tax:
     plan, mof = cycle.plan, cycle.plan.participants.mof
     account = plan.pick(plan.participants.treasury, plan.trader().cash)
     if plan.one_in(2) and plan.allows(RuleSet.ministry_accounts):
-        account = plan.name("tax")
+        account = plan.account_name(mof, "tax")
         cycle.send(mof, tx.AccountOpen(id=account, owner=mof))
     treaty = CountryRate(plan.pick("AE", "PK"), plan.pick(*RATES_E4))
     tax = Tax(account=account, rate_e4=plan.pick(*RATES_E4), countries=plan.pick((), (treaty,)))

@@ -101,10 +101,10 @@ def test_account_opens_only_for_the_sender_or_its_client(
     sender: str, owner: str, code: str
 ) -> None:
     desk = Desk()
-    assert desk.do(sender, "ACCOUNT_OPEN", id="new/one", owner=owner).code == code
+    assert desk.do(sender, "ACCOUNT_OPEN", id=f"{owner}/one", owner=owner).code == code
     if code == "OK":
-        assert desk.do(sender, "ACCOUNT_OPEN", id="new/one", owner=owner).code == "E_DUP"
-        account = desk.ledger.get("account", "new/one")
+        assert desk.do(sender, "ACCOUNT_OPEN", id=f"{owner}/one", owner=owner).code == "E_DUP"
+        account = desk.ledger.get("account", f"{owner}/one")
         assert account.custodian == ("" if sender == owner else sender)
 
 

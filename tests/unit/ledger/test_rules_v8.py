@@ -86,7 +86,7 @@ def test_the_customers_of_one_firm_leave_room_for_other_customers_and_for_firms(
 def test_a_customer_takes_its_places_to_its_new_custodian():
     desk = TracedDesk()
     queue(desk, "sara", "sara")
-    desk.ok("exchange-a", "ACCOUNT_OPEN", "sara", id="moved", owner="sara")
+    desk.ok("exchange-a", "ACCOUNT_OPEN", "sara", id="sara/moved", owner="sara")
     assert queue(desk, "ali") == ["E_CAP"]
     desk.ok("sara", "PAYMENT_CANCEL", id="sara#1")
     assert queue(desk, "ali") == ["OK"]

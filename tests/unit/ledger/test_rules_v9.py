@@ -1,4 +1,4 @@
-"""Rules version 9: direct offers, and an exchange's own subscriptions."""
+"""Rules version 9: direct offers, an exchange's own subscriptions, and new names."""
 
 from datetime import date
 
@@ -9,7 +9,7 @@ from nodes.ledger.due import steps_due
 from nodes.ledger.later_rules import advice
 from nodes.ledger.transactions import SeriesDefine, Transaction, body_of
 from tests.unit.checks.ledger_story import TracedDesk
-from tests.unit.ledger.support import COUPON_DAY, GENESIS, MILLION, PIB, RECORD_DAY, money
+from tests.unit.ledger.support import COUPON_DAY, GENESIS, MILLION, PIB, RECORD_DAY, key, money
 
 OLD = replace(GENESIS, rules_version=8)
 MONDAY, TUESDAY = date(2021, 8, 23), date(2021, 8, 24)
@@ -159,4 +159,62 @@ def test_an_exchange_subscribes_for_an_account_that_it_opened_from_version_9(gen
 def test_an_exchange_without_a_licence_cannot_subscribe_for_itself():
     desk = desk_on(MONDAY)
     assert (offer(desk, MONDAY), order(desk, "exchange-n/main")) == ("OK", "E_LICENCE")
+    assert desk.violations() == {}
+
+
+@pytest.mark.parametrize(
+    ("id_", "owner", "code"),
+    [
+        ("dealer-1/usd", "dealer-1", "OK"),
+        ("dealer-1/for-sara", "sara", "OK"),
+        ("sara/usd", "sara", "OK"),
+        ("sara/usd", "dealer-1", "E_TERMS"),
+        ("dealer-2/usd", "dealer-1", "E_TERMS"),
+        ("dealer-2", "dealer-1", "E_TERMS"),
+        ("dealer-10/usd", "dealer-1", "E_TERMS"),
+        ("Sara/usd", "sara", "E_TERMS"),
+        ("sara", "sara", "E_TERMS"),
+    ],
+)
+def test_a_new_account_is_named_after_its_owner_or_custodian(id_, owner, code):
+    for genesis, expected in ((OLD, "OK"), (GENESIS, code)):
+        desk = TracedDesk(genesis)
+        assert desk.do("dealer-1", "ACCOUNT_OPEN", id=id_, owner=owner).code == expected
+        assert desk.violations() == {}
+
+
+def registration(id_):
+    return body_of("PARTY_REGISTER", {"id": id_, "role": "investor", "public_key": key(id_)})
+
+
+@pytest.mark.parametrize(
+    ("id_", "code"),
+    [
+        ("Omar", "OK"),
+        ("dealer-2/usd", "E_TERMS"),
+        ("dealer-2\n", "E_TERMS"),
+        ("Dealer-2", "E_DUP"),
+        ("elm", "E_DUP"),
+        ("ELM", "E_DUP"),
+        ("pool", "E_DUP"),
+        ("POOL", "E_DUP"),
+        ("reserve", "E_DUP"),
+    ],
+)
+@pytest.mark.parametrize("is_upgraded", [False, True])
+def test_a_new_party_differs_from_all_parties_and_accounts_after_an_upgrade(id_, code, is_upgraded):
+    desk = TracedDesk(OLD)
+    assert desk.send("dealer-1", registration("Elm")).code == "OK"
+    for account in ("pool", "Reserve"):
+        desk.ok("dealer-1", "ACCOUNT_OPEN", id=account, owner="dealer-1")
+    if is_upgraded:
+        desk.ok("node-1", "RULES_UPGRADE", "node-2", "node-3", "node-4", version=9)
+    assert desk.send("dealer-1", registration(id_)).code == (code if is_upgraded else "OK")
+    assert desk.violations() == {}
+
+
+def test_two_parties_of_one_block_differ_in_more_than_case():
+    desk = TracedDesk()
+    outcome = desk.block(*(desk.request("dealer-1", registration(id_)) for id_ in ("Elm", "ELM")))
+    assert [receipt.code for receipt in outcome.receipts] == ["OK", "E_DUP"]
     assert desk.violations() == {}
