@@ -133,11 +133,6 @@ class Forks(Generic[T]):
         self.expect(reader, on_result)
         self.wait_for_room()
 
-    def run_here(self, task: Callable[[], T], on_result: Callable[[T], None]) -> None:
-        """Like ``start``, but in this process, for a task that takes less time than a fork."""
-        on_result(task())
-        self._on_wait()
-
     def expect(self, reader: Connection, on_result: Callable[[T], None] | None) -> None:
         """Count a job until ``send_result`` answers on ``reader``. A job without ``on_result``
         runs in the background: ``wait`` doesn't wait for it."""

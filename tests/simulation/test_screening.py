@@ -5,7 +5,6 @@ import io
 import os
 import signal
 from concurrent.futures import BrokenExecutor
-from itertools import product
 from xml.etree import ElementTree
 
 import pytest
@@ -84,21 +83,6 @@ def test_a_row_that_its_full_run_demotes_lets_the_next_one_be_confirmed(monkeypa
     assert (result.table["rank_value"][-1], result.table["screened_value"][-1]) == (0, 10**9)
 
 
-@pytest.mark.parametrize("path", ["fast", "ordinary"])
-def test_a_market_that_runs_again_for_each_outage_gives_the_rows_of_its_forks(monkeypatch, path):
-    if path == "ordinary":
-        monkeypatch.setattr(rows, "plain_payments", lambda *_: None)
-    outages = product(("a", "c", "city:north"), ("990m", "10h"))
-    points = [(f"faults[0].node={node}", f"faults[0].at={at}") for node, at in outages]
-    tasks = dict(enumerate((load(DAY, point), point) for point in points))
-    with monkeypatch.context() as patch:
-        patch.delattr(os, "fork")
-        repeated = rows.screened(tasks)
-    assert {row.money.screening_path for row in repeated.values()} == {path}
-    monkeypatch.setattr(rows, "MAX_REPEATED_SIZE", 0)
-    assert rows.screened(tasks) == repeated
-
-
 def test_a_row_that_stops_early_has_the_figures_of_one_that_runs_to_the_end(monkeypatch):
     early, market = estimate(load(DAY))
     assert market.now_us < 12 * 60 * MINUTE_US
@@ -137,9 +121,7 @@ def test_auctions_loans_and_coupons_cost_the_same_as_in_a_full_run(protocol, kin
 
 def test_the_schedule_includes_the_slow_recovery_of_besu():
     def recovery_us(*settings):
-        outage = "faults[0].node=city:north", "faults[0].for=20m"
-        # Status messages would take almost half of the time that Besu's long halt costs.
-        scenario = load(DAY, [*outage, "consensus.status_interval=10s", *settings])
+        scenario = load(DAY, ["faults[0].node=city:north", "faults[0].for=20m", *settings])
         schedule = Probe(build(undisturbed(scenario))).schedule(scenario.faults)
         return schedule.served_from("a", 601 * MINUTE_US) - 620 * MINUTE_US
 

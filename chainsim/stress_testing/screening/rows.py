@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import gc
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import closing
 from functools import cached_property, partial
@@ -38,8 +37,6 @@ Keep = Callable[[int, Row], None]
 
 MAX_KEPT: Final = 3
 """The number of markets that stay in memory between their search and their rows."""
-MAX_REPEATED_SIZE: Final = 50
-"""The number of steps and accounts up to which running a market again is quicker than a fork."""
 
 
 class Route(NamedTuple):
@@ -88,11 +85,6 @@ class Screening:
     def _routes(self) -> Iterator[Route]:
         return routes(self.setup, self._pace, self.baseline)
 
-    def is_worth_forks(self, jobs: int) -> bool:
-        """Whether forks save time, by working side by side or by sharing the start of the day."""
-        size = len(self.setup.plan) + len(self.setup.genesis.accounts)
-        return jobs > 1 or size > MAX_REPEATED_SIZE
-
     def screen(self, tasks: Tasks, forks: Forks[Row], keep: Keep) -> None:
         """Screen these runs. Raises ``NotScreenable`` before the first."""
         if obstacle := self.obstacle:
@@ -101,27 +93,19 @@ class Screening:
         def start_us(index: int) -> int:
             return min((fault.at or 0 for fault in tasks[index][0].faults), default=0)
 
-        def estimate(path: Route, index: int, schedule: Schedule) -> Row:
+        def estimate(index: int, schedule: Schedule) -> Row:
             scenario, point = tasks[index]
             halt_us = schedule.longest_halt_us(scenario.duration)
             money = replace(path.estimate(schedule), screening_path=path.name)
             return screened_row(point, scenario.seed, money, halt_us)
 
-        def at_start(path: Route, index: int) -> Callable[[], Row]:
-            path.advance(start_us(index))
-            return partial(estimate, path, index, self.probe.schedule(tasks[index][0].faults))
-
-        indexes = sorted(tasks, key=start_us)
         with gc_disabled():
-            if not self.is_worth_forks(forks.jobs):
-                for index in indexes:
-                    forks.run_here(at_start(next(self._routes), index), partial(keep, index))
-                    gc.collect(0)  # no exit of a fork frees this estimate's garbage
-                return
+            path = next(self._routes)
             # One market runs through the day without faults, and each outage branches off it.
-            shared = next(self._routes)
-            for index in indexes:
-                forks.start(at_start(shared, index), partial(keep, index))
+            for index in sorted(tasks, key=start_us):
+                path.advance(start_us(index))
+                schedule = self.probe.schedule(tasks[index][0].faults)
+                forks.start(partial(estimate, index, schedule), partial(keep, index))
             forks.wait()
 
     def close(self) -> None:

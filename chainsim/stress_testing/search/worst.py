@@ -132,9 +132,8 @@ def finalists(
             on_target()
 
     with Forks[_Tried](jobs, report) as forks:
-        start = forks.start if screening.is_worth_forks(jobs) else forks.run_here
         for target, fault in faults.items():
-            start(partial(search.tried, _unserved(screening, fault)), partial(keep, target))
+            forks.start(partial(search.tried, _unserved(screening, fault)), partial(keep, target))
         forks.wait()
     ordered = {target: results[target] for target in faults}
     to_screen, chosen = [], []
