@@ -16,13 +16,10 @@ from tests.cases import sized
 
 pytest_plugins = [
     "pytester",
-    "tests.bokeh_defaults",
     "tests.shared_runs",
     "tests.shipped_runs",
     "tests.strictness",
-    "tests.timing.brief_reports",
     "tests.timing.forking",
-    "tests.timing.frame_stack",
     "tests.timing.plugin",
     "tests.timing.totals",
 ]

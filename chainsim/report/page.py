@@ -16,7 +16,6 @@ from operator import attrgetter
 from typing import Any, Final
 
 import msgspec
-from bokeh.core.serialization import Serializer
 from bokeh.document import Document
 from bokeh.resources import Resources
 from markupsafe import Markup
@@ -258,11 +257,12 @@ def embedded(value: Any) -> Markup:
 
 def _document(figures: dict[str, Any]) -> tuple[Any, dict[str, str]]:
     """Serialises the figures for BokehJS; also returns each root's HTML element id."""
-    document = Document().to_json(deferred=False)
-    # ``add_root`` would visit all models once more, only to track changes that never come.
-    document["roots"] = Serializer(deferred=False).encode(list(figures.values()))
+    document = Document()
+    with document.models.freeze():  # otherwise each new root makes Bokeh search all earlier ones
+        for figure in figures.values():
+            document.add_root(figure)
     places = {figure.id: f"figure-{name}" for name, figure in figures.items()}
-    return document, places
+    return document.to_json(deferred=False), places
 
 
 def _bokeh() -> list[str]:

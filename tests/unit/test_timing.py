@@ -57,26 +57,6 @@ def test_one(): take(3)
 @pytest.mark.parametrize("case", range(4))
 def test_many(case): take(1)
 """
-PHASES = """
-import pytest
-
-@pytest.fixture
-def early(): raise OSError
-
-@pytest.fixture
-def late():
-    yield
-    raise OSError
-
-def test_set_up(early): pass
-
-def test_teardown(late): pass
-
-def test_failing(): assert False
-
-@pytest.mark.skip
-def test_skipped(): pass
-"""
 COSTLY_MODULE = """
 import time
 end = time.thread_time() + 0.15
@@ -183,15 +163,6 @@ def test_recorded_times_include_children_and_waiting_but_no_imports(
     assert waiting.cpu_s < 0.1 < waiting.elapsed_s
     assert importing.cpu_s < 0.1
     assert (importing.passed, failing.passed) == (True, False)
-
-
-def test_brief_reports_of_a_worker_include_every_failure_and_skip(
-    pytester: pytest.Pytester, root: Path
-) -> None:
-    (root / A).write_text(PHASES)
-    plugins = ("-p", "xdist.plugin", "-p", "tests.timing.brief_reports")
-    result = pytester.runpytest_subprocess(*plugins, "-n", "1")
-    result.assert_outcomes(passed=1, failed=1, errors=2, skipped=1)
 
 
 @pytest.mark.parametrize("workers", ["0", "2"])

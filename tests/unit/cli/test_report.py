@@ -4,13 +4,11 @@ from __future__ import annotations
 
 import filecmp
 import json
-import re
 from pathlib import Path
 
 import pytest
 
 from chainsim.cli import report
-from tests.bokeh_defaults import share_defaults
 from tests.unit.cli.conftest import SMALL, Chainsim
 
 
@@ -20,11 +18,6 @@ def recorded(chainsim: Chainsim, *options: str) -> Path:
     assert done.returncode == 0, done.stderr
     (folder,) = Path("runs").iterdir()
     return folder
-
-
-def lines_without_ids(page: str) -> list[str]:
-    """Bokeh numbers its models throughout a process, so their ids depend on earlier pages."""
-    return re.sub(r'"p\d+"', "ID", Path(page).read_text("utf-8")).splitlines()
 
 
 def test_report_is_reproducible_and_defaults_to_the_run_folder(
@@ -39,11 +32,6 @@ def test_report_is_reproducible_and_defaults_to_the_run_folder(
     assert (done.returncode, done.stdout) == (0, "again.html\n"), done.stderr
     assert filecmp.cmp("again.html", folder / "report.html", shallow=False)
     assert str(Path.cwd()) not in Path("again.html").read_text("utf-8")
-
-    # The other tests share Bokeh's defaults, and must still see the page that users get.
-    share_defaults()
-    assert chainsim("report", "@last", "-o", "shared.html").returncode == 0
-    assert lines_without_ids("shared.html") == lines_without_ids("again.html")
 
 
 @pytest.mark.parametrize("level", ["off", "messages"])
