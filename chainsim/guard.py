@@ -8,7 +8,6 @@ from __future__ import annotations
 
 # The wrappers in ``signal`` look up enums, which makes a change of handler five times as slow.
 import _signal  # type: ignore[import-not-found]
-import copyreg
 import os
 import pickle
 import signal
@@ -159,8 +158,20 @@ def make_portable(error: Exception, attributes: dict[str, object]) -> None:
             return
     recipe = _stand_in, (type(error).__name__, _text_of(error)), attributes
     vars(error)["__reduce_ex__"] = lambda _protocol: recipe
-    # Importing dask registers a reducer for every type of exception, which pickle would prefer.
-    copyreg.dispatch_table.pop(type(error), None)
+
+
+def outgoing(error: BaseException) -> BaseException:
+    """The exception to send to another process: ``error``, or its ``StandIn`` if it needs one.
+
+    Importing dask registers a reducer for every type of exception, which pickle prefers to the
+    recipe of ``make_portable``. The stand-in's type is new, and so has no such reducer.
+    """
+    if (reduce := vars(error).get("__reduce_ex__")) is None:
+        return error
+    create, arguments, attributes = reduce(pickle.DEFAULT_PROTOCOL)
+    stand_in: Exception = create(*arguments)
+    vars(stand_in).update(attributes)
+    return stand_in
 
 
 def _stand_in(name: str, text: str) -> Exception:

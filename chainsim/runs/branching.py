@@ -8,7 +8,6 @@ gets the faults (``Simulation.adopt``), and the other ends as the baseline, whic
 
 from __future__ import annotations
 
-import copyreg
 import os
 import pickle
 import tempfile
@@ -16,12 +15,13 @@ from collections.abc import Callable, Collection
 from mmap import mmap
 from multiprocessing.connection import Pipe
 from types import MappingProxyType
-from typing import Final
+from typing import Any, Final
 
 from chainsim.results.reference import Reference, reference_of
 from chainsim.results.run_result import RunResult
 from chainsim.runs.baseline import undisturbed
 from chainsim.runs.build import Simulation
+from chainsim.runs.forks import dump
 from chainsim.simulation.status import Progress
 from consensus.external import command_of
 from consensus.protocol import declaration_of
@@ -94,14 +94,12 @@ class BaselineFile:
         """Store the baseline's ``Reference`` if possible, and announce the end of the attempt."""
         protocol = self._protocol
         reference = reference_of(baseline)
-        pickler = pickle.Pickler(self._file)
-        pickler.dispatch_table = {
-            **copyreg.dispatch_table,
+        reducers: dict[type, Callable[[Any], Any]] = {
             MappingProxyType: lambda mapping: (dict, (dict(mapping),)),
             type(declaration_of(protocol)): lambda _declared: (declaration_of, (protocol,)),
         }
         try:
-            pickler.dump(reference)
+            dump(reference, self._file, reducers)
             self._file.flush()
         except (pickle.PicklingError, AttributeError, TypeError, OSError):
             # The disk is full, or a user's protocol has values that can't leave their process.

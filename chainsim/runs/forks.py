@@ -7,30 +7,29 @@ pages that a child writes. A child only computes, so it needs no lock that anoth
 from __future__ import annotations
 
 import copyreg
+import io
 import os
+import pickle
 import signal
 import traceback
 import warnings
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from concurrent.futures.process import BrokenProcessPool
 from contextlib import suppress
 from contextvars import ContextVar
 from multiprocessing.connection import Connection, Pipe, wait
 from socket import socket
-from typing import Any, Final, Generic, NoReturn, Self, TypeVar
+from typing import IO, Any, Final, Generic, NoReturn, Self, TypeVar
 
 from msgspec import UnsetType
 
+from chainsim.guard import outgoing
 from chainsim.stopping import POLL_S, signals_postponed
 
 T = TypeVar("T")
 
 _parent: Final = ContextVar[int]("parent")
 """In a child, the id of the process that forked it."""
-
-# Otherwise pickle asks every module for the name UNSET, and lazy ones such as rich_click answer by
-# importing dozens of others, again in each child.
-copyreg.pickle(UnsetType, lambda _: (UnsetType, ()))
 
 
 class Children:
@@ -185,10 +184,33 @@ def await_readable(source: Connection | socket) -> None:
 def send_result(task: Callable[[], object], writer: Connection) -> None:
     """Send the task's result or its exception."""
     try:
-        writer.send(task())
+        _send(task(), writer)
     except BaseException as error:
-        error.add_note(traceback.format_exc())
-        writer.send(error)
+        sent = outgoing(error)
+        sent.add_note(traceback.format_exc())
+        _send(sent, writer)
+
+
+def dump(value: object, file: IO[bytes], reducers: Mapping[type, Callable[[Any], Any]]) -> None:
+    """Pickle a child's ``value`` with further ``reducers``.
+
+    Pickle's global table stays unchanged, because it also serves the program that imports chainsim.
+    """
+    pickler = pickle.Pickler(file)
+    pickler.dispatch_table = {
+        **copyreg.dispatch_table,
+        # Otherwise pickle asks every module for the name UNSET, and lazy ones such as rich_click
+        # answer by importing dozens of others, again in each child.
+        UnsetType: lambda _: (UnsetType, ()),
+        **reducers,
+    }
+    pickler.dump(value)
+
+
+def _send(value: object, writer: Connection) -> None:
+    pickled = io.BytesIO()
+    dump(value, pickled, {})
+    writer.send_bytes(pickled.getbuffer())
 
 
 def _has_exited(pid: int) -> bool:

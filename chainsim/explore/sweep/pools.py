@@ -15,6 +15,7 @@ from typing import Any, Final
 
 from chainsim import standard_streams
 from chainsim.external.commands import allowed, call_allowing
+from chainsim.guard import outgoing
 from chainsim.stopping import Abandoned, sigint_blocked, signals_postponed
 
 _MAIN_LOCK: Final = threading.Lock()
@@ -45,7 +46,7 @@ class Workers(ProcessPoolExecutor):
     def submit(self, fn: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future[Any]:
         """Submit a task; any worker process that it spawns ignores Ctrl-C."""
         with sigint_blocked():
-            return super().submit(call_allowing, allowed(), fn, *args, **kwargs)
+            return super().submit(_call_in_worker, allowed(), fn, *args, **kwargs)
 
     def __exit__(self, kind: type[BaseException] | None, *details: Any) -> None:
         if not self._pending_work_items:
@@ -86,6 +87,16 @@ def _prepare_worker() -> None:
     standard_streams.protect()  # a user's protocol may print
     atexit.register(gc.freeze)  # or the pool would wait while Python scans all modules for garbage
     _end_with_parent()
+
+
+def _call_in_worker(*args: Any, **kwargs: Any) -> Any:
+    """``call_allowing``, with an exception that the pool can pickle."""
+    try:
+        return call_allowing(*args, **kwargs)
+    except Exception as error:
+        if (sent := outgoing(error)) is error:
+            raise
+        raise sent from error
 
 
 def _end_with_parent() -> None:

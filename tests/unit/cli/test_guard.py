@@ -2,19 +2,23 @@
 
 from __future__ import annotations
 
+import copyreg
 import json
-import pickle
 import re
 import signal
 import sys
+from collections.abc import Callable
+from functools import partial
 from importlib import import_module
 from pathlib import Path
 
 import pytest
 
 import chainsim as api
+from chainsim.explore.sweep.pools import WithoutMain, Workers
 from chainsim.guard import TIMEOUT_VARIABLE
 from chainsim.planning.variation import measure
+from chainsim.runs.forks import Forks
 from chainsim.runs.users_errors import origin_of
 from tests.unit.cli.conftest import Chainsim
 
@@ -107,12 +111,34 @@ def test_prints_go_to_standard_error(chainsim: Chainsim, kind: str) -> None:
     assert {"called", "imported"} <= set(done.stderr.split())
 
 
-@pytest.mark.parametrize("error", ["Breach('a', 5)", "ValueError(lambda: 5)", "SystemExit(5)"])
-def test_any_exception_leaves_a_worker_with_its_name_text_and_line(error: str) -> None:
-    write("check", f"raise {error}")
-    with pytest.raises(Exception, match=r"5|lambda") as raised:
-        measure(api.load("own.toml"), ())
-    arrived = pickle.loads(pickle.dumps(raised.value))
+def in_fork(task: Callable[[], object]) -> None:
+    with Forks(1, lambda: None) as forks:
+        forks.start(task, print)
+
+
+def in_pool(task: Callable[[], object]) -> None:
+    with Workers(1) as pool:
+        WithoutMain(pool).submit(task).result()
+
+
+@pytest.mark.parametrize("elsewhere", [in_fork, in_pool])
+@pytest.mark.parametrize("error", ["Breach('a', 5)", "ValueError(max, sys)", "SystemExit(5)"])
+def test_any_exception_leaves_a_worker_with_its_name_text_and_line(
+    monkeypatch: pytest.MonkeyPatch, error: str, elsewhere
+) -> None:
+    """The user's module registers a reducer, as importing dask does for every exception."""
+    monkeypatch.setitem(copyreg.dispatch_table, ValueError, None)  # restored after the test
+    reducer = "import copyreg; copyreg.pickle(ValueError, lambda error: (ValueError, error.args))"
+    write("check", f"raise {error}", reducer)
+    task = partial(measure, api.load("own.toml"), ())
+    reducers = dict(copyreg.dispatch_table)
+    with pytest.raises(Exception, match=r"5|max") as raised:
+        task()
+    assert reducers.items() <= copyreg.dispatch_table.items()
+
+    with pytest.raises(Exception, match=r"5|max") as left:
+        elsewhere(task)
+    arrived = left.value
     assert (type(arrived).__name__, str(arrived)) == (error.partition("(")[0], str(raised.value))
     origin = origin_of(arrived, {})
     assert origin is not None
