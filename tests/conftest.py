@@ -110,20 +110,22 @@ def _session_settings(tmp_path_factory: pytest.TempPathFactory) -> Generator[Non
         patch.setattr(tempfile, "tempdir", root)
         # Results are saved after a time limit, however slow the machine is.
         patch.setattr("chainsim.stopping.GRACE_S", 600.0)
-        _share_signature_verdicts(patch)
         yield
 
 
-def _share_signature_verdicts(patch: pytest.MonkeyPatch) -> None:
-    """Verifies each Ed25519 signature once. The nodes of a deployment in memory have a verifier
-    each, and many tests replay the same stored chain."""
-    check, verifier = _Ed25519Verifier._check, Ed25519Scheme().verifier()
+@pytest.fixture(scope="session")
+def _signature_verdicts() -> Callable[[bytes, bytes, bytes], bool]:
+    """The real verification of a public key, payload and signature, with its latest results."""
+    return lru_cache(maxsize=20_000)(Ed25519Scheme().verifier()._check)
 
-    @lru_cache(maxsize=20_000)
-    def verdict(public_key: bytes, payload: bytes, signature: bytes) -> bool:
-        return check(verifier, public_key, payload, signature)
 
-    patch.setattr(_Ed25519Verifier, "_check", lambda _self, *signed: verdict(*signed))
+@pytest.fixture
+def shared_signature_verdicts(monkeypatch: pytest.MonkeyPatch, _signature_verdicts) -> None:
+    """Verifies each Ed25519 signature only once in all tests that take this fixture.
+
+    It is for tests whose nodes each have a verifier, or that replay the same stored chain.
+    """
+    monkeypatch.setattr(_Ed25519Verifier, "_check", staticmethod(_signature_verdicts))
 
 
 @pytest.fixture

@@ -30,6 +30,8 @@ from tests.unit.cli.conftest import chainsim
 
 __all__ = ["chainsim"]
 
+pytestmark = pytest.mark.usefixtures("shared_signature_verdicts")
+
 ONE_LEADER = "chainsim.examples.one_leader:OneLeader"
 HOTSTUFF = "chainsim.examples.hotstuff:Repaired"
 

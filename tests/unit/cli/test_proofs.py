@@ -16,6 +16,8 @@ from scenarios.loader import load_text
 from tests.properties.proofs import proof_cases
 from tests.stored.runs import QUIET, RUNS
 
+pytestmark = pytest.mark.usefixtures("shared_signature_verdicts")
+
 SIGNED = {"consensus.signatures": "ed25519"}
 VERIFY = ("verify", "proof.json", "--genesis", "genesis.json")
 CHANGING = """
