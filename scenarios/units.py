@@ -358,6 +358,11 @@ _USUAL_MONEY: Final = re.compile(r"([0-9]{1,15})\.([0-9]+) ([A-Z]{3})")
 """Matches the output of ``show_amount``, which can be parsed without decimal arithmetic."""
 
 
+def _asset_places(asset: str, decimals: Decimals) -> int:
+    """The decimal places of an amount in a file, where a series may be called "barrels"."""
+    return CURRENCIES.get(asset, decimals.get(asset, 0))
+
+
 def parse_amount(value: Any, decimals: Decimals = NO_DECIMALS) -> Amount:
     """Parse a non-negative amount such as ``"1000000.00 PKR"``. Raises ``UnitError``."""
     usual = _USUAL_MONEY.fullmatch(value) if isinstance(value, str) else None
@@ -366,7 +371,7 @@ def parse_amount(value: Any, decimals: Decimals = NO_DECIMALS) -> Amount:
     number, asset = _match(_MONEY, value, _MONEY_WANTED)
     if number < 0:
         raise UnitError(f"expected {_MONEY_WANTED}, not a negative one")
-    places = places_of(asset, decimals)
+    places = _asset_places(asset, decimals)
     finest = f"its {places} decimal places" if places else "a whole unit"
     if asset not in CURRENCIES and not places and number != number.to_integral_value():
         unknown = f"{asset} is not a known currency or series"
@@ -406,7 +411,7 @@ def parse_major(text: str, series_places: Decimals) -> Amount | None:
 def show_amount(amount: Amount, decimals: Decimals = NO_DECIMALS) -> str:
     """Write an amount as a scenario file does: ``"1000000.00 PKR"``. Text for people uses
     ``nodes.ledger.currencies``."""
-    places = places_of(amount.asset, decimals)
+    places = _asset_places(amount.asset, decimals)
     if not places:
         return f"{amount.minor} {amount.asset}"
     sign = "-" if amount.minor < 0 else ""

@@ -28,6 +28,7 @@ from chainsim.browse.wording import (
 )
 from chainsim.text.quantities import plural, seconds
 from nodes.ledger.codes import OK
+from nodes.ledger.currencies import OUNCES, commodity_unit
 
 
 def screen_of(
@@ -207,7 +208,9 @@ def _asset(asset: values.Asset, source: Source, limit: int | None) -> Screen:
 def _terms(asset: values.Asset, source: Source) -> Iterator[tuple[str, Cell]]:
     if not (terms := asset.terms):
         return
-    yield from ((name, terms[name]) for name in ("name", "isin", "metal", "underlying"))
+    yield from ((name, terms[name]) for name in ("name", "isin", "underlying"))
+    is_metal = commodity_unit(terms["metal"], None) == OUNCES
+    yield "metal" if is_metal else "commodity", terms["metal"]
     yield "issuer", link(terms["issuer_account"], "account")
     yield "issued", terms["issue_date"]
     yield "denomination", money(source, source.amount(terms["denomination"], asset.id))

@@ -360,7 +360,7 @@ def _name(folder: Folder, result: Result) -> str:
 def _subject(body: dict[str, Any]) -> str:
     """The asset of those amounts in a transaction and its receipt that state none; else empty."""
     if "denomination" in body:
-        return commodity_unit(body.get("metal", "")) or str(body.get("currency", PKR))
+        return commodity_unit(body.get("metal", ""), body.get("unit")) or body.get("currency", PKR)
     money = body.get("amount")
     asset = money.get("asset") if isinstance(money, dict) else ""
     return str(asset or body.get("series") or body.get("scope") or "")

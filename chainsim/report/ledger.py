@@ -67,6 +67,6 @@ def _units(scenario: Scenario, chain: Database) -> Units:
     known = scenario_units(scenario)
     series = dict(known.series)
     for body in queries.defined_series(chain):
-        if unit := commodity_unit(body.get("metal") or "") or body.get("currency"):
+        if unit := commodity_unit(body.get("metal", ""), body.get("unit")) or body.get("currency"):
             series[body["id"]] = unit
     return Units(series, known.decimals)

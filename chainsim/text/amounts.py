@@ -8,6 +8,7 @@ from nodes.ledger.currencies import CURRENCIES, OUNCES, Units, amount, commodity
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.records import Series
 from nodes.ledger.transactions import SeriesDefine
+from scenarios.commodity_units import unit_named
 from scenarios.keys import Keys
 from scenarios.market.genesis import decimals_of, home_currency
 from scenarios.market.genesis_merge import merged
@@ -20,7 +21,7 @@ __all__ = ["OUNCES", "Units", "amount", "genesis_units", "scenario_units", "toke
 
 def unit_of(series: Series | SeriesDefine) -> str:
     """The unit of a series' quantities: the currency of its face value, or a commodity's unit."""
-    return commodity_unit(series.metal) or series.currency
+    return commodity_unit(series.metal, series.unit) or series.currency
 
 
 def tokens_of(genesis: Genesis) -> Decimals:
@@ -43,7 +44,8 @@ def scenario_units(scenario: Scenario) -> Units:
     spec, keys = merged(scenario), Keys(scenario.seed, "fast")
     home = home_currency(spec)
     series = {
-        it.id: commodity_unit(it.metal or "") or series_currency(it, home) for it in spec.series
+        it.id: commodity_unit(it.metal or "", unit_named(it.unit)) or series_currency(it, home)
+        for it in spec.series
     }
     defined = (it for workload in scenario.workload for it in workload.definitions(keys))
     for it in sorted(defined, key=lambda it: it.at_us):

@@ -26,7 +26,7 @@ from nodes.ledger.role_refusals import (
     WrongSender,
 )
 from nodes.ledger.transactions import Body, SeriesDefine, Transaction, decode
-from nodes.ledger.versions import LATEST_RULES
+from nodes.ledger.versions import LATEST_RULES, RULES_V8
 from scenarios.keys import Keys
 from scenarios.market.genesis import (
     make_genesis,
@@ -57,7 +57,9 @@ def readable(detail: str, units: Units, subject: str = "") -> str:
 def explained(detail: str, body: Body | None, subjects: Subjects) -> str:
     """The ``detail`` of a refusal of ``body`` in major units, with any terms that must change."""
     if isinstance(body, SeriesDefine):
-        for problem in explained_problems(from_body(body)):
+        series = from_body(body)
+        # Version 9 has reworded the problems of a commodity.
+        for problem in (*explained_problems(series), *explained_problems(series, RULES_V8)):
             if problem.detail == detail:
                 return str(problem)
     if body is not None:

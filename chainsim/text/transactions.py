@@ -23,6 +23,7 @@ from chainsim.text.subjects import DEFINING, Subjects
 from nodes.ledger import receipts
 from nodes.ledger import transactions as tx
 from nodes.ledger.codes import OK
+from nodes.ledger.currencies import OUNCES
 from nodes.ledger.references import shown_code
 from scenarios.market.genesis_spec import plain_role
 
@@ -113,6 +114,8 @@ unset, and any other word is the noun of a count.
 """
 _DELIVERY: Final = "transfer {amount}[ from {source:foreign}] to {target:owner}"
 """The template of a TRANSFER of securities."""
+_LOTS: Final = "attest {bars:lot} of {series}"
+"""The template of a VAULT_ATTEST of anything but ounces of metal."""
 
 SYSTEM_LINES: Final = {
     receipts.DVP_EXPIRE: "trade {dvp} expires unsettled",
@@ -153,6 +156,8 @@ def transaction_line(
     template = LINES[tx.TYPES[type(body)]]
     if isinstance(body, tx.Transfer) and body.amount.asset in subjects.units.series:
         template = _DELIVERY
+    if isinstance(body, tx.VaultAttest) and subjects.units.series.get(body.series) != OUNCES:
+        template = _LOTS
     verb, parts = _parsed(template)
     line = f"{actor} {verb}s " if is_accepted else f"{actor} asks to {verb} "
     for text, fields, is_optional in parts:

@@ -25,7 +25,9 @@ class _ByKind:
         self._lists: defaultdict[str, list[tuple[Key, Any]]] = defaultdict(list)
         for key in sorted(values):
             self._lists[key[0]].append((key, values[key]))
-        series = {it.id: commodity_unit(it.metal) or it.currency for _, it in self[kinds.SERIES]}
+        series = {
+            it.id: commodity_unit(it.metal, it.unit) or it.currency for _, it in self[kinds.SERIES]
+        }
         self.units = Units(series, dict(genesis.decimals))
 
     def __getitem__(self, kind: Kind[Value, *Parts]) -> list[tuple[Key, Value]]:

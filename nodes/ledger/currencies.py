@@ -5,9 +5,9 @@ programme cap depends on it. It is therefore not taken from a library, and a cod
 change.
 
 The ledger counts every asset in minor units: cash in cents, a bond or bill in cents of its face
-value, and metal in thousandths of a fine ounce. ``amount`` is here so that every layer can use it.
-Its text must never enter a receipt, because receipts are hashed. ``scenarios.units.show_amount``
-writes the notation of scenario files instead.
+value, and a commodity in thousandths of its unit. ``amount`` is here so that every layer can use
+it. Its text must never enter a receipt, because receipts are hashed.
+``scenarios.units.show_amount`` writes the notation of scenario files instead.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 from types import MappingProxyType
-from typing import Final
+from typing import Final, Literal, TypeAlias, get_args
 
 import msgspec
 
@@ -49,8 +49,20 @@ CURRENCIES: Final[dict[str, int]] = {
 OUNCES: Final = "fine ounces"
 """The unit of a precious metal, which the ledger counts in thousandths."""
 PLAIN_UNITS: Final = "units"
-"""The unit of any other commodity, since the ledger knows no tonnes or barrels."""
-COMMODITY_UNITS: Final = (OUNCES, PLAIN_UNITS)
+"""The unit of any other commodity that states none."""
+
+UnitName: TypeAlias = Literal[
+    "ounce", "carat", "gram", "kilogram", "tonne", "pound", "barrel", "bushel", "gallon", "litre",
+    "cubic metre", "bag", "bale", "MWh", "MMBtu",
+]  # fmt: skip
+"""The units that a commodity can state. A further one needs a new version of the rules."""
+UNIT_PLURALS: Final[dict[UnitName, str]] = {
+    **{name: f"{name}s" for name in get_args(UnitName)},
+    "ounce": OUNCES,
+    "MWh": "megawatt-hours",
+}
+"""The word for each unit in outputs."""
+COMMODITY_UNITS: Final = frozenset((PLAIN_UNITS, *UNIT_PLURALS.values()))
 _PRECIOUS: Final = re.compile(r"(?<![a-z])(gold|silver|platinum|palladium|xau|xag|xp[td])(?![a-z])")
 
 Decimals = Mapping[str, int]
@@ -64,14 +76,16 @@ def minor_per_unit(currency: str) -> int:
     return scale
 
 
-def commodity_unit(name: str) -> str:
-    """The unit of the commodity that a series' ``metal`` names; empty without a name."""
+def commodity_unit(name: str, unit: UnitName | msgspec.UnsetType | None) -> str:
+    """The unit of a series, in the plural, from its ``metal`` and ``unit``; empty for debt."""
+    if name and unit:
+        return UNIT_PLURALS[unit]
     return name and (OUNCES if _PRECIOUS.search(name.lower()) else PLAIN_UNITS)
 
 
 def places_of(asset: str, decimals: Decimals, default: int = 0) -> int:
     """The decimal places of a currency, a token or a commodity's unit; otherwise ``default``."""
-    if asset in COMMODITY_UNITS:
+    if asset in COMMODITY_UNITS and asset not in decimals:
         return 3
     return CURRENCIES.get(asset, decimals.get(asset, default))
 
@@ -82,7 +96,7 @@ def amount(
     unit: str = "",
     decimals: Decimals = NO_DECIMALS,
 ) -> str:
-    """Formats cash as ``1,000.00 PHP``. A series needs its ``unit``, a currency or ``OUNCES``:
+    """Formats cash as ``1,000.00 PHP``. A series needs its ``unit``, a currency or a commodity's:
     ``1,000,000.00 PHP of RTB-31``. A token needs the chain's ``decimals``."""
     places = places_of(unit or asset, decimals)
     whole, part = divmod(abs(minor), 10**places)
@@ -100,7 +114,7 @@ class Units(msgspec.Struct, frozen=True):
     """The decimal places of every token, including those in whole units."""
 
     def knows(self, asset: str) -> bool:
-        """Whether ``asset`` is a currency, ``OUNCES``, or a token or series of the chain."""
+        """Whether ``asset`` is a currency, a commodity's unit, or the chain's token or series."""
         return asset in self.series or places_of(asset, self.decimals, default=-1) >= 0
 
     def text(self, minor: int, asset: str) -> str:

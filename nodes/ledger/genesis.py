@@ -26,6 +26,7 @@ from nodes.ledger.instruments.bonds import is_discount_taxed
 from nodes.ledger.instruments.pricing import PER_100_E4, locked_value_cents
 from nodes.ledger.instruments.registry import EARLIEST_YEAR, INSTRUMENTS, LATEST_YEAR
 from nodes.ledger.instruments.validation import explained_problems
+from nodes.ledger.record_encoding import with_short_header
 from nodes.ledger.records import (
     MAX_AMOUNT,
     MAX_RATE_E4,
@@ -220,7 +221,9 @@ class Genesis(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     @lazy
     def hash(self) -> Digest:
         """The chain id: SHA-256 over all fields."""
-        return digest_of("genesis", _hashed(replace(self, policies=_hashed(self.policies))))
+        series = tuple(msgspec.Raw(with_short_header(each)) for each in self.series)
+        hashed = replace(self, policies=_hashed(self.policies), series=series)
+        return digest_of("genesis", _hashed(hashed))
 
     @lazy
     def currency(self) -> str:
@@ -403,7 +406,11 @@ def _check_assets(genesis: Genesis) -> Iterator[str]:
     held = {balance.asset for balance in genesis.balances}
     values = {asset.id: asset.value for asset in genesis.assets}
     valued_in = {asset.id: asset.currency or genesis.currency for asset in genesis.assets}
+    first_of_commodity: dict[str, Series] = {}
     for index, item in enumerate(genesis.series):
+        first = first_of_commodity.setdefault(item.metal, item)
+        if item.metal and item.unit != first.unit:
+            yield f"series[{index}].unit: must be as in {first.id}, which has the same price"
         for problem in explained_problems(item, genesis.rules_version):
             yield f"series[{index}]: {problem}"
         if item.currency not in genesis.currencies:
@@ -431,7 +438,7 @@ def _check_assets(genesis: Genesis) -> Iterator[str]:
         if balance.asset not in series and balance.asset not in genesis.currencies:
             yield f'{path}.asset: unknown asset "{balance.asset}"'
         if balance.asset in series and series[balance.asset].metal:
-            yield f"{path}.asset: metal is minted against an attestation, not given at the start"
+            yield f"{path}.asset: a commodity is minted against an attestation, not given at first"
         if balance.amount <= 0:
             yield f"{path}.amount: must be positive"
         elif balance.asset in series and balance.amount % (series[balance.asset].denomination or 1):

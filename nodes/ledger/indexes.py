@@ -8,7 +8,7 @@ from typing import Final
 from nodes.ledger import kinds
 from nodes.ledger.kinds import Key
 from nodes.ledger.market_records import Instruction, Payment
-from nodes.ledger.records import NO_BALANCE, Account, Balance
+from nodes.ledger.records import NO_BALANCE, Account, Balance, Series
 
 GROUPED: Final = frozenset(
     {
@@ -20,6 +20,7 @@ GROUPED: Final = frozenset(
         kinds.PARTY,
         kinds.PLACEMENT,
         kinds.RECORDED,
+        kinds.SERIES,
         kinds.UPCOMING,
     }
 )
@@ -45,7 +46,7 @@ def groups_of(key: Key, value: object) -> tuple[tuple[Key, str], ...]:
 
     The indexes list holders by asset, record-date holdings by coupon, accounts by owner, orders by
     offer and by account, live offers, series with unpaid coupons, series with terms as collateral
-    and trades with market claims; see also ``_spellings``.
+    and trades with market claims, and series by commodity; see also ``_spellings``.
     Live trades are listed by series, by source account, and together (series, ``SEPARATOR``, id).
     """
     kind = key[0]
@@ -69,6 +70,8 @@ def groups_of(key: Key, value: object) -> tuple[tuple[Key, str], ...]:
             (("trades",), f"{value.series}{SEPARATOR}{key[1]}"),
             *([(("matched",), key[1])] if value.arrival else ()),
         )
+    if type(value) is Series and value.metal:
+        return ((("commodity", value.metal), key[1]),)
     if kind == kinds.PAYMENT:
         return ((("queued",), key[1]),)
     if kind == kinds.MARKET_CLAIMS:

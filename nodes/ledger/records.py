@@ -13,6 +13,7 @@ from typing import Final, Literal
 import msgspec
 
 from consensus.types import Member, ScheduledChange
+from nodes.ledger.currencies import UnitName
 from nodes.ledger.terms import HolderRate, Tax, Terms
 
 Role = Literal["mof", "sbp", "pvara", "secp", "vasp", "dealer", "vault", "investor", "validator"]
@@ -131,9 +132,12 @@ class Series(msgspec.Struct, frozen=True, kw_only=True):
     sealed: bool = False
     """Whether bids are submitted as hashes and revealed after the bidding window."""
     metal: str = ""
-    """For a commodity: the metal that PRICE_FIX prices, such as "gold"."""
+    """For a commodity: the name under which PRICE_FIX prices it, such as "gold" or "wheat"."""
     terms: Terms | msgspec.UnsetType = msgspec.UNSET
     """Overrides of the terms that ``instrument`` presets, such as the day count."""
+    unit: UnitName | msgspec.UnsetType = msgspec.UNSET
+    """For a commodity: what its prices are per, and its quantities are thousandths of. See
+    ``state.value_bytes`` for the encoding."""
 
     @property
     def tax(self) -> Tax | None:
@@ -244,7 +248,7 @@ class FxFix(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class PriceFix(msgspec.Struct, frozen=True, kw_only=True):
-    """The central bank's price of a metal on a business date: home currency per ounce, 10^-4."""
+    """The central bank's price of a commodity on a business date: home currency per unit, 10^-4."""
 
     date: datetime.date
     metal: str
@@ -259,7 +263,7 @@ class Attestation(msgspec.Struct, frozen=True, kw_only=True):
     bars: tuple[str, ...]
     """Serial numbers of all bars, including encumbered ones."""
     fine_units: int
-    """Unencumbered fine weight in 0.001 ounce, less later redemptions."""
+    """Unencumbered quantity in thousandths of the series' unit, less later redemptions."""
 
 
 class Day(msgspec.Struct, frozen=True):

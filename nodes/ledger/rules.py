@@ -88,3 +88,4 @@ class RuleSet:
     direct_offers = Rule(9)  # A sale may take orders on its own date, and then settle at once.
     exchanges_subscribe = Rule(9)  # An exchange may order for its own account without a custodian.
     protected_names = Rule(9)  # No new account or party takes a name that suggests another party.
+    commodity_units = Rule(9)  # A commodity may state its unit, and no refusal calls it a metal.

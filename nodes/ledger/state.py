@@ -37,6 +37,7 @@ from nodes.ledger.records import (
     Holidays,
     Order,
     Programme,
+    Series,
     Stopped,
     Supply,
 )
@@ -57,7 +58,7 @@ def value_bytes(value: object) -> bytes:
     if type(value) is Balance and not value.pledged:
         # Chains from before rules version 7 have hashed balances with these four fields.
         return encode((value.free, value.reserved, value.frozen, value.locked_cents))
-    if type(value) is Offer:
+    if type(value) is Offer or type(value) is Series:
         return with_short_header(value)
     return encode(value)
 

@@ -25,8 +25,7 @@ from scenarios.files.logs.log import log
 from scenarios.files.options import OF_TABLES, Reading
 from scenarios.files.quantities.amounts import money
 from scenarios.files.quantities.money_words import MONEY
-from scenarios.files.quantities.weight_units import WEIGHT
-from scenarios.files.quantities.weights import Weights
+from scenarios.files.quantities.weights import Weights, weight_words
 from scenarios.files.records import NIL, Entry, Record, Table
 from scenarios.files.remedies import converted
 from scenarios.files.sheets import Sheet
@@ -87,7 +86,9 @@ def _steps(sheets: list[Sheet], options: Reading) -> Content:
     columns: tuple[Column, ...] = _STEP_COLUMNS
     if options.metals:
         columns = tuple(
-            replace(column, units=MONEY | WEIGHT) if column.key == "amount" else column
+            replace(column, units=MONEY | weight_words(options))
+            if column.key == "amount"
+            else column
             for column in columns
         )
     header = find(sheets, columns, options, rest=True)

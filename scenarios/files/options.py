@@ -140,7 +140,9 @@ class Reading(FileTable, frozen=True, kw_only=True):
     has_strict_signs: bool = False
     """Whether a letter that may be a scale or a currency is an error too (from schema 5 on)."""
     metals: frozenset[str] = frozenset()
-    """The ids of the series of metal."""
+    """The ids of the commodity series."""
+    has_stated_units: bool = False
+    """Whether a commodity states its unit. Only then is a word like "bags" read as one."""
     is_trial: bool = False
     """Whether this is a repeated read of a refused file, to find all the options that it needs."""
     weekend: Weekend = USUAL_WEEKEND

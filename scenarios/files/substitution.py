@@ -163,6 +163,7 @@ def fill(
         has_strict_signs=Meanings.of(document).explicit_amounts,
         first_day=_first_day(document),
         metals=frozenset(id_ for id_, series in directory.series.items() if series.get("metal")),
+        has_stated_units=any(series.get("unit") for series in directory.series.values()),
     )
 
     def content(named: Any, path: str, use: str, parent: dict[str, Any]) -> Content:

@@ -172,6 +172,8 @@ def rules_version(scenario: Scenario) -> int:
     needed = [load.rules_needed() for _, load in entries("workload", scenario.workload, Workload)]
     if any(_has_coupon_terms(spec) for _, spec in entries("series", genesis.series, SeriesSpec)):
         needed.append(RuleSet.coupon_terms.since)
+    if any(spec.unit for _, spec in entries("series", genesis.series, SeriesSpec)):
+        needed.append(RuleSet.commodity_units.since)
     is_new = scenario.meanings.rules_v5 or weekend_of(genesis.weekend) != USUAL_WEEKEND
     accounts = entries("accounts", genesis.accounts, AccountSpec)
     is_new |= any(it.cash_account not in (None, it.id) for _, it in accounts)

@@ -14,6 +14,7 @@ from nodes.ledger.records import (
     Series,
 )
 from nodes.ledger.terms import CountryRate, Fixing, HolderRate, Tax, Terms
+from scenarios.commodity_units import unit_named
 from scenarios.market.genesis_merge import stated_fields
 from scenarios.market.genesis_spec import (
     RulesSpec,
@@ -53,6 +54,7 @@ def make_series(spec: SeriesSpec, home: str) -> Series:
         sealed=bool(spec.sealed),
         metal=spec.metal or "",
         terms=_terms(terms) if (terms := spec.all_terms()) else msgspec.UNSET,
+        unit=unit_named(spec.unit) or msgspec.UNSET,
     )
 
 

@@ -293,13 +293,16 @@ class SeriesSpec(Table, frozen=True, kw_only=True):
     sealed: bool | None = None
     """Whether auctions of this series use sealed bids."""
     metal: str | None = None
-    """For a commodity: the name of the metal."""
+    """For a commodity: what it is, such as gold or wheat."""
     per_usd: Decimal | None = None
     """As ``pkr_per_usd``, in the series' own currency."""
     terms: TermsSpec | None = None
     """The conventions that differ from the instrument's."""
     first_coupon_date: datetime.date | None = None
     """As ``terms.first_coupon_date``, beside the other dates."""
+    unit: str | None = None
+    """For a commodity: the unit of its quantities and prices, such as tonne or barrel. Left out: a
+    fine ounce for a precious metal, and otherwise a nameless unit."""
 
     def all_terms(self) -> TermsSpec | None:
         """The series' ``terms``, including a first coupon date that stands beside them."""

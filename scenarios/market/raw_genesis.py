@@ -11,6 +11,7 @@ from functools import cache
 from typing import Any, Final
 
 from nodes.ledger.currencies import CURRENCIES, PKR, commodity_unit
+from scenarios.commodity_units import unit_named
 from scenarios.data_files import data_names, data_text, shipped_calendars, shipped_holidays
 from scenarios.market.genesis_spec import GenesisSpec
 from scenarios.syntax.minor_units import token_decimals
@@ -29,6 +30,11 @@ def tables(parent: Raw, field: str) -> Iterator[Raw]:
 def named_tables(parent: Raw, field: str) -> Iterator[Raw]:
     """Yield the tables in the array ``field`` that have an id."""
     return (it for it in tables(parent, field) if isinstance(it.get("id"), str))
+
+
+def raw_commodity_unit(series: Raw) -> str:
+    """The unit of a commodity's table, in the plural; empty for any other series."""
+    return commodity_unit(str(series.get("metal") or ""), unit_named(series.get("unit")))
 
 
 @cache
@@ -86,13 +92,12 @@ class RawGenesis:
         series = [(it, PKR) for it in bodies if isinstance(it, dict)]
         series += [(it, self.home) for it in self.merged("series").values()]
         return {
-            str(it.get("id")): commodity_unit(str(it.get("metal") or ""))
-            or self.currency_of(it, default)
+            str(it.get("id")): raw_commodity_unit(it) or self.currency_of(it, default)
             for it, default in series
         }
 
     def series_places(self) -> dict[str, int]:
-        """The decimal places of each series: those of its currency, or of a fine ounce."""
+        """The decimal places of each series: those of its currency, or of a commodity's unit."""
         tokens = token_decimals(self._own)
         return {
             id_: places_of(unit, tokens)

@@ -8,9 +8,10 @@ from decimal import Decimal
 from functools import cache
 from typing import Any, Final
 
-from nodes.ledger.currencies import CURRENCIES, PKR
+from nodes.ledger.currencies import CURRENCIES, PKR, UNIT_PLURALS
 from nodes.ledger.genesis import Genesis
 from scenarios.calendar.weekdays import WEEKDAYS
+from scenarios.commodity_units import unit_named
 from scenarios.data_files import shipped_calendars
 from scenarios.errors import ScenarioError, join, quoted, unknown
 from scenarios.keys import Keys
@@ -192,6 +193,9 @@ def _unit_problems(
     path: str, series: SeriesSpec, currency: str, spec: GenesisSpec
 ) -> Iterator[ScenarioError]:
     """Report a series' amounts whose unit is neither the series nor (except metal) its currency."""
+    if series.unit is not None and unit_named(series.unit) is None:
+        known = ", ".join(UNIT_PLURALS)
+        yield ScenarioError(f"{path}.unit", f"expected one of {known}, got {quoted(series.unit)}")
     allowed = (series.id,) if series.metal else (currency, series.id)
     amounts = {f"rules.{name}": getattr(series.rules, name, None) for name in RULE_AMOUNTS}
     for name, value in {"denomination": series.denomination, **amounts}.items():

@@ -34,7 +34,7 @@ class Names:
         tokens = (code for code in genesis.currencies if code not in CURRENCIES)
         self.tokens: Final = dict.fromkeys(tokens, 0) | dict(genesis.decimals)
         self.units: Final = {
-            id_: commodity_unit(series.metal) or series.currency
+            id_: commodity_unit(series.metal, series.unit) or series.currency
             for id_, series in self.series.items()
         }
 

@@ -24,7 +24,7 @@ _ATTEST_US = 1_000_000
 
 
 class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
-    """Daily minting and redemption of metal. The first business day begins at ``start``.
+    """Daily minting and redemption of a commodity. The first business day begins at ``start``.
 
     Each day the central bank fixes the price and, except on ``silent`` days, the vault attests its
     bars. Metal is minted a quarter of the way through the day, and redeemed halfway through. With
@@ -39,15 +39,15 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
     """The account of an exchange, dealer or investor that receives and redeems the metal.
     Left out: nothing is minted or redeemed, so that an ``offer`` can sell the metal."""
     price: Decimal
-    """The price of a fine ounce, in the home currency."""
+    """The price of the series' unit, such as a fine ounce, in the home currency."""
     bars: int = 4
-    """The initial number of bars in the vault."""
+    """The initial number of bars or other lots in the vault."""
     bar: int = 400_000
-    """The fine weight of a bar, in 0.001 ounce."""
+    """The quantity of a bar or lot, in thousandths of the series' unit."""
     mint: int = 0
-    """The amount minted each day, in 0.001 ounce; at least 1 if there is an ``account``."""
+    """The amount minted each day, in thousandths; at least 1 if there is an ``account``."""
     redeem: int = 0
-    """The amount redeemed each day, in 0.001 ounce."""
+    """The amount redeemed each day, in thousandths."""
     count: Annotated[int, msgspec.Meta(ge=1, le=10_000)] | None = None
     """The number of days. Left out: all that begin before the end of the run."""
     silent: tuple[int, ...] = ()

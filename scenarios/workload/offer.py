@@ -35,11 +35,11 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
     """
 
     series: str
-    """The security or metal that is sold or bought back."""
+    """The security or commodity that is sold or bought back."""
     amount: Money
-    """The face value on offer, in the currency of the series; for metal, like ``"1.000 GOLD"``."""
+    """The face value on offer, in the currency of the series, or like ``"1.000 GOLD"``."""
     price: Decimal = _PAR
-    """The clean price per 100 of face value; for metal, the price of a fine ounce."""
+    """The clean price per 100 of face value; for a commodity, the price of its unit."""
     buyback: bool = False
     """Whether the issuer buys the series back. Holders then send TENDER, and the securities that
     the issuer buys are cancelled."""
@@ -179,7 +179,7 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
         try:
             highest_e4 = _MAX_METAL_PRICE_E4 if metal else MAX_DEBT_PRICE_E4
             if not 0 < ten_thousandths(self.price) <= highest_e4 or (metal and self.price is _PAR):
-                unit = commodity_unit(series.metal if series else "")
+                unit = commodity_unit(series.metal, series.unit) if series else ""
                 per = unit.removesuffix("s") or "100 of face value"
                 raise UnitError(f"expected a price above zero, per {per}")
         except UnitError as error:

@@ -69,6 +69,8 @@ def site_market(seed: int, *, has_verbs: bool = False, has_outsider: bool = Fals
         market["workload"].append(_admission(Stream(seed, "sites/admission")))
     if has_verbs:
         _add_verbs(Stream(seed, "sites/verbs"), market)
+        if market["genesis"].get("rules_version") == 9:
+            _add_wheat(Stream(seed, "sites/wheat"), market)
     return market
 
 
@@ -98,6 +100,19 @@ def _add_verbs(draw: Stream, market: Table) -> None:
         for delay, verb in enumerate(choices[0] if number < 5 else draw.pick(choices)):
             own = {"at": f"{minute + 5 * delay}m", "origin": f"#{len(market['steps'])}"}
             market["steps"].append(verb | common | own)
+
+
+def _add_wheat(draw: Stream, market: Table) -> None:
+    """A commodity with a unit of its own, which one bank gets and passes on."""
+    wheat = {"id": "WHEAT", "instrument": "commodity", "metal": "wheat"}
+    market["genesis"]["series"].append(wheat | {"unit": draw.pick(("tonne", "kilogram"))})
+    giver, taker = draw.sample(BANKS, 2)
+    for verb in (
+        {"issue": "5 tonnes WHEAT", "to": giver},
+        {"pay": "500 kg WHEAT", "from": giver, "to": taker},
+    ):
+        own = {"at": f"{CLOSES - 4}m", "origin": f"#{len(market['steps'])}", "expect_code": "any"}
+        market["steps"].append(verb | own)
 
 
 def _admission(draw: Stream) -> Table:

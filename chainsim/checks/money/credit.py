@@ -74,7 +74,7 @@ def _may_use(step: Step, id_: str) -> Objections:
 
 def _set_terms(step: Step, body: CollateralSet) -> Objections:
     if step.books.security(body.series).terms.metal:
-        yield Objection(SECURITIES, "{} is metal, which can't be collateral", body.series)
+        yield Objection(SECURITIES, "{} is a commodity, which can't be collateral", body.series)
     if step.succeeded:
         step.books.collateral[body.series] = (body.value_e4, body.haircut_e4)
 

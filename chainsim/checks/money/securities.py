@@ -145,6 +145,9 @@ def _define(step: Step, body: SeriesDefine) -> Objections:
     if invalid or body.currency not in books.genesis.currencies:
         what = "{} has an invalid {}"
         yield Objection(SECURITIES, what, body.id, ", ".join(invalid) or "currency")
+    for other in books.securities.values() if body.metal else ():
+        if other.terms.metal == body.metal and other.terms.unit != body.unit:
+            yield Objection(SECURITIES, "{} has the same price, but another unit", other.terms.id)
     if body.underlying and body.underlying not in books.asset_values:
         yield Objection(SECURITIES, "there is no asset {}", body.underlying)
     elif books.asset_currencies.get(body.underlying, body.currency) != body.currency:
@@ -246,12 +249,12 @@ def _attest(step: Step, body: VaultAttest) -> Objections:
     books = step.books
     security, today = _commodity(books, body.series), books.day()
     if security.vault not in ("", step.sender):
-        yield Objection(SECURITIES, "{} keeps the metal of {}", security.vault, body.series)
+        yield Objection(SECURITIES, "{} keeps the stock of {}", security.vault, body.series)
     bars: dict[str, str] = {}
     for bar in body.bars:
         user = books.bars.get(bar.serial, body.series)
         if bar.serial in bars or user != body.series:
-            yield Objection(SECURITIES, "bar {} backs {} already", bar.serial, user)
+            yield Objection(SECURITIES, "lot {} backs {} already", bar.serial, user)
         bars[bar.serial] = body.series
     weight = sum(bar.fine_units for bar in body.bars if not bar.encumbered)
     yield from backed(books, replace(security, metal=weight), books.supply[body.series])

@@ -383,6 +383,7 @@ def invalid_terms(series: Series, in_force: AuditRules) -> Iterator[str]:
         "underlying": bool(series.underlying) == (kind == "sukuk"),
         "ISIN": not series.isin or _is_isin(series.isin),
         "metal": bool(series.metal) == (kind == "commodity"),
+        "unit": not series.unit or kind == "commodity",
         "tax": all(len(listed) == len(set(listed)) for listed in (countries, holders)),
         "rules": min(limits) >= 0 and bool(rules.window_days) == bool(rules.window_limit),
     }

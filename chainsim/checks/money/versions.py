@@ -99,7 +99,7 @@ def _version_of_fields(body: Body) -> int:
     match body:
         case RulesUpgrade():
             return body.version
-        case OfferOpen(direct=bool()):
+        case OfferOpen(direct=bool()) | SeriesDefine(unit=str()):
             return RULES_V9
         case PaymentQueue(urgent=bool()):
             return RULES_V7

@@ -15,6 +15,7 @@ from chainsim.results.money.summary import row_wording as wording
 from chainsim.results.money.summary.obligations import BREACHES, FAILURES
 from chainsim.text.parties import labelled
 from chainsim.text.quantities import plural
+from nodes.ledger.currencies import COMMODITY_UNITS
 
 FREE_TO_TRADE: Final = "LICENSED"
 
@@ -108,6 +109,8 @@ def _cap(ledger: LedgerStatus) -> Row:
 
 
 def _series(each: SeriesStatus, ledger: LedgerStatus) -> Row:
+    if each.unit in COMMODITY_UNITS:
+        return row(f" {cells(each.id, 16)} ", span(f"in {each.unit}", "dim"))
     if each.pays is None:
         return row(f" {cells(each.id, 16)} ", span(f"no coupon; matures {each.maturity}", "dim"))
     due = "coupon" if ledger.day is None or each.pays > ledger.day else "DUE:"

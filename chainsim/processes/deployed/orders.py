@@ -170,8 +170,9 @@ def _plain_amount(genesis: Genesis, warnings: list[str], typed: str, tokens: Dec
         return show_amount(major) if major else text
     if (asset := with_point(text)) and asset not in CURRENCIES and asset not in tokens:
         raise UnitError(
-            "expected a series in minor units, such as cents of face value or thousandths of an "
-            'ounce, without a decimal point, or with its currency, like "100.00 USD BOND"'
+            "expected a series in minor units, such as cents of face value or thousandths of a "
+            "commodity's unit, without a decimal point, or with its currency, like "
+            '"100.00 USD BOND"'
         )
     return text
 

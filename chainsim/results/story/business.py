@@ -22,7 +22,7 @@ from chainsim.text.quantities import plural
 from chainsim.text.refusals import refusal
 from chainsim.text.scales import spoken
 from nodes.ledger.codes import E_DUP, E_FREE_BAL, E_FUNDS, E_NONCE, E_STATE, OK
-from nodes.ledger.currencies import OUNCES, PLAIN_UNITS
+from nodes.ledger.currencies import COMMODITY_UNITS, OUNCES
 
 MAX_REASONS: Final = 5
 
@@ -161,10 +161,10 @@ def _deals(summary: RunSummary, totals: Iterable[Total]) -> list[str]:
             noun = "auction"
         elif is_exchange(total):
             noun = "currency exchange"
-        elif total.unit == PLAIN_UNITS:
-            noun = f"commodity {noun}"
         elif total.unit == OUNCES:
             noun = f"metal {noun}"
+        elif total.unit in COMMODITY_UNITS:
+            noun = f"commodity {noun}"
         elif total.kind in ("transfer", "burn") and not total.currency:
             noun = f"securities {noun}"
         deals[noun] += 1 if is_whole else total.count

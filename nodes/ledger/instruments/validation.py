@@ -69,6 +69,10 @@ def explained_problems(series: Series, rules_version: int = LATEST_RULES) -> lis
             Problem(f"terms.{name}: this needs rules version 6", _upgrade(RuleSet.coupon_terms))
             for name in stated
         ]
+    if series.unit and not rules.commodity_units:
+        return [Problem("unit: this needs rules version 9", _upgrade(RuleSet.commodity_units))]
+    if series.unit and preset.backing != "metal":
+        return [Problem("unit: only a commodity has one", "remove unit")]
     for field, day in (("issue_date", series.issue_date), ("maturity_date", series.maturity_date)):
         if not EARLIEST_YEAR <= day.year <= LATEST_YEAR:
             return [Problem(f"{field}: the year must be from {EARLIEST_YEAR} to {LATEST_YEAR}")]
@@ -78,7 +82,7 @@ def explained_problems(series: Series, rules_version: int = LATEST_RULES) -> lis
     if first and not series.issue_date < first <= series.maturity_date:
         return [Problem("first_coupon_date: must be after issue_date, and not after maturity_date")]
     if preset.backing == "metal":
-        found = list(_metal_problems(series))
+        found = list(_commodity_problems(series, rules))
     else:
         found = list(_tenor_problems(series))
         if not rules.custom_terms and series.denomination != preset.denomination:
@@ -143,20 +147,23 @@ def _upgrade(rule: Rule) -> str:
     return f"set genesis.rules_version = {rule.since}"
 
 
-def _metal_problems(series: Series) -> Iterator[Problem]:
+def _commodity_problems(series: Series, rules: RuleSet) -> Iterator[Problem]:
+    # Receipts are hashed, so earlier rules keep their words.
+    noun = "a commodity" if rules.commodity_units else "metal"
+    unit = "of its unit" if rules.commodity_units else "fine ounce"
     if series.maturity_date != OPEN_ENDED:
-        yield Problem(f"maturity_date: metal has none (leave it out, or write {OPEN_ENDED})")
+        yield Problem(f"maturity_date: {noun} has none (leave it out, or write {OPEN_ENDED})")
     if series.denomination != 1:
         yield Problem(
-            "denomination: of a commodity it is 1, 0.001 fine ounce",
+            f"denomination: of a commodity it is 1, 0.001 {unit}",
             f'set denomination = "1 {series.id}"',
         )
     if series.coupon_e4:
-        yield Problem("coupon_e4: metal pays none", "remove coupon")
+        yield Problem(f"coupon_e4: {noun} pays none", "remove coupon")
     if not series.metal:
         yield Problem("metal: which one?", 'for gold, set metal = "gold"')
     if series.terms:
-        yield Problem("terms: metal has none", "remove terms")
+        yield Problem(f"terms: {noun} has none", "remove terms")
 
 
 def _tenor_problems(series: Series) -> Iterator[Problem]:

@@ -1,4 +1,7 @@
-"""Tokenised metal: VAULT_ATTEST, COMMODITY_MINT, COMMODITY_REDEEM; unit 0.001 fine ounce.
+"""Tokenised commodities: VAULT_ATTEST, COMMODITY_MINT, COMMODITY_REDEEM.
+
+Quantities are thousandths of a series' unit. The fields are named for metal: for wheat, a bar is a
+lot in a warehouse, and its fine weight is its quantity.
 
 Each attestation of a vault lists all bars that it keeps for a series. A bar backs one series, and
 the outstanding amount never exceeds the fine weight of unencumbered bars. An attestation that is
@@ -35,7 +38,7 @@ __all__ = ["Bar", "CommodityMint", "CommodityRedeem", "VaultAttest"]
 
 
 class Bar(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """A bar in the vault; fine weight in 0.001 ounce."""
+    """A bar or other lot in the vault; its quantity is in thousandths of the series' unit."""
 
     serial: Name
     fine_units: Amount
@@ -44,7 +47,7 @@ class Bar(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class VaultAttest(Body, frozen=True, kw_only=True, tag="VAULT_ATTEST"):
-    """Attests all bars that the vault keeps for a commodity series today."""
+    """Attests all bars or other lots that the vault keeps for a commodity series today."""
 
     series: Name
     bars: tuple[Bar, ...]
@@ -54,15 +57,17 @@ def attest(ctx: TxContext, body: VaultAttest) -> None:
     """VAULT_ATTEST: replace a series' bar inventory, which must cover the outstanding tokens."""
     series = _commodity(ctx, body.series)
     before = ctx.get((ATTESTATION, series.id))
+    # Receipts are hashed, so earlier rules keep their words.
+    stock, lot = ("stock", "lot") if ctx.rules.commodity_units else ("metal", "bar")
     if before is not None and before.vault != ctx.sender.id:
-        raise Refused(E_BACKING, f"{before.vault} keeps the metal of {series.id}")
+        raise Refused(E_BACKING, f"{before.vault} keeps the {stock} of {series.id}")
     serials = tuple(bar.serial for bar in body.bars)
     if len(dict.fromkeys(serials)) != len(serials):
-        raise Refused(E_DUP, "a bar is listed twice")
+        raise Refused(E_DUP, f"a {lot} is listed twice")
     for serial in serials:
         backed = ctx.get((BAR, serial))
         if backed not in (None, series.id):
-            raise Refused(E_BACKING, f"bar {serial} backs {backed}")
+            raise Refused(E_BACKING, f"{lot} {serial} backs {backed}")
     weight = sum(bar.fine_units for bar in body.bars if not bar.encumbered)
     outstanding = ctx.outstanding(series.id)
     if weight < outstanding:
@@ -80,7 +85,7 @@ def attest(ctx: TxContext, body: VaultAttest) -> None:
 
 
 class CommodityMint(Body, frozen=True, kw_only=True, tag="COMMODITY_MINT"):
-    """Creates metal tokens of 0.001 fine ounce each, backed by bars that a vault has attested."""
+    """Creates tokens of a commodity, in thousandths of its unit, against a vault's attestation."""
 
     TRAITS = ("payment",)
 
@@ -110,7 +115,7 @@ def mint(ctx: TxContext, body: CommodityMint) -> None:
 
 
 class CommodityRedeem(Body, frozen=True, kw_only=True, tag="COMMODITY_REDEEM"):
-    """Takes metal out of the vault, which co-signs."""
+    """Takes a commodity out of the vault, which co-signs."""
 
     TRAITS = ("payment",)
 

@@ -71,8 +71,8 @@ class OfferOpen(Body, frozen=True, kw_only=True, tag="OFFER_OPEN"):
     amount: Money
     """The series, and the largest face value that the issuer sells or buys."""
     price_e4: Annotated[int, msgspec.Meta(gt=0, le=10**14)]
-    """The price without accrued interest, per 100 of face value, 10^-4. For metal: per fine ounce,
-    in the series' currency."""
+    """The price without accrued interest, per 100 of face value, 10^-4. For a commodity: per
+    unit, in the series' currency."""
     settlement_date: date
     """The first day on which orders can settle. Orders must arrive before this day, unless the
     offer is direct."""

@@ -13,7 +13,7 @@ from nodes.ledger.bodies import Amount, Body, Money, Name, NewName, Price, Text
 from nodes.ledger.calendar import next_business_day
 from nodes.ledger.codes import E_BACKING, E_DUP, E_TERMS, Refused
 from nodes.ledger.context import TxContext
-from nodes.ledger.currencies import PKR
+from nodes.ledger.currencies import PKR, UnitName
 from nodes.ledger.instruments.registry import term_problems
 from nodes.ledger.instruments.schedule import upcoming
 from nodes.ledger.records import NO_RULES, OPEN_ENDED, FederalAsset, InstrumentName, Rules, Series
@@ -24,7 +24,7 @@ __all__ = ["AssetRegister", "SeriesDefine"]
 
 
 class SeriesDefine(Body, frozen=True, kw_only=True, tag="SERIES_DEFINE"):
-    """Defines a series: a bond, bill, sukuk or metal token."""
+    """Defines a series: a bond, bill, sukuk or commodity."""
 
     id: NewName
     instrument: InstrumentName
@@ -43,11 +43,16 @@ class SeriesDefine(Body, frozen=True, kw_only=True, tag="SERIES_DEFINE"):
     sealed: bool = False
     """Bids are sealed: auctions first take only their hashes."""
     metal: Name = ""
-    """For a commodity: the metal whose price PRICE_FIX sets."""
+    """For a commodity: its name in PRICE_FIX, such as gold or wheat."""
     terms: Terms | msgspec.UnsetType = msgspec.UNSET
     """Overrides of the terms that ``instrument`` presets, such as the day count."""
+    unit: UnitName | msgspec.UnsetType = msgspec.UNSET
+    """For a commodity: what its prices are per, and its quantities are thousandths of. Left out: a
+    fine ounce for a precious metal, and otherwise a nameless unit. Needs rules version 9."""
 
     def rules_needed(self) -> int:
+        if self.unit:
+            return RuleSet.commodity_units.since
         if self.terms and self.terms.coupon_terms():
             return RuleSet.coupon_terms.since
         if self.terms and self.terms.tax:
@@ -70,6 +75,10 @@ def define_series(ctx: TxContext, body: SeriesDefine) -> None:
     problems = term_problems(series, ctx.rules_version)
     if problems:
         raise Refused(E_TERMS, problems[0])
+    # Series of one commodity share its price, which values them under the programme cap.
+    sibling = ctx.series(next(ctx.group("commodity", series.metal), "")) if series.metal else None
+    if sibling is not None and sibling.unit != series.unit:
+        raise Refused(E_TERMS, f"unit: must be as in {sibling.id}, which has the same price")
     if series.tax and ctx.account(series.tax.account) is None:
         raise Refused(E_TERMS, f"terms.tax.account: there is no account {series.tax.account}")
     for holder in series.holder_rates:

@@ -80,7 +80,7 @@ def fix_fx(ctx: TxContext, body: FxFixing) -> None:
 
 
 class PriceFixing(Body, frozen=True, kw_only=True, tag="PRICE_FIX"):
-    """Sets a metal's price on the current business day: home currency per fine ounce, 10^-4."""
+    """Sets a commodity's price on the current business day: home currency per unit, 10^-4."""
 
     date: datetime.date
     metal: NewName

@@ -104,6 +104,8 @@ def _mature(ctx: TxContext, id_: str) -> Series:
     if ctx.get((REDEEMED, id_)) is not None:
         raise Refused(E_DUP, f"{id_} is redeemed")
     pays = redemption_day(series, ctx.closed)
+    if ctx.today() < pays and series.metal and ctx.rules.commodity_units:
+        raise Refused(E_NOT_MATURE, f"{id_} is a commodity, and never matures")
     if ctx.today() < pays:
         raise Refused(E_NOT_MATURE, f"{id_} is redeemed on {pays}")
     if ctx.get((UPCOMING, id_)) is not None:

@@ -224,7 +224,7 @@ class _Reader:
         what = {"quantity": quantity}
         if "amount" in record.cells:
             own = options.currencies[series]
-            cash = money(self._found, for_cash(record), options, "amount", code, own)
+            cash = money(self._found, for_cash(record, options), options, "amount", code, own)
             if parse_amount(cash, options.decimals).minor:
                 what["amount"] = cash
         elif "price" in record.cells:

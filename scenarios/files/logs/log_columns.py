@@ -15,7 +15,7 @@ from scenarios.files.logs.zones import HEADER_ZONES
 from scenarios.files.options import Reading
 from scenarios.files.quantities.amounts import UNIT_COLUMN
 from scenarios.files.quantities.money_words import CURRENCY_WORDS, MONEY, is_unit
-from scenarios.files.quantities.weight_units import WEIGHT, is_weight
+from scenarios.files.quantities.weights import names_unit, weight_words
 from scenarios.files.records import Table
 from scenarios.files.sheets import FileError, Remedy, Sheet, same, words
 
@@ -93,14 +93,14 @@ COLUMNS: Final = (
 )  # fmt: skip
 
 
-def _with_weights(column: Column) -> Column:
+def _with_weights(column: Column, options: Reading) -> Column:
     """A column as it is recognised in a market that has metal."""
     if column.key == "quantity":
-        return replace(column, units=MONEY | WEIGHT)
+        return replace(column, units=MONEY | weight_words(options))
     if column.key == "price":
-        return replace(column, units={*column.units, *CURRENCY_WORDS, *WEIGHT, "10"})
+        return replace(column, units={*column.units, *CURRENCY_WORDS, *weight_words(options), "10"})
     if column.key == "unit":
-        return replace(column, fits=lambda cell: is_unit(cell) or is_weight(cell))
+        return replace(column, fits=lambda cell: is_unit(cell) or names_unit(cell, options))
     return column
 
 
@@ -125,7 +125,7 @@ def read_table(sheets: list[Sheet], options: Reading) -> Table:
         s: t for s, t in pairs if s in mapped and same(str(mapped[s]), str(mapped.get(t, "")))
     }
     once = replace(options, columns={key: it for key, it in mapped.items() if key not in shared})
-    columns = tuple(map(_with_weights, COLUMNS)) if options.metals else COLUMNS
+    columns = tuple(_with_weights(it, options) for it in COLUMNS) if options.metals else COLUMNS
     header = find(sheets, columns, once)
     keys = {key: n for n, (key, _) in header.places.items()}
     dates = keys.get("date", keys.get("settlement_date"))

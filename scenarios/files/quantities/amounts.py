@@ -8,7 +8,7 @@ from contextlib import suppress
 from decimal import ROUND_DOWN, ROUND_HALF_EVEN, ROUND_HALF_UP, Decimal
 from typing import Final
 
-from nodes.ledger.currencies import OUNCES, commodity_unit
+from nodes.ledger.currencies import OUNCES
 from nodes.ledger.records import MAX_AMOUNT
 from scenarios.errors import quoted
 from scenarios.files.extent import DIVISION
@@ -26,6 +26,7 @@ from scenarios.files.quantities.money_words import (
 from scenarios.files.quantities.typed import TypedAmounts
 from scenarios.files.records import NIL, Column, Entry, Record, Table
 from scenarios.files.sheets import FileError, Remedy, words
+from scenarios.market.raw_genesis import raw_commodity_unit
 from scenarios.syntax.minor_units import from_minor
 from scenarios.units import (
     CURRENCIES,
@@ -69,8 +70,8 @@ def money(
     summary.totals[amount.asset] = summary.totals.get(amount.asset, 0) + amount.minor
     currency = options.currencies.get(amount.asset, amount.asset)
     if currency != amount.asset:
-        metal = options.directory.series.get(amount.asset, {}).get("metal")
-        summary.currencies[amount.asset] = commodity_unit(str(metal or "")) or currency
+        series = options.directory.series.get(amount.asset, {})
+        summary.currencies[amount.asset] = raw_commodity_unit(series) or currency
     return text
 
 

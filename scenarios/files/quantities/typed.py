@@ -9,9 +9,11 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Mapping
 from decimal import Context, Decimal
+from fractions import Fraction
 from typing import Final
 
-from nodes.ledger.currencies import COMMODITY_UNITS, OUNCES
+from nodes.ledger.currencies import COMMODITY_UNITS, OUNCES, PLAIN_UNITS
+from scenarios.commodity_units import size_in, split_unit
 from scenarios.files.formats import (
     Numbers,
     Unclear,
@@ -52,7 +54,7 @@ class TypedAmounts:
         if parts and self._is_plain(*parts[1:]):
             return text
         try:
-            return self._rewritten(" ".join(str(trimmed(text)).split())) or text
+            return self._in_own_unit(" ".join(str(trimmed(text)).split())) or text
         except ValueError as error:
             if len(parts) == 2 and not isinstance(error, UnitError):
                 return text  # a script may name an unknown asset on purpose
@@ -63,6 +65,26 @@ class TypedAmounts:
         if not series:
             return is_cash or asset in self._series
         return is_cash and (series in self._series or series.lower() not in SCALES)
+
+    def _in_own_unit(self, text: str) -> str:
+        """As ``_rewritten``, but also reads "5 bbl OIL", and converts "500 kg WHEAT" to tonnes."""
+        rest, _, series = text.rpartition(" ")
+        own = self._series.get(series, "")
+        number, typed = split_unit(rest.removesuffix(" of"))
+        if own not in COMMODITY_UNITS or own == OUNCES or not typed:
+            return self._rewritten(text)
+        if own == PLAIN_UNITS:
+            raise UnitError(f"{series} has no unit; state one as `unit` on the series")
+        if (size := size_in(own, typed)) is None:
+            raise UnitError(f"expected {series} in {own}")
+        plain = self._rewritten(f"{number} {own} {series}")
+        quantity = plain.removesuffix(f" {series}")
+        if typed == own or not re.fullmatch(r"[0-9.]+", quantity):
+            return plain
+        exact = 1000 * Fraction(quantity) * size
+        if exact and not round(exact):
+            raise UnitError(f"expected at least 0.001 {own}")
+        return f"{_in_thousandths(round(exact))} {series}"
 
     def _rewritten(self, text: str) -> str:
         rest, _, series = text.rpartition(" ")
@@ -161,8 +183,13 @@ class TypedAmounts:
         unit = self._series.get(series, "")
         if not places_of(unit, self._tokens):
             return text
-        major = show_amount(Amount(int(minor), unit), self._tokens)
-        return f"{major.split()[0] if unit in COMMODITY_UNITS else major} {series}"
+        if unit in COMMODITY_UNITS:
+            return f"{_in_thousandths(int(minor))} {series}"
+        return f"{show_amount(Amount(int(minor), unit), self._tokens)} {series}"
+
+
+def _in_thousandths(minor: int) -> str:
+    return f"{minor // 1000}.{minor % 1000:03d}"
 
 
 def _number(digits: str, *, has_thousandths: bool) -> Decimal:

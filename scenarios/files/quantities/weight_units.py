@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Callable
 from fractions import Fraction
 from functools import lru_cache
 from typing import Final
@@ -107,8 +108,8 @@ def is_weight(text: str) -> bool:
     return unit.is_clear and unit.ounces is not None
 
 
-def split_option(text: str) -> tuple[str, str]:
+def split_option(text: str, rewrite: Callable[[str], str] = str) -> tuple[str, str]:
     """Split a unit such as "clean per 100, per g" into its parts for securities and for metal."""
     parts = re.split(r",(?!\d{3})", text)
-    of_metal = [part for part in parts if weight_unit(part).ounces]
+    of_metal = [part for part in parts if weight_unit(rewrite(part)).ounces]
     return ",".join(part for part in parts if part not in of_metal), " ".join(of_metal)

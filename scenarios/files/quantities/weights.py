@@ -2,20 +2,24 @@
 
 The ledger counts 0.001 fine ounce. A unit comes from the row (its cell or a unit column), or else
 from the column (the option ``units`` or the header). Two units at the same level must agree.
+
+A commodity that states another unit is read in the same way. "Ounces" then means that unit.
 """
 
 from __future__ import annotations
 
 import re
+from collections.abc import Callable
 from decimal import Decimal
 from fractions import Fraction
 from typing import Final
 
 from msgspec.structs import replace
 
-from nodes.ledger.currencies import OUNCES, commodity_unit
+from nodes.ledger.currencies import OUNCES, PLAIN_UNITS
 from nodes.ledger.instruments.metals import UNITS_PER_OUNCE
 from nodes.ledger.records import MAX_AMOUNT
+from scenarios.commodity_units import UNIT_WORDS, as_ounces, size_in
 from scenarios.errors import quoted
 from scenarios.files.extent import DIVISION
 from scenarios.files.number_formats import format_text
@@ -34,10 +38,28 @@ from scenarios.files.quantities.weight_units import (
 )
 from scenarios.files.records import Entry, Record, Table
 from scenarios.files.sheets import FileError, Remedy, words
+from scenarios.market.raw_genesis import raw_commodity_unit
 from scenarios.units import Amount, parse_amount, places_of, show_amount
 
 _EXAMPLES: Final = {"quantity": "oz", "amount": "oz", "price": "per oz"}
 _MIXED: Final = {"quantity": "ones, g", "price": "clean per 100, per g"}
+
+
+def weight_words(options: Reading) -> frozenset[str]:
+    """The words that may give a commodity's unit in a header."""
+    return WEIGHT | UNIT_WORDS if options.has_stated_units else WEIGHT
+
+
+def names_unit(text: str, options: Reading) -> bool:
+    """Whether a text is the unit of a commodity, and nothing else."""
+    return is_weight(as_ounces(text)[0] if options.has_stated_units else text)
+
+
+def _split_option(text: str, options: Reading) -> tuple[str, str]:
+    """As ``split_option``, but also for "clean per 100, per barrel"."""
+    if not options.has_stated_units:
+        return split_option(text)
+    return split_option(text, lambda part: as_ounces(part)[0])
 
 
 def without_weights(found: Table, options: Reading) -> tuple[Table, Reading]:
@@ -47,12 +69,12 @@ def without_weights(found: Table, options: Reading) -> tuple[Table, Reading]:
     given = dict(options.units)
     units = dict(found.units)
     for key in _MIXED:
-        if rest := split_option(given.pop(key, ""))[0]:
+        if rest := _split_option(given.pop(key, ""), options)[0]:
             given[key] = rest
             units[key] = words(rest)
         elif key in options.units and not weight_unit(found.own_units.get(key, "")).ounces:
             units[key] = found.own_units.get(key, "")
-        elif key in options.units or WEIGHT.intersection(units.get(key, "").split()):
+        elif key in options.units or weight_words(options) & set(units.get(key, "").split()):
             del units[key]
     return replace(found, units=units), replace(options, units=given)
 
@@ -64,9 +86,9 @@ def for_securities(record: Record) -> Record:
     return _without_unit(record)
 
 
-def for_cash(record: Record) -> Record:
+def for_cash(record: Record, options: Reading) -> Record:
     """A record without a unit of weight in its unit column, which otherwise scales the cash."""
-    if "unit" not in record.cells or not is_weight(record.cells["unit"].text):
+    if "unit" not in record.cells or not names_unit(record.cells["unit"].text, options):
         return record
     return _without_unit(record)
 
@@ -84,6 +106,9 @@ class Weights:
         self._found: Final = found
         self._options: Final = options
         self.has_read_prices = False
+        self._series = ""
+        self._own = ""
+        """The unit that the current row's series states; empty if it counts ounces."""
 
     def quantity(self, record: Record, series: str) -> tuple[str, Fraction]:
         """A row's quantity as a scenario amount, and in ounces before any rounding."""
@@ -97,6 +122,8 @@ class Weights:
         """A row's ``quantity`` if the file or an option names a unit of weight; otherwise None."""
         cell = record.cells[self._key]
         options = self._options
+        counted = raw_commodity_unit(options.directory.series[series])
+        self._series, self._own = series, "" if counted in (OUNCES, PLAIN_UNITS) else counted
         number, beside = self._found.figure(cell)
         unit = self._row_unit(record, beside) or self._quantity_unit(record, beside)
         if unit is None:
@@ -105,25 +132,32 @@ class Weights:
         if options.negative:
             number = abs(number)
         ounces = Fraction(number) * unit.multiple * unit.ounces / 10**options.implied_decimals
-        counted = commodity_unit(str(options.directory.series[series]["metal"]))
-        basis = " of fine metal" if counted == OUNCES else f"; a unit of {series} is a troy ounce"
-        options.summary.note(f"weights are in {_shown(unit)}{basis}")
+        if counted == OUNCES:
+            options.summary.note(f"weights are in {_shown(unit)} of fine metal")
+        elif counted == PLAIN_UNITS:
+            basis = f"a unit of {series} is a troy ounce"
+            options.summary.note(f"weights are in {_shown(unit)}; {basis}")
         minor = self._rounded(ounces, cell, series, is_converted=unit.ounces != 1)
         options.summary.currencies[series] = counted
         return self._counted(Amount(minor, series)), ounces
 
     def cost(self, record: Record, ounces: Fraction, series: str, code: str) -> str:
-        """The cash for ``ounces`` at a row's price; ``code`` is the row's currency, if any."""
+        """The cash for ``ounces`` at a row's price; ``code`` is the row's currency, if any. Call it
+        after ``quantity``."""
         cell = record.cells["price"]
         options = self._options
         price, beside = self._found.figure(_with_per(cell))
-        own = weight_unit(beside or _format_text(cell))
+        own = self._parsed(beside or _format_text(cell))
         if not own.is_clear:
             raise FileError(f"the unit of {quoted(cell.text)} is unknown", cell.line, cell.column)
         given, header = self._column_units("price", cell)
         unit = next((place for place in (own, given, header) if place.ounces), None)
         if unit is None and self._found.units.get("price", "").endswith("per unit"):
             unit = self._row_unit(record, self._found.figure(record.cells[self._key])[1])
+        if unit is None and self._own and given.is_clear and header.is_clear:
+            if self._may_convert(record):
+                raise self._question("price", f"the price of {series} needs a unit", cell)
+            unit = weight_unit("oz")
         if unit is None or not unit.is_clear:
             raise self._question("price", f"the price of {series} needs a unit of weight", cell)
         assert unit.ounces
@@ -138,16 +172,45 @@ class Weights:
             text = "expected a price at which the trade costs from 1 to 10^17 minor units"
             raise FileError(text, cell.line, cell.column)
         self.has_read_prices = True
-        basis = _shown(replace(unit, scale=None))
+        basis = _shown(replace(unit, scale=None)) if not self._own else self._shown_own(unit)
         options.summary.note(f"prices of {series} are per {basis}, and paid in {currency}")
         return self._counted(Amount(minor, currency))
 
     def check_security(self, record: Record) -> None:
         """Refuse a unit like "million g" in a row of securities, whose scale it may mean."""
-        rest, of_metal = split_option(self._options.units.get(self._key, ""))
+        rest, of_metal = _split_option(self._options.units.get(self._key, ""), self._options)
         if not rest and weight_unit(of_metal).multiple != 1:
             cause = "the log has securities too, but units.quantity is only that of metal"
             raise self._question(self._key, cause, record.cells[self._key])
+
+    def _parsed(self, text: str, parse: Callable[[str], WeightUnit] = weight_unit) -> WeightUnit:
+        """The unit in a text, as a multiple of the unit of the current row's series."""
+        if not self._own:
+            return parse(text)
+        in_ounces, named = as_ounces(text)
+        unit = parse(in_ounces)
+        if unit.ounces is None:
+            return unit
+        size = size_in(self._own, min(named, default=OUNCES))  # a tola is parsed as ounces
+        if size is None or len(named) > 1:
+            raise FileError(f"expected {self._series} in {self._own}, got {quoted(text)}")
+        return replace(unit, ounces=unit.ounces * size)
+
+    def _is_one_unit(self, text: str) -> bool:
+        unit = self._parsed(text)
+        return unit.is_clear and unit.ounces is not None
+
+    def _may_convert(self, record: Record) -> bool:
+        """Whether a row's quantity has another unit than its series, so a bare price is unclear."""
+        beside = self._found.figure(record.cells[self._key])[1]
+        unit = self._row_unit(record, beside) or self._quantity_unit(record, beside)
+        return unit is not None and unit.ounces != 1
+
+    def _shown_own(self, unit: WeightUnit) -> str:
+        size = (unit.ounces or 1) * unit.factor
+        if size == 1:
+            return self._own.removesuffix("s")
+        return f"{Decimal(size.numerator) / size.denominator:,.6g} {self._own}"
 
     def _currency(self, places: tuple[WeightUnit, ...], cell: Entry, code: str, usual: str) -> str:
         """The currency of a price: the row's ``code``, or the first that is stated elsewhere."""
@@ -170,10 +233,10 @@ class Weights:
             # The column may instead hold the unit of the cash.
             if is_stated := not is_unit(stated):
                 text = f"{text} {stated}".strip()
-        unit = weight_unit(text)
+        unit = self._parsed(text)
         if unit.ounces is None and not is_stated:
             return None
-        if not is_weight(text):
+        if not self._is_one_unit(text):
             message = f"{quoted(text)} is not one unit of weight, such as {CHOICES}"
             raise FileError(message, cell.line, cell.column)
         if any(place.multiple != 1 for place in self._column_units(self._key, cell)):
@@ -183,13 +246,13 @@ class Weights:
     def _column_units(self, key: str, cell: Entry) -> tuple[WeightUnit, WeightUnit]:
         """The units that the option and the header give the metal in a column."""
         name = self._found.headers.get(key, "")
-        header = header_unit(name)
-        if header.ounces is None and is_weight(below := self._found.own_units.get(key, "")):
-            header = weight_unit(below)
-        rest, of_metal = split_option(self._options.units.get(key, ""))
+        header = self._parsed(name, header_unit)
+        if header.ounces is None and self._is_one_unit(below := self._found.own_units.get(key, "")):
+            header = self._parsed(below)
+        rest, of_metal = _split_option(self._options.units.get(key, ""), self._options)
         if not of_metal:
-            return weight_unit(rest), header
-        given = weight_unit(of_metal)
+            return self._parsed(rest), header
+        given = self._parsed(of_metal)
         if not given.is_clear:
             raise self._question(key, f"{quoted(of_metal)} is not one unit of weight", cell)
         is_other = header.ounces != given.ounces or header.factor not in (1, given.factor)
@@ -210,12 +273,12 @@ class Weights:
                     return None  # the default, whose scale is read as for money
                 name = quoted(self._found.headers[self._key])
                 raise self._question(self._key, f"the unit of {name} is unclear", cell)
-        own = weight_unit(beside)
+        own = self._parsed(beside)
         if beside and not (own.is_clear and own.scale):
             message = f"{quoted(beside)} is not a unit of weight, such as {CHOICES}"
             raise FileError(message, cell.line, cell.column)
         if not beside and "unit" in record.cells:
-            own = weight_unit(record.cells["unit"].text)
+            own = self._parsed(record.cells["unit"].text)
         scale = (None if own.currency else own.scale) or given.scale
         if scale is None and given.factor == 1:
             # A scale with a currency belongs to the securities of a mixed log.
@@ -238,9 +301,12 @@ class Weights:
     def _doubt_ounces(self, cell: Entry) -> None:
         """Question the default unit, under every schema if a title mentions another."""
         for row in self._found.remarks:
-            if weight_unit(row.text).ounces not in (None, 1):
+            if self._parsed(row.text).ounces not in (None, 1):
                 raise self._question(self._key, f"{quoted(row.text)} may give the unit", cell)
-        self._doubt("weights without a clear unit are taken for fine ounces", cell)
+        if not self._own:
+            self._doubt("weights without a clear unit are taken for fine ounces", cell)
+        elif not self._column_units(self._key, cell)[1].is_clear:
+            raise self._question(self._key, "the unit in the header is unclear", cell)
 
     def _doubt(self, cause: str, cell: Entry) -> None:
         if self._options.has_strict_weights:
@@ -248,6 +314,10 @@ class Weights:
         self._options.summary.warn(f"{cause}; set units.{self._key} to {CHOICES}")
 
     def _question(self, key: str, cause: str, cell: Entry) -> OptionNeeded:
+        if self._own:
+            example = _EXAMPLES[key].replace("oz", self._own.removesuffix("s"))
+            text = f"{cause}; for {self._own}"
+            return OptionNeeded(text, cell.line, cell.column, units={key: example})
         text = f"{cause}; name it: {CHOICES}; for ounces"
         question = OptionNeeded(text, cell.line, cell.column, units={key: _EXAMPLES[key]})
         if key in _MIXED and self._options.directory.series.keys() - self._options.metals:
@@ -260,11 +330,13 @@ class Weights:
         exact = Decimal(ounces.numerator * UNITS_PER_OUNCE) / ounces.denominator
         minor = exact.to_integral_value(ROUNDINGS[options.rounding or "half-even"])
         if not 0 < minor <= MAX_AMOUNT:
-            text = f"expected a weight from 0.001 to 10^14 fine ounces, got {quoted(cell.text)}"
+            unit = self._own or OUNCES
+            text = f"expected a weight from 0.001 to 10^14 {unit}, got {quoted(cell.text)}"
             raise FileError(text, cell.line, cell.column)
         if minor != exact:
             if not (is_converted or options.rounding):
-                text = f"{quoted(cell.text)} is finer than 0.001 ounce; to round each weight"
+                unit = self._own or "ounce"
+                text = f"{quoted(cell.text)} is finer than 0.001 {unit}; to round each weight"
                 raise OptionNeeded(text, cell.line, cell.column, rounding="half-even")
             count, change = options.summary.rounded.get(series, (0, Decimal(0)))
             change += round((minor - exact) / UNITS_PER_OUNCE, 9)

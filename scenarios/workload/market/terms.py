@@ -6,12 +6,14 @@ from collections.abc import Callable
 from datetime import date, timedelta
 from typing import Final, get_args
 
+import msgspec
 from msgspec import UNSET
 from msgspec.structs import replace
 
 from nodes.ledger import terms as terms_
 from nodes.ledger import transactions as tx
 from nodes.ledger.calendar import add_months
+from nodes.ledger.currencies import UNIT_PLURALS
 from nodes.ledger.identifiers import valid_isin
 from nodes.ledger.instruments.bonds import MAX_COUPON_E4, coupon_dates
 from nodes.ledger.instruments.registry import INSTRUMENTS
@@ -149,7 +151,17 @@ def _fix_rates(cycle: Cycle, series: Series) -> None:
 
 
 def _commodity(cycle: Cycle, terms: tx.SeriesDefine, payday: date) -> tx.SeriesDefine:
-    return replace(terms, metal=cycle.plan.name("metal"), sealed=False)
+    plan = cycle.plan
+    terms = replace(terms, metal=plan.name("metal"), sealed=False)
+    if not plan.genesis.rules.commodity_units or plan.one_in(3):
+        return terms
+    terms = replace(terms, unit=plan.pick(*UNIT_PLURALS))
+    if plan.one_in(4):  # two series of one commodity, perhaps in different units
+        sibling = replace(terms, id=plan.name("commodity").upper())
+        if cycle.misses():
+            sibling = replace(sibling, unit=plan.pick(msgspec.UNSET, *UNIT_PLURALS))
+        cycle.send(plan.participants.mof, sibling, plan.participants.sbp)
+    return terms
 
 
 TERMS: Final[dict[InstrumentName, Terms]] = {

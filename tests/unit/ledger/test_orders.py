@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from consensus.encoding import digest_of, encode
 from nodes.ledger.genesis import _HASHED_IF_SET, Policies
-from nodes.ledger.records import Rules
+from nodes.ledger.records import Rules, Series
 from nodes.ledger.transactions import body_of
 from tests.unit.ledger.samples import DEADLINE_US, bid_body, dvp_body, settle_auction
 from tests.unit.ledger.support import GENESIS, MILLION, PIB, Desk, money, with_policies
@@ -312,6 +312,9 @@ class TestPolicies:
         fields = {name: getattr(GENESIS, name) for name in GENESIS.__struct_fields__}
         del fields["fault_model"], fields["decimals"], fields["weekend"]  # later releases add them
         del fields["resilience"]
+        terms = [name for name in Series.__struct_fields__ if name != "unit"]
+        Terms = msgspec.defstruct("Terms", terms)  # noqa: N806
+        fields["series"] = [Terms(*(getattr(it, name) for name in terms)) for it in GENESIS.series]
         Older = msgspec.defstruct("Older", known)  # noqa: N806
         Start = msgspec.defstruct("Start", list(fields))  # noqa: N806
         assert GENESIS.hash == digest_of(

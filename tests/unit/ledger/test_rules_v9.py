@@ -1,4 +1,4 @@
-"""Rules version 9: direct offers, an exchange's own subscriptions, and new names."""
+"""Rules version 9: direct offers, an exchange's own subscriptions, new names, and units."""
 
 from datetime import date
 
@@ -218,3 +218,42 @@ def test_two_parties_of_one_block_differ_in_more_than_case():
     outcome = desk.block(*(desk.request("dealer-1", registration(id_)) for id_ in ("Elm", "ELM")))
     assert [receipt.code for receipt in outcome.receipts] == ["OK", "E_DUP"]
     assert desk.violations() == {}
+
+
+def define(desk, id_, **terms):
+    wheat = {"instrument": "commodity", "metal": "wheat", "denomination": 1}
+    common = {"issue_date": MONDAY, "issuer_account": "mof/proceeds"}
+    return desk.do("mof", "SERIES_DEFINE", "sbp", id=id_, **common, **wheat | terms).code
+
+
+@pytest.mark.parametrize(("genesis", "code"), [(OLD, "E_SCHEMA"), (GENESIS, "OK")])
+def test_a_commodity_states_its_unit_from_version_9(genesis, code):
+    desk = TracedDesk(genesis)
+    assert define(desk, "WHEAT", unit="tonne") == code
+    assert desk.violations() == {}
+
+
+def test_only_a_commodity_has_a_unit_and_all_its_series_have_the_same():
+    desk = TracedDesk()
+    bill = {"instrument": "bill", "metal": "", "maturity_date": date(2022, 1, 3)}
+    assert define(desk, "BILL", unit="tonne", **bill) == "E_TERMS"
+    assert define(desk, "WHEAT", unit="tonne") == "OK"
+    assert define(desk, "MORE", unit="kilogram") == define(desk, "MORE") == "E_TERMS"
+    assert define(desk, "MORE", unit="tonne") == "OK"
+    assert define(desk, "RICE", metal="rice", unit="kilogram") == "OK"
+    assert desk.violations() == {}
+
+
+@pytest.mark.parametrize(("genesis", "noun"), [(OLD, "bar"), (GENESIS, "lot")])
+def test_only_the_receipts_of_earlier_rules_speak_of_bars(genesis, noun):
+    desk = desk_on(MONDAY, genesis)
+    assert define(desk, "WHEAT") == "OK"
+    lots = [{"serial": "silo-1", "fine_units": 5}] * 2
+    receipt = desk.do("vault", "VAULT_ATTEST", series="WHEAT", bars=lots)
+    assert receipt.detail == f"a {noun} is listed twice"
+
+
+def test_the_refusal_to_redeem_a_commodity_names_no_date():
+    desk = desk_on(MONDAY)
+    assert define(desk, "WHEAT") == "OK"
+    assert desk.do("sbp", "REDEEM", series="WHEAT").detail.endswith("never matures")

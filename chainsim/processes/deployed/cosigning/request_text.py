@@ -10,7 +10,8 @@ from typing import Any, Final
 import msgspec
 
 from chainsim.processes.deployed.folder import Folder
-from chainsim.text.amounts import OUNCES, amount, genesis_units
+from chainsim.text.amounts import amount, genesis_units
+from nodes.ledger.currencies import PLAIN_UNITS
 from nodes.ledger.transactions import Money, SeriesDefine, Transaction
 
 AMOUNTS: Final = frozenset(
@@ -87,8 +88,8 @@ def _quantity(folder: Folder, minor: int, asset: str) -> str:
     units = genesis_units(folder.spec.genesis)
     if units.knows(asset):
         return units.text(minor, asset)
-    face, ounces = Decimal(minor).scaleb(-2), amount(minor, OUNCES)
+    face, quantity = Decimal(minor).scaleb(-2), amount(minor, PLAIN_UNITS)
     return (
         f"{minor:,} minor units of {printable(asset)}, which the genesis doesn't define "
-        f"({face:,f} in a currency with two decimals, {ounces} of a metal)"
+        f"({face:,f} in a currency with two decimals, {quantity} of a commodity)"
     )
