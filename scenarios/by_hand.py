@@ -17,7 +17,6 @@ from msgspec.structs import replace
 from scenarios.errors import ScenarioError, quoted
 from scenarios.expect_spec import Expect
 from scenarios.fault_line import EXAMPLES, fault_table, positions, with_ids
-from scenarios.market.genesis import USUAL_START
 from scenarios.plan.clients import fault_selectors
 from scenarios.schema import Scenario
 from scenarios.short_lists import listed
@@ -96,10 +95,8 @@ class HandChanges:
         return True
 
     def _add_fault(self, line: str) -> None:
-        calendar = self._document.get("calendar")
-        start = calendar.get("start") if isinstance(calendar, dict) else None
         validators = [node.get("id") for node in items_at(self._document, dict, "validators")]
-        table = fault_table(line, DEFAULT_AT, start or USUAL_START, validators)
+        table = fault_table(line, DEFAULT_AT, validators)
         table = with_ids(table, positions(validators, self._names()))
         self._kinds[line] = table["kind"]
         faults = self._document.setdefault("faults", [])

@@ -41,7 +41,6 @@ EXAMPLES: Final = {
 }
 """Fields with which each kind of fault is valid in the scenario ``sandbox``."""
 
-_CLOCK_TIME: Final = re.compile(r"[0-9]{1,2}:[0-9]{2}(:[0-9]{2})?")
 _SPACED: Final = re.compile(r"\s*([=/]|,(?!\s+[\w.]+\s*=))\s*")
 """A separator within a field, with its spaces. A comma before the next field is none."""
 _SELECTING: Final = ("node", "nodes", "from", "to", "groups", "impersonates")
@@ -54,7 +53,7 @@ def read_fault_line(text: str, scenario: Scenario, now_us: int) -> Fault:
     """Read a fault for a loaded scenario; by default it begins at ``now_us``. The fault budget is
     left to ``changed_by_hand``. Raises ``ScenarioErrors``."""
     validators = [validator.id for validator in scenario.validators]
-    table = fault_table(text, f"{now_us}us", scenario.calendar.start, validators)
+    table = fault_table(text, f"{now_us}us", validators)
     table = with_ids(table, positions_of(scenario))
     converter = Converter({Fault: FAULTS}, Notation(written(scenario), {}, ()).plain)
     fault = converter.struct(Fault, table, "faults[0]")
@@ -71,11 +70,9 @@ def read_fault_line(text: str, scenario: Scenario, now_us: int) -> Fault:
     return fault
 
 
-def fault_table(
-    text: str, default_at: str, first_day: object, validators: list[str]
-) -> dict[str, Any]:
-    """The raw table of a line. A clock time without a date is on ``first_day``. Raises
-    ``ScenarioErrors`` for an unknown kind, or a word that belongs to no field."""
+def fault_table(text: str, default_at: str, validators: list[str]) -> dict[str, Any]:
+    """The raw table of a line. Raises ``ScenarioErrors`` for an unknown kind, or a word that
+    belongs to no field."""
     kind, *words = split_values(_SPACED.sub(r"\1", text), " \t\n") or [""]
     words = [word.removesuffix(",") for word in words]
     kind = kind.removeprefix("kind=").lower()
@@ -94,8 +91,6 @@ def fault_table(
             table[outer][inner] = _value(inner, value, 0)
         elif key == "node" and "nodes" in types and ("," in value or value.startswith("[")):
             table["nodes"] = _value(key, value, 1)
-        elif key in ("at", "until") and _CLOCK_TIME.fullmatch(value):
-            table[key] = f"{first_day} {value}"
         else:
             table[key] = _value(key, value, _list_depth(types.get(key)))
     if "nodes" in types and "nodes" not in table:

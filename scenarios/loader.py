@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import gc
 from collections.abc import Iterable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from functools import partial
 from itertools import cycle
 from pathlib import Path
@@ -19,7 +19,9 @@ from typing import Any, Final
 import msgspec
 
 from nodes.ledger.versions import RULES_V1
-from scenarios.by_hand import SANDBOX, HandChanges, Note
+from scenarios import older_schemas
+from scenarios.by_hand import FAULT, SANDBOX, HandChanges, Note
+from scenarios.calendar import default_times
 from scenarios.calendar.calendar_gaps import warn_of_calendar_gaps
 from scenarios.calendar.timetable import timetable_of
 from scenarios.data_files import shipped, shipped_text
@@ -40,9 +42,9 @@ from scenarios.market.genesis_merge import merged
 from scenarios.market.implied import with_implied
 from scenarios.market.market_warnings import market_warnings
 from scenarios.market.party_names import matches_note
-from scenarios.market.raw_genesis import RawGenesis
+from scenarios.market.raw_genesis import Raw, RawGenesis
 from scenarios.meanings import Meanings
-from scenarios.misleading import judge_amounts, price_warnings
+from scenarios.misleading import Origin, judge_amounts, price_warnings
 from scenarios.notation import Notation, rewrite_early, written
 from scenarios.overridden import lost_city_warnings, override_warnings
 from scenarios.places.city_names import unify_cities
@@ -66,6 +68,7 @@ from scenarios.syntax.minor_units import (
     to_minor,
 )
 from scenarios.syntax.toml_writer import to_toml
+from scenarios.units import show_duration
 from scenarios.validation.backlog import backlog_warnings
 from scenarios.validation.behaviours import behaviour_warnings
 from scenarios.validation.closed_days import closed_day_warnings
@@ -82,7 +85,11 @@ from scenarios.validation.replaced_keys import replaced_key_warnings
 from scenarios.validation.rules import problems
 from scenarios.validation.scripted_rates import scripted_rate_warnings
 from scenarios.workload import WORKLOADS, Workload
+from scenarios.workload.commodity import Commodity
+from scenarios.workload.coupons import Coupons
+from scenarios.workload.days import Days
 from scenarios.workload.log import Log
+from scenarios.workload.market import Market
 from scenarios.workload.requests import Requests
 
 __all__ = [
@@ -170,7 +177,10 @@ def load_text(
     errors += expand_preset(document)
     short = ShortForms(document)
     short.move_steps()
-    is_trial = _real_days and short.make_implied_days_real()
+    origin = partial(_origin, parsed, settings)
+    is_day_stated = _states_day(document)
+    _state_clock(parsed, short, origin)
+    is_trial = _real_days and bool(short.days_implied_by) and older_schemas.try_real_days(document)
     if not stored:
         short.note_origins(parsed)
     shorthands.default_to_clients(document)
@@ -214,6 +224,7 @@ def load_text(
         errors += short.errors
         scenario = programmes.expand(scenario, is_sound=not errors)
         errors += (*programmes.errors, *notation.problems(scenario))
+        errors += notation.bare_clock_problems(scenario, short.written_path)
         scenario = scenario if errors else with_owners_resolved(scenario)
         if not errors:
             is_timed = any(override.startswith("duration=") for override in settings)
@@ -223,7 +234,6 @@ def load_text(
         errors += conflicts
         if not errors:
             scenario, errors = with_implied(scenario)
-    origin = partial(_origin, parsed, settings)
     in_cells = {it.field: it.amount_doubt for it in files if it.amount_doubt}
     refused, misleading = judge_amounts(
         {} if stored else notation.doubts | in_cells, document, origin
@@ -231,7 +241,7 @@ def load_text(
     errors += refused
     errors = located(programmes.located(errors))
     errors = [placement.located(it) for it in errors if not (stored and it.only_new_runs)]
-    if is_trial and short.needs_short_days(has_errors=bool(errors)):
+    if is_trial and older_schemas.needs_short_days(document, has_errors=bool(errors)):
         return load_text(
             text, source, settings, None, folder, report=report, stored=stored, _real_days=False
         )
@@ -251,11 +261,17 @@ def load_text(
         read += misleading
         if not stored:
             read += price_warnings(document, imported, origin)
+        if not (stored or is_day_stated) and scenario.calendar.day == Calendar().day:
+            clock_paths = map(short.written_path, notation.times_of_day())
+            typed = (path for path in clock_paths if (origin(path) or parsed).is_by_user)
+            read += older_schemas.short_days_warnings(typed)
         read += (*notation.warnings(), *code_warnings(document))
         read += (*parsed.warnings, *override_warnings(scenario, parsed))
         read += (*lock_warnings(scenario), *rate_warnings(scenario), *upgrade_warnings(scenario))
         read += (*market_warnings(scenario), *placement_warnings(scenario))
-        read += (*city_warnings(scenario), *backlog_warnings(scenario))
+        read += city_warnings(scenario)
+        if not _is_shipped_business(parsed, settings):
+            read += backlog_warnings(scenario)
         read += (*collateral_warnings(scenario), *permission_warnings(scenario))
         read += scripted_rate_warnings(scenario)
         read += replaced_key_warnings(scenario)
@@ -278,6 +294,45 @@ def load_text(
     doubts = [text for item in read if isinstance(item, FileSummary) for text in _doubts(item)]
     warnings = (*(scenario.warnings or ()), *map(printable, doubts)) or None
     return msgspec.structs.replace(scenario, calendar=calendar, faults=faults, warnings=warnings)
+
+
+def _states_day(document: Raw) -> bool:
+    calendar = document.get("calendar")
+    return isinstance(calendar, dict) and "day" in calendar
+
+
+def _state_clock(parsed: Source, short: ShortForms, origin: Origin) -> None:
+    """Write the length of a day and the first day's start into the document, as schema 6 means
+    them. What a variant inherits keeps the meaning that it has in its base."""
+    document = parsed.document
+
+    def has_real_clock(source: Source | None) -> bool:
+        meanings = source.meanings if source and source.depth else Meanings.of(document)
+        return meanings.real_clock
+
+    def starts_at_zero(path: str) -> bool:
+        is_implied = short.written_path(path) == "steps"
+        return has_real_clock(origin(short.days_implied_by if is_implied else path))
+
+    default_times.start_at_zero(document, starts_at_zero)
+    calendar = document.get("calendar", {})
+    if not isinstance(calendar, dict) or "day" in calendar:
+        return
+    base = parsed.defaulting("calendar.day")
+    if has_real_clock(base):
+        document["calendar"] = calendar | {"day": "24h"}
+    elif Meanings.of(document).real_clock:
+        # A base that is incomplete by itself has no length of day, so the older guess applies.
+        with suppress(ScenarioErrors):
+            day_us = load_text(base.text, base.name, folder=base.folder).calendar.day
+            document["calendar"] = calendar | {"day": show_duration(day_us)}
+
+
+def _is_shipped_business(parsed: Source, settings: list[str]) -> bool:
+    """Whether a shipped scenario runs with its own schema, workloads and faults. Its user can't
+    act on advice about its schema."""
+    changes = ("schema", "workload", "faults", FAULT)
+    return parsed.is_shipped and not any(setting.startswith(changes) for setting in settings)
 
 
 def _origin(parsed: Source, settings: list[str], path: str) -> Source | None:
@@ -389,7 +444,12 @@ def brief_toml(scenario: Scenario) -> str:
         document["validators"] = len(scenario.validators)
     elif not has_assets(scenario):
         document["validators"] = tuple(document["validators"])  # on one line
-    if not has_assets(scenario) and scenario.calendar == Calendar(start=USUAL_START):
+    if scenario.meanings.real_clock:  # its defaults are not those of the structs
+        document.setdefault("calendar", {})["day"] = show_duration(scenario.calendar.day)
+        for table, workload in zip(document.get("workload", ()), scenario.workload, strict=True):
+            if isinstance(workload, Days | Coupons | Commodity | Market):
+                table["start"] = show_duration(workload.start)
+    elif not has_assets(scenario) and scenario.calendar == Calendar(start=USUAL_START):
         del document["calendar"]
     if scenario.workload and all(isinstance(workload, Requests) for workload in scenario.workload):
         document["genesis"]["include"] = genesis.include  # its default depends on the workloads

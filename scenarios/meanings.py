@@ -11,7 +11,7 @@ from typing import Any, Final, Literal, get_args
 
 from nodes.ledger.rules import Rule
 
-Schema = Literal[1, 2, 3, 4, 5]
+Schema = Literal[1, 2, 3, 4, 5, 6]
 SCHEMAS: Final[tuple[Schema, ...]] = get_args(Schema)
 """The schemas that this release reads, oldest first."""
 
@@ -47,3 +47,10 @@ class Meanings:
     explicit_amounts = Rule(5)  # "100 BOND" and "500.000 EUR" are refused, because they mislead.
     rules_v8 = Rule(5)  # A chain starts with rules version 8: no authority creates its co-signer.
     unannounced_orders = Rule(5)  # Business does not wait for a freeze or a similar order.
+
+    real_clock = Rule(6)  # A day has 24 hours unless stated, and the run begins at its 00:00.
+    one_end = Rule(6)  # Figures cover the whole duration, even if the simulation stops early.
+    holder_accounts = Rule(6)  # A holder without an account gets one, whatever others have.
+    comma_thousands = Rule(6)  # "50,000 JPY" is fifty thousand, and no question.
+    neutral_registrations = Rule(6)  # A registration without a country is not from Pakistan.
+    rules_v9 = Rule(6)  # A chain starts with rules version 9.

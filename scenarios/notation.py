@@ -9,6 +9,7 @@ scenario contains only the rewritten values, so no later stage knows these notat
 from __future__ import annotations
 
 import datetime
+import re
 from collections.abc import Callable, Collection, Iterator
 from contextlib import suppress
 from decimal import Decimal
@@ -28,9 +29,10 @@ from scenarios.calendar.real_weeks import RealWeeks
 from scenarios.calendar.timetable import Timetable, timetable_of
 from scenarios.data_files import shipped_calendars
 from scenarios.errors import ScenarioError, quoted, unknown
+from scenarios.files.quantities.quotes import PRICE_FIELDS
 from scenarios.files.quantities.typed import TypedAmounts
 from scenarios.market.genesis import decimals_of, first_business_day
-from scenarios.market.genesis_merge import merged
+from scenarios.market.genesis_merge import holders_without_account, merged
 from scenarios.market.raw_genesis import Raw, RawGenesis
 from scenarios.meanings import Meanings
 from scenarios.schema import Scenario
@@ -46,9 +48,11 @@ from scenarios.units import (
     UnitError,
     as_loaded,
     as_written,
+    is_bare_clock,
     padded_clock,
     parse_duration,
     parse_face,
+    parse_hours,
     parse_major,
     parse_moment,
     show_amount,
@@ -61,9 +65,15 @@ from scenarios.verbs.spec import VerbError
 from scenarios.workload import WORKLOADS, Workload
 from scenarios.workload.bodies import convert_amounts, convert_fields, unit_of
 from scenarios.workload.script import Script
+from scenarios.workload.verbs import Verbs
 
 _IN_PERCENT: Final = ("coupon_e4", "spread_e4", "rate_e4", "cutoff_e4")
 """The fields of transactions that are in percent, except for the exchange rate of FX_FIX."""
+_BEGINNINGS: Final = ("at", "start", "opens")
+"""The fields in which a date alone means that day's opening."""
+_MIDNIGHT: Final = "00:00"
+_NAMING_SERIES: Final = ("series", "issue", "amount", "quantity")
+"""The fields whose last word names the series to which a price beside or below them applies."""
 
 
 class Notation:
@@ -87,11 +97,19 @@ class Notation:
         """Path -> a number of percent so small that it was probably meant as a fraction."""
         self._in_percent: Final[set[str]] = set()
         """The paths of auctions, or single rates, that a negative yield shows to be in percent."""
+        self._moments: Final[dict[str, datetime.datetime]] = {}
+        """Path -> the date and time that the document gives there."""
+        self._bare_clocks: Final[dict[str, str]] = {}
+        """Path -> the clock time that the document gives there without a date."""
 
     def plain(self, unit: str, value: Any, path: str) -> Any:
         """Rewrite ``value`` in the notation that ``UNITS[unit]`` parses. Raises ``UnitError``."""
-        if unit == "time" and (moment := parse_moment(value)) is not None:
-            return show_duration(self._time_of(moment, path))
+        if unit == "time":
+            return self._plain_time(value, path)
+        if unit == "price" and (price := without_percent_sign(value)) is not value:
+            if self._prices_commodity(path):
+                raise UnitError("a commodity has no face value; expected the price of one unit")
+            return price
         if unit == "percent":
             is_number = isinstance(value, Decimal) and value.is_finite()
             if is_number and value <= LOWEST_YIELD_FRACTION and not path.endswith(".spread"):
@@ -115,6 +133,42 @@ class Notation:
             return as_loaded(value, self._tokens)
         return value
 
+    def _plain_time(self, value: Any, path: str) -> Any:
+        first_day = None
+        if is_bare_clock(value):
+            first_day = self._valid_timetable().first
+            self._bare_clocks[path] = str(value)
+        moment = parse_moment(value, first_day, self._opening_for(path))
+        if moment is None:
+            return value
+        self._moments[path] = moment
+        return show_duration(self._time_of(moment, path))
+
+    def _opening_for(self, path: str) -> str:
+        """The clock time that a date alone has at ``path``; empty unless something begins there."""
+        if path.rpartition(".")[2] not in _BEGINNINGS:
+            return ""
+        calendar = self._document.get("calendar")
+        if path in self._day_starts or not isinstance(calendar, dict):
+            return _MIDNIGHT
+        try:
+            parse_hours(calendar.get("hours"))
+        except UnitError:  # there are none, or the conversion reports them
+            return _MIDNIGHT
+        return str(calendar["hours"]).partition("-")[0].strip()
+
+    def _prices_commodity(self, path: str) -> bool:
+        """Whether the price at ``path`` is in a table that names a commodity."""
+        names = [path.rpartition(".")[2]]  # the keys of ``prices`` are series
+        table: Any = self._document
+        for key in re.findall(r"[^.\[\]]+", path):
+            if isinstance(table, list):
+                table = table[int(key)]
+            elif isinstance(table, dict):
+                names += (str(table[field]) for field in _NAMING_SERIES if field in table)
+                table = table.get(key)
+        return any(self._amounts.is_commodity(name.rpartition(" ")[2]) for name in names)
+
     def _plain_amount(self, typed: str, path: str) -> str:
         text = self._amounts.plain(typed)
         if text == typed:
@@ -131,6 +185,8 @@ class Notation:
         def convert(path: str, name: str, type_: inspect.Type, value: Any) -> Any:
             is_percent = name in _IN_PERCENT and step["tx"] != "FX_FIX"
             unit = "percent" if is_percent else unit_of(type_, name)
+            if name.removesuffix("_e4") in PRICE_FIELDS.get(step["tx"], ()):
+                unit = "price"
             try:
                 return self.plain(unit, value, path)
             except UnitError as error:
@@ -172,6 +228,38 @@ class Notation:
                 what = f"is in {currency}, not {stated}" if currency else "has no face value"
                 yield ScenarioError(path, f"{series} {what}")
 
+    def bare_clock_problems(
+        self, scenario: Scenario, written_path: Callable[[str], str]
+    ) -> Iterator[ScenarioError]:
+        """Report the clock times without a date in or below a step of a later day. They would be
+        on the first day, but read as if they were on that later one."""
+        days = self._timetable if self._bare_clocks else None
+        if days is None:
+            return
+        # The steps of one array in the file may now be in a script and among the verbs.
+        first_later: dict[str, tuple[int, datetime.date]] = {}
+        for path, at_us in _step_times(scenario):
+            if (day := days.date_at(at_us)) > days.first:
+                array, index = _place_of(written_path(path))
+                first_later[array] = min((index, day), first_later.get(array, (index, day)))
+        for path, clock in self._bare_clocks.items():
+            if ".steps[" not in path:
+                continue
+            array, index = _place_of(written_path(path))
+            if array in first_later and first_later[array][0] <= index:
+                number, day = first_later[array]
+                later = f"{array}[{number}] is on {day}"
+                problem = f"a clock time alone is on the first day, but {later}"
+                yield ScenarioError(path, f'{problem}; add the date, like "{day} {clock}"')
+
+    def times_of_day(self) -> Iterator[str]:
+        """The paths of the opening hours, and of the clock times other than midnight."""
+        if "hours" in self._document.get("calendar", {}):
+            yield "calendar.hours"
+        for path, moment in self._moments.items():
+            if moment.time() != datetime.time():
+                yield path
+
     def warnings(self) -> Iterator[str]:
         """Describe the numbers of a valid scenario that were probably meant in another unit."""
         rows = self._imported
@@ -190,10 +278,13 @@ class Notation:
                     f'units; write "{minor}" to confirm it'
                 )
 
-    def _time_of(self, moment: datetime.datetime, path: str) -> int:
-        timetable = self._timetable
-        if timetable is None:
+    def _valid_timetable(self) -> Timetable:
+        if self._timetable is None:
             raise UnitError("can't place a date until the errors in the calendar are corrected")
+        return self._timetable
+
+    def _time_of(self, moment: datetime.datetime, path: str) -> int:
+        timetable = self._valid_timetable()
         if path in self._openings:
             day = self._openings[path] or timetable.first
             if type(day) is datetime.date and moment.isoformat() != f"{day}T00:00:00":
@@ -230,6 +321,13 @@ class Notation:
         }
 
     @cached_property
+    def _day_starts(self) -> set[str]:
+        """The paths of the fields that say when a business day begins."""
+        tables = _tables(self._document, "workload")
+        daily = (path for path, table in tables if table.get("kind") in default_times.DAILY)
+        return {*self._openings, *(f"{path}.start" for path in daily)}
+
+    @cached_property
     def _timetable(self) -> Timetable | None:
         """The timetable; None if the calendar is invalid. Openings may be dates themselves, so a
         first pass finds the business days, and a second places those openings on regular days."""
@@ -243,7 +341,13 @@ class Notation:
 def _amounts_of(document: Raw) -> TypedAmounts:
     genesis = RawGenesis(document)
     tokens = token_decimals(document.get("genesis"))
-    return TypedAmounts(genesis.currencies, tokens, genesis.series_units())
+    return TypedAmounts(
+        genesis.currencies,
+        tokens,
+        genesis.series_units(),
+        comma_thousands=Meanings.of(document).comma_thousands,
+        precious=genesis.precious_series(),
+    )
 
 
 def rewrite_early(document: Raw) -> None:
@@ -310,6 +414,11 @@ def written(scenario: Scenario, *, brief: bool = False) -> Raw:
             table["city"] = node.city
             if node.city is DEFAULT_NODE_CITY:
                 del table["city"]
+    if scenario.meanings.holder_accounts:  # A generated party must not gain an account.
+        without_account = holders_without_account(merged(scenario))
+        for _, party in _tables(document.get("genesis", {}), "parties"):
+            if party["id"] in without_account:
+                party["balance"] = "none"
     if scenario.schedule is not None:  # Hundreds of steps get a line each, without their defaults.
         steps = (to_document(step, brief=True) for step in scenario.schedule.steps)
         document["schedule"] = to_document(scenario.schedule, brief=True) | {"steps": Rows(steps)}
@@ -326,7 +435,7 @@ def _read_timetable(document: Raw, time_of: Callable[[datetime.datetime], int]) 
         with suppress(UnitError):  # the conversion of the whole document reports it
             return (
                 f"{time_of(moment)}us"
-                if unit == "time" and (moment := parse_moment(value))
+                if unit == "time" and (moment := parse_moment(value, opening=_MIDNIGHT))
                 else value
             )
         return "0s"
@@ -358,6 +467,21 @@ def _read_timetable(document: Raw, time_of: Callable[[datetime.datetime], int]) 
         return None
     timetable = timetable_of(scenario, drawn=False)
     return timetable if is_business_day(timetable.first, timetable.closed) else None
+
+
+def _step_times(scenario: Scenario) -> Iterator[tuple[str, int]]:
+    """Yield the path and the time of each step that has a valid one."""
+    for path, workload in entries("workload", scenario.workload, Workload):
+        if isinstance(workload, Script | Verbs) and isinstance(workload.steps, tuple):
+            for index, step in enumerate(workload.steps):
+                if isinstance(at_us := getattr(step, "at", None), int):
+                    yield f"{path}.steps[{index}]", at_us
+
+
+def _place_of(path: str) -> tuple[str, int]:
+    """The array and the index of the step to which a path leads."""
+    owner, _, rest = path.partition("steps[")
+    return f"{owner}steps", int(rest.partition("]")[0])
 
 
 def _tables(parent: Raw, key: str, prefix: str = "") -> Iterator[tuple[str, Raw]]:

@@ -56,8 +56,8 @@ class Calendar(Table, frozen=True, kw_only=True):
     """Business date of the first DAY_OPEN. Left out: 2026-01-05, or, if the calendar of genesis
     lacks that year, the first business day that it has after the last exchange rate of genesis."""
     day: Duration = 20_000_000
-    """Virtual time of one business day. Market measures are scaled by it. With ``"24h"``, from
-    schema 3 on, weekends and holidays take their time too."""
+    """Virtual time of one business day; from schema 6, the default is ``"24h"``. Market measures
+    are scaled by it. With ``"24h"``, from schema 3 on, weekends and holidays take time too."""
     hours: Hours | None = None
     """The market's opening hours on each business day. Uptime and rates count only them, and the
     close is the cut-off for payments and obligations. Left out: the whole day."""
@@ -317,12 +317,9 @@ class Scenario(Table, frozen=True, kw_only=True):
     """A complete scenario file."""
 
     schema: Schema = 1
-    """The version of this format; write 5 in new files. Under 5, misleading amounts are refused,
-    restrictive orders come unannounced, and the ledger's rules default to version 8.
-    From 4 on, a fault of a city relies on no
-    default city, and transfers keep their order in real days. From 3 on, the weekend follows the
-    calendar, and real days run through it. From 2 on, a data file is refused unless every column is
-    accounted for. An earlier version keeps its results, and warns where the latest would differ."""
+    """The version of this format; write 6 in new files. Under 6, a day has 24 hours unless stated,
+    figures cover the whole ``duration``, every holder has an account, and the ledger's rules are of
+    version 9. An earlier version keeps its results; docs/upgrading.md lists the differences."""
     name: Name
     """Names the scenario, and the folder of its runs."""
     title: str = ""
@@ -334,9 +331,10 @@ class Scenario(Table, frozen=True, kw_only=True):
     seed: Annotated[int, msgspec.Meta(ge=0, le=2**63 - 1)] = 1
     """The seed of all randomness: equal seeds give equal executions."""
     duration: Time
-    """Virtual time at which the run ends at the latest. It ends sooner once all work is done."""
+    """Virtual time at which the run ends. The simulation stops sooner once all work is done; up to
+    schema 5, the run then ends too."""
     stop_early: bool | None = None
-    """``false``: the run lasts its whole ``duration``, even if all work is done. Left out: true."""
+    """``false``: the whole ``duration`` is simulated, even after all work. Left out: true."""
     plan_until: Time | None = None
     """The duration for which the workloads are planned. A saved test states it, because the test
     ended earlier or later than its scenario. Left out: ``duration``."""

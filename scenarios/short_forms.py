@@ -13,10 +13,11 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from nodes.ledger.currencies import places_of
+from scenarios import older_schemas
 from scenarios.data_files import shipped_calendars
 from scenarios.errors import ScenarioError
 from scenarios.market.genesis import first_business_day
-from scenarios.market.genesis_merge import merged
+from scenarios.market.genesis_merge import holders_without_account, merged
 from scenarios.market.genesis_spec import PARTY_ROLES, AccountSpec, PartySpec, SeriesSpec
 from scenarios.market.raw_genesis import Raw, RawGenesis, tables
 from scenarios.schema import Scenario
@@ -25,13 +26,10 @@ from scenarios.syntax.conversion import entries, whole
 from scenarios.syntax.minor_units import token_decimals
 from scenarios.units import Amount, plain_words, show_amount
 from scenarios.verbs.spec import FIELDS
+from scenarios.workload import Workload
 from scenarios.workload.auction import Auction
 from scenarios.workload.dvp import Dvp
 
-_HOLDERS: Final = ("mof", "dealer", "vasp", "investor")
-"""The ledger roles that get an account in a brief genesis, even without a ``balance``."""
-_UNDATED: Final = ("verbs", "days", "script", "transfers")
-"""The workloads that don't wait for later business days."""
 _ENTRY: Final = re.compile(r"workload\[\d+\](\.steps\[\d+\])?|genesis\.accounts\[\d+\]")
 
 
@@ -42,7 +40,8 @@ class ShortForms:
         self._document: Final = document
         self._written: Final[dict[str, str]] = {}
         self._has_verbs = False
-        self._implies_days = False
+        self.days_implied_by = ""
+        """If verbs have added a ``days`` workload, the first verb's path in the file."""
         self.errors: Final[list[ScenarioError]] = []
 
     def written_path(self, path: str) -> str:
@@ -73,21 +72,7 @@ class ShortForms:
             self._append({"kind": "verbs"}, verbs)
             if self._lacks_days(verbs):
                 self._append({"kind": "days"}, {})
-                self._implies_days = True
-
-    def make_implied_days_real(self) -> bool:
-        """Give 24 hours to days that only verbs asked for, so that a short outage makes nothing
-        late. Return False if the file states their length or their hours."""
-        calendar = self._document.get("calendar", {})
-        if not self._implies_days or not isinstance(calendar, dict) or calendar.keys() - {"start"}:
-            return False
-        self._document["calendar"] = calendar | {"day": "24h"}
-        return True
-
-    def needs_short_days(self, *, has_errors: bool) -> bool:
-        """Whether a run of less than a day may need a later one, for an offer, date or workload."""
-        loads = tables(self._document, "workload")
-        return has_errors or any(load.get("kind") not in _UNDATED for load in loads)
+                self.days_implied_by = next(iter(verbs))
 
     def _split(
         self, steps: list[Any], path: str, verbs: Raw, is_verb: Callable[[Any], bool]
@@ -147,7 +132,8 @@ class ShortForms:
         own = scenario.genesis
         if not whole((own.parties, own.accounts, own.series)):
             return scenario
-        if self._has_verbs or any(party.balance is not None for party in own.parties):
+        is_brief = self._has_verbs or any(party.balance is not None for party in own.parties)
+        if is_brief or scenario.meanings.holder_accounts:
             scenario = self._with_accounts(scenario)
         if not own.series:
             return scenario
@@ -159,13 +145,24 @@ class ShortForms:
         known = {party.id: party for party in market.parties}
         existing = {account.id for account in market.accounts}
         listed = {account.id for account in own.accounts}
+        only_in_register: set[str] = set()
+        if scenario.meanings.holder_accounts:
+            unprovided = holders_without_account(market)
+            # A register of balances must not cost an exchange the licence that it has without one.
+            unregistered = replace(scenario, genesis=replace(own, balances=()))
+            only_in_register = holders_without_account(merged(unregistered)) - unprovided
+        else:
+            unprovided = older_schemas.holders_without_account(market)
         accounts, parties = list(own.accounts), []
         for path, stated in entries("genesis.parties", own.parties, PartySpec):
             party, id_ = known[stated.id], f"{stated.id}/cash"
             role = PARTY_ROLES.get(party.role or "")
             parties.append(replace(stated, balance=None))
-            # Where a genesis lists accounts, a party may lack one on purpose.
-            if stated.balance is None and (existing or market.crowds or role not in _HOLDERS):
+            if stated.balance == "none":
+                continue
+            if role == "vasp" and party.licence is None and party.id in only_in_register:
+                parties[-1] = replace(parties[-1], licence="LICENSED")
+            if stated.balance is None and party.id not in unprovided:
                 continue
             if id_ in listed:
                 problem = f"genesis.accounts lists {id_} too; state the balance there"
@@ -183,21 +180,26 @@ class ShortForms:
             accounts.append(account)
         genesis = replace(own, parties=tuple(parties), accounts=tuple(accounts))
         scenario = replace(scenario, genesis=genesis)
-        return scenario if existing else self._with_single_accounts(scenario)
+        if scenario.meanings.holder_accounts or not existing:
+            return self._with_single_accounts(scenario)
+        return scenario
 
     def _with_single_accounts(self, scenario: Scenario) -> Scenario:
-        """Let auctions and trades keep securities in ``ID/cash``, each party's only account."""
+        """Let auctions and trades keep securities in ``ID/cash``, unless one of their parties has
+        the account ``ID/bonds``."""
         if not whole(scenario.workload):
             return scenario
-        workloads = tuple(
-            replace(workload, securities="cash")
-            if isinstance(workload, Auction | Dvp) and "securities" not in written
-            else workload
-            for workload, written in zip(
-                scenario.workload, tables(self._document, "workload"), strict=True
-            )
-        )
-        return replace(scenario, workload=workloads)
+        accounts = {account.id for account in merged(scenario).accounts}
+        written = tables(self._document, "workload")
+        workloads: list[Workload] = []
+        for workload, table in zip(scenario.workload, written, strict=True):
+            if isinstance(workload, Auction | Dvp) and "securities" not in table:
+                usual = (f"{party}/bonds" for party in _traders(workload, scenario))
+                if accounts.isdisjoint(usual):
+                    workloads.append(replace(workload, securities="cash"))
+                    continue
+            workloads.append(workload)
+        return replace(scenario, workload=tuple(workloads))
 
     def _series(self, scenario: Scenario, copies: Collection[str]) -> tuple[SeriesSpec, ...]:
         """The scenario's series, with defaults for the terms that no included genesis gives."""
@@ -229,6 +231,14 @@ class ShortForms:
                 defaults.pop("denomination", None)  # The id or the currency is invalid.
             completed.append(replace(stated, **defaults))
         return tuple(completed)
+
+
+def _traders(workload: Auction | Dvp, scenario: Scenario) -> list[str]:
+    """The parties that may get securities from a workload."""
+    if isinstance(workload, Dvp):
+        return list(workload.between)
+    parties = merged(scenario).parties
+    return [party.id for party in parties if PARTY_ROLES.get(party.role or "") == "dealer"]
 
 
 def _lacks_type(step: Any) -> bool:

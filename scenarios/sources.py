@@ -48,17 +48,19 @@ class Source:
 
     def __init__(self, text: str, name: str, folder: Path, variants: tuple[Path, ...] = ()) -> None:
         """``variants`` are the files that extend this one, the outermost first."""
-        self._text, self.name = text.removeprefix("\ufeff"), name
+        self.text: Final = text.removeprefix("\ufeff")
+        self.name: Final = name
+        self.folder: Final = folder
         self.depth: Final = len(variants)
         self._base: Source | None = None
         self._extension = Extension([])
         self.warnings: list[str] = []
         """Doubts about the merge of this file and its bases."""
-        self.document = _parse(self._text, name)
+        self.document = _parse(self.text, name)
         check_depth(self.document, name)
         self.top_level: Final = {k for k, it in self.document.items() if not isinstance(it, dict)}
         """The keys that this file itself sets at the top level, other than tables."""
-        if predates_order(self._text, folder / Path(name).name):
+        if predates_order(self.text, folder / Path(name).name):
             self.document.setdefault("ordered", False)
         if "extends" in self.document:
             self._extend(folder, (*variants, (folder / Path(name).name).resolve()))
@@ -107,13 +109,17 @@ class Source:
         raise ScenarioErrors(self.name, map(self.located, errors))
 
     @cached_property
+    def is_shipped(self) -> bool:
+        return self.text in map(shipped_text, shipped())
+
+    @cached_property
     def is_by_user(self) -> bool:
         """Whether the file is neither shipped with chainsim nor saved by it."""
-        return not is_saved(self._text) and self._text not in map(shipped_text, shipped())
+        return not (is_saved(self.text) or self.is_shipped)
 
     @cached_property
     def _lines(self) -> dict[str, int]:
-        return key_lines(self._text)
+        return key_lines(self.text)
 
     def located(self, error: ScenarioError) -> ScenarioError:
         """Add the line number to an error and, for an inherited value, the base file's name."""
@@ -125,6 +131,13 @@ class Source:
     def defining(self, path: str) -> Source:
         """The file, this one or a base, that gives the value at ``path``."""
         return self._origin(path)[1] if self._base else self
+
+    def defaulting(self, path: str) -> Source:
+        """The file whose default applies at ``path``, where no file has a value: the deepest base
+        from which that value would be inherited, or else this file."""
+        if self._base and self._extension.inherits(path):
+            return self._base.defaulting(path)
+        return self
 
     def _origin(self, path: str) -> tuple[int, Source, int | None]:
         """Find the file that defines most of ``path``; return (matched steps, source, line)."""

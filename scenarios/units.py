@@ -7,16 +7,18 @@ name up in ``UNITS``; the JSON Schema shows what is written, not what is kept.
 ==============  ===================================  =============================
 type            written as                           kept as
 ==============  ===================================  =============================
-Duration        "60us" "100ms" "2m" "1h" "90d" "1y"  microseconds, 0 or more
-                or a sum: "82h15m"
+Duration        "60us" "100ms" "2m" "1h" "90d" "2w"  microseconds, 0 or more
+                "1y", or a sum: "82h15m"
 SignedDuration  the same, or with a leading minus    microseconds
 Time            a duration, or 2027-03-29T10:15:00   microseconds since the start
+                "10:15" "2:30 PM", or a date
 Hours           "09:00-15:00"                        the same text in canonical form
 Rate            "50/s" "10/m" "0.5/h"                events per hour
 Bandwidth       "100Mbit" "1Gbit" "64kbit/s"         bits per second
 Probability     0.05 "5%"                            parts per million, 0 to 10**6
 Factor          2.5                                  parts per million, 0 or more
 Percent         8.5 "8.5%"                           the number of percent
+Price           98.5 "98.5%"                         the number, per 100 of face value
 Money           "1000000.00 PKR"                     the same text in canonical form
                 or "1000.00 PHP RTB-31"
 ==============  ===================================  =============================
@@ -60,23 +62,26 @@ _DURATION_US: Final = {
     "m": 60 * PPM,
     "h": 3600 * PPM,
     "d": 86_400 * PPM,
+    "w": 7 * 86_400 * PPM,
     "y": 365 * 86_400 * PPM,
 }
 _DURATION_WORDS: Final = {
     "microsecond": "us", "millisecond": "ms", "second": "s", "sec": "s", "minute": "m", "min": "m",
-    "hour": "h", "hr": "h", "day": "d", "year": "y",
+    "hour": "h", "hr": "h", "day": "d", "week": "w", "year": "y",
 }  # fmt: skip
 _PER_HOUR: Final = {"s": 3600, "m": 60, "h": 1}
 _BITS: Final = {"bit": 1, "kbit": 10**3, "Mbit": 10**6, "Gbit": 10**9}
 _PART: Final = re.compile(
     r"([0-9]{1,30}(?:\.[0-9]{1,30})?)\s*"
-    rf"(?:({'|'.join(_DURATION_WORDS)})s?|(us|ms|s|m|h|d|y))\s*"
+    rf"(?:({'|'.join(_DURATION_WORDS)})s?|(us|ms|s|m|h|d|w|y))\s*"
 )
 _DURATION: Final = re.compile(f"-?(?:{_PART.pattern})+")
 _DATE: Final = "[0-9]{4}-[0-9]{2}-[0-9]{2}"
 _CLOCK: Final = r"[0-9]{1,2}:[0-9]{2}(?::[0-9]{2}(?:\.[0-9]{1,6})?)?"
-_TIME: Final = re.compile(f"(?:{_DURATION.pattern}|{_DATE}[T ]{_CLOCK})")
-_DATED: Final = re.compile(f"{_DATE}|[0-9]{{1,2}}:[0-9]{{2}}")
+_HALF_DAY_CLOCK: Final = re.compile(r"([0-9]{1,2})((?::[0-9]{2}){0,2}) ?([AaPp])\.?[Mm]\.?")
+_ANY_CLOCK: Final = f"(?:{_CLOCK}|{_HALF_DAY_CLOCK.pattern})"
+_TIME: Final = re.compile(f"(?:{_DURATION.pattern}|{_DATE}|(?:{_DATE}[T ])?{_ANY_CLOCK})")
+_DATED: Final = re.compile(f"{_DATE}|{_ANY_CLOCK}")
 _HOURS: Final = re.compile(r"([0-9]{1,2}):([0-5][0-9]) *- *([0-9]{1,2}):([0-5][0-9])")
 _RATE: Final = re.compile(_NUMBER + r"\s*/\s*(s|sec|second|m|min|minute|h|hr|hour)")
 _BANDWIDTH: Final = re.compile(_NUMBER + r"\s*([kKMG]?)(?:bit|bit/s|bps|b/s)")
@@ -164,19 +169,37 @@ def _is_dated(value: Any) -> bool:
 
 
 def padded_clock(text: str) -> str:
-    """A clock time with two digits for its hour: "9:30" becomes "09:30"."""
+    """A clock time in ISO notation: "9:30" becomes "09:30", and "2:30 PM" becomes "14:30"."""
+    half_day = _HALF_DAY_CLOCK.fullmatch(text)
+    if half_day and 1 <= int(half_day[1]) <= 12:
+        hour = int(half_day[1]) % 12 + (12 if half_day[3] in "Pp" else 0)
+        return f"{hour:02d}{half_day[2] or ':00'}"
     return f"0{text}" if text[1:2] == ":" else text
 
 
-def parse_moment(value: Any) -> datetime.datetime | None:
+def is_bare_clock(value: Any) -> bool:
+    """Whether a value is meant as a clock time without a date."""
+    return _is_dated(value) and not re.match(_DATE, str(value).strip())
+
+
+def parse_moment(
+    value: Any, first_day: datetime.date | None = None, opening: str = ""
+) -> datetime.datetime | None:
     """Parse a local date and time, or its text; None if ``value`` is no date or clock time at all.
-    Raises ``UnitError`` for either of them alone, and for a UTC offset."""
+
+    A clock time alone is on ``first_day``, and a date alone has the clock time ``opening``. Raises
+    ``UnitError`` if the one that is needed is not given, and for a UTC offset.
+    """
     if not _is_dated(value):
         return None
     text = str(value).strip()
-    if re.fullmatch(_DATE, text):  # as an end, it might or might not include that day
-        raise UnitError(f"expected a clock time with the date, like {text}T00:00:00")
-    if not re.match(f"{_DATE}[Tt ]{_CLOCK}", text):
+    if re.fullmatch(_DATE, text):
+        if not opening:  # as an end, it might or might not include that day
+            raise UnitError(f"expected a clock time with the date, like {text}T00:00:00")
+        text = f"{text} {opening}"
+    elif first_day and is_bare_clock(text):
+        text = f"{first_day} {text}"
+    if not re.match(f"{_DATE}[Tt ]{_ANY_CLOCK}", text):
         raise UnitError(f"expected {_MOMENT_WANTED}")
     try:
         moment = datetime.datetime.fromisoformat(text[:11] + padded_clock(text[11:]))
@@ -186,6 +209,12 @@ def parse_moment(value: Any) -> datetime.datetime | None:
         local = moment.replace(tzinfo=None).isoformat()
         raise UnitError(f"expected the market's local time without a UTC offset, like {local}")
     return moment
+
+
+def parse_start(value: Any) -> datetime.datetime | None:
+    """Like ``parse_moment``, for a caller that only compares the starts of valid scenarios. A clock
+    time alone gets the earliest date, and a date alone the earliest time."""
+    return parse_moment(value, datetime.date.min, "00:00")
 
 
 def show_duration(value_us: int) -> str:
@@ -326,6 +355,15 @@ def _parse_percent(value: Any) -> Any:
     return number
 
 
+_PRICE_WANTED: Final = 'a number, like 98.5, or for debt "98.5%"'
+
+
+def _parse_price(value: Any) -> Any:
+    number = without_percent_sign(value)
+    _number(number, _PRICE_WANTED)
+    return number
+
+
 def ten_thousandths(value: str | int | Decimal) -> int:
     """Convert a number to units of 10^-4. Raises ``UnitError`` unless that is exact."""
     try:
@@ -459,10 +497,11 @@ UNITS: Final[dict[str, Unit]] = {
     "probability": Unit(_PROBABILITY_WANTED, parse_probability, show_ppm),
     "factor": Unit(_FACTOR_WANTED, parse_factor, show_ppm),
     "percent": Unit(_PERCENT_WANTED, _parse_percent, Decimal),
+    "price": Unit(_PRICE_WANTED, _parse_price, Decimal),
     "money": Unit(_MONEY_WANTED, _canonical_money, str),
 }
 """The units by name, as referenced by a type's ``Meta.extra["unit"]``."""
-NUMERIC_UNITS: Final = ("probability", "factor", "percent")
+NUMERIC_UNITS: Final = ("probability", "factor", "percent", "price")
 """The units that can be written as a plain number."""
 
 
@@ -490,6 +529,7 @@ Rate = Annotated[int, _text("rate", _RATE, "50/s")]
 Bandwidth = Annotated[int, _text("bandwidth", _BANDWIDTH, "100Mbit")]
 Probability = Annotated[int, _number_or_percentage("probability", minimum=0, maximum=1)]
 Percent = Annotated[Decimal, _number_or_percentage("percent")]
+Price = Annotated[Decimal, _number_or_percentage("price")]
 Factor = Annotated[
     int,
     msgspec.Meta(extra={"unit": "factor"}, extra_json_schema={"x-unit": "number", "minimum": 0}),

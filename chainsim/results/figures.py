@@ -272,7 +272,7 @@ FORMULAS: Final[dict[str, Formula]] = {
     "stranded_reservations": partial(_findings, "delivery-versus-payment", STRANDED),
     "unlicensed_acts": partial(_findings, "authority", ""),
     "height": lambda t: t.height,
-    "virtual_time": lambda t: t.requests.end_us,
+    "virtual_time": lambda t: t.end_us or t.requests.end_us,
     "view": lambda t: max((status.view for status in t.nodes.values()), default=0),
     "view_changes": lambda t: t.requests.history.views_entered,
     "view_changes_attempted": lambda t: t.requests.history.views_attempted,

@@ -198,8 +198,16 @@ class Measurement:
             service = self.service.read(at_us, scenario.duration, end_us)
         requests = self.requests(at_us, service)
         table = self.settlements.read(self._on_chain(requests), is_idle=ended == "settled")
-        counts = value_date(table.rows, table.clock, at_us, table.decimals)
+        counts = value_date(table.rows, table.clock, self._end_us(ended, at_us), table.decimals)
         return Tables(requests=requests, settlements=table, value_date=counts)
+
+    def _end_us(self, ended: Ending, stopped_us: int) -> int:
+        """The end of a run that stopped at ``stopped_us``. From schema 6 on, a simulation that has
+        stopped early stands for the whole duration, in which nothing more would have happened."""
+        is_idle = ended == "settled" and self._world.KIND == "simulated"
+        if is_idle and self._scenario.meanings.one_end:
+            return max(stopped_us, self._scenario.duration)
+        return stopped_us
 
     def _on_chain(self, requests: Requests) -> Requests:
         """The requests as the figures of money see them; those of service count any answer."""
@@ -241,7 +249,7 @@ class Measurement:
         checks = self._checks(last.end, instead, is_interrupted=ended == "interrupted")
         tables = replace(
             tables,
-            requests=_resumed(tables.requests),
+            end_us=self._end_us(ended, at_us),
             checks=checks,
             height=len(chain),
             nodes=end.nodes,
@@ -295,7 +303,7 @@ class Measurement:
             obligations=obligations,
             rejected=dict(sorted(world.rejected.items())) if counts_forgeries else UNSET,
             resources=world.resources() if world.KIND == "simulated" else (),
-            virtual_time_us=at_us,
+            virtual_time_us=self._end_us(ended, at_us),
             height=len(chain),
             messages=messages,
             checks=checks,
@@ -359,11 +367,3 @@ def _beside(tables: Tables, baseline: Reference, changes: Changes | None) -> Bas
     return Baseline(
         disturbed=paces[0], undisturbed=paces[1], digest=baseline.digest, changes=changes
     )
-
-
-def _resumed(requests: Requests) -> Requests:
-    """Records when service resumed, if that was in the extra time after the measured run."""
-    service = requests.service
-    results_us = (row.final_us or 0 for row in requests.later.values())
-    resumed_us = min((at_us for at_us in results_us if at_us > service.length_us), default=None)
-    return replace(requests, service=replace(service, resumed_us=resumed_us))

@@ -34,6 +34,8 @@ class Tables(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     watchers: Sequence[WatcherLine] = ()
     baseline: Tables | None = None
     """The tables of the same run without faults, if the scenario asks for it."""
+    end_us: int = 0
+    """The end of a finished run, whose simulation may stop earlier, at ``requests.end_us``."""
 
     @property
     def service(self) -> Service:

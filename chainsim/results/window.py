@@ -2,7 +2,8 @@
 
 A simulation stops once no work is left, and any late event postpones that, even a fault without
 effect. So in real days the window follows from the scenario alone, and the idle rest of it counts.
-With compressed days, ``duration`` is only a limit, which is often far beyond the work.
+From schema 6 on, that holds for all days. Under older schemas with compressed days, ``duration`` is
+only a limit, which is often far beyond the work.
 """
 
 from __future__ import annotations
@@ -40,11 +41,12 @@ def hours_by_day(
 def window_end_us(scenario: Scenario, hours: OpeningHours | None, stopped_us: int) -> int:
     """The end of the window of a simulation that stopped at ``stopped_us``.
 
-    In real days it is the scenario's duration. Otherwise the window covers the run, the times of
-    all workloads and the opening ``hours`` of the last of their days, up to the duration.
+    In real days, and from schema 6 on, it is the scenario's duration. Otherwise the window covers
+    the run, the times of all workloads and the opening ``hours`` of the last of their days, up to
+    the duration.
     """
     end_us = scenario.duration
-    if not has_real_days(scenario):
+    if not (has_real_days(scenario) or scenario.meanings.one_end):
         end_us = max((getattr(it, "stop", None) or 0 for it in scenario.workload), default=0)
         if hours:
             end_us = max(end_us, hours.of_day_at(max(stopped_us, end_us - 1))[1])

@@ -111,8 +111,8 @@ def clock_of(scenario: Scenario) -> Clock:
 
 
 def parse_time(text: str, scenario: Scenario) -> int:
-    """Parses seconds, a duration or a local date-time into microseconds. Raises ``UnitError``."""
-    moment = parse_moment(text)
+    """Parses seconds, a duration or a local time into microseconds. Raises ``UnitError``."""
+    moment = parse_moment(text, scenario.calendar.start)
     if moment is None:
         return parse_duration(f"{text}s" if text.replace(".", "", 1).isdecimal() else text)
     if clock_of(scenario).first is None:

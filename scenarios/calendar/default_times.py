@@ -1,10 +1,12 @@
-"""Sets the omitted times of a scenario's workloads so that they fall within opening hours.
+"""Sets the omitted times of a scenario's workloads: the first day's start, and times that must fall
+within opening hours.
 
 The loaded scenario states them like any other time, so a stored copy of it plans the same.
 """
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Any, Final
 
 import msgspec
@@ -26,6 +28,17 @@ FROM_MIDNIGHT: Final = {
 shifted all together or not at all, which keeps their order."""
 STARTS_LATER: Final = ("offer", "onboarding")
 """The kinds of workload without a rate whose default ``start`` moves into the opening hours."""
+DAILY: Final = ("days", "coupons", "commodity", "market")
+"""The kinds of workload whose ``start`` is the beginning of the first business day."""
+
+
+def start_at_zero(document: dict[str, Any], is_meant: Callable[[str], bool]) -> None:
+    """Let the first day begin with the run, in each workload for whose path ``is_meant`` holds."""
+    workloads = document.get("workload")
+    for index, table in enumerate(workloads if isinstance(workloads, list) else ()):
+        is_daily = isinstance(table, dict) and table.get("kind") in DAILY
+        if is_daily and is_meant(f"workload[{index}]"):
+            table.setdefault("start", "0s")
 
 
 def fill_in(document: dict[str, Any], text: str, days: DayGrid) -> None:

@@ -30,7 +30,7 @@ from nodes.ledger.records import (
 )
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.terms import COUPON_TERMS
-from nodes.ledger.versions import RULES_V4, RULES_V5, RULES_V8
+from nodes.ledger.versions import RULES_V4, RULES_V5, RULES_V8, RULES_V9
 from scenarios.calendar.weekdays import weekend_of
 from scenarios.data_files import shipped_holidays
 from scenarios.keys import Keys
@@ -180,6 +180,8 @@ def rules_version(scenario: Scenario) -> int:
     needed.append(RULES_V5 if is_new else RULES_V4)
     if scenario.meanings.rules_v8:
         needed.append(RULES_V8)
+    if scenario.meanings.rules_v9:
+        needed.append(RULES_V9)
     return genesis.rules_version or max(needed)
 
 
@@ -226,6 +228,13 @@ def home_currency(spec: GenesisSpec) -> str:
     return PKR if not spec.currencies or PKR in spec.currencies else spec.currencies[0]
 
 
+def registration_country(scenario: Scenario) -> str:
+    """The country that a registration sends if it states none; empty for the ledger's default."""
+    if country := scenario.genesis.country:
+        return country
+    return UNKNOWN_COUNTRY if scenario.meanings.neutral_registrations else ""
+
+
 def decimals_of(scenario: Scenario) -> Decimals:
     """The decimal places that the scenario gives its tokens."""
     return scenario.genesis.decimals or {}
@@ -237,6 +246,8 @@ def _parties(scenario: Scenario, spec: GenesisSpec, keys: Keys) -> Iterator[Part
     for node in ledger_nodes(scenario):
         parties.setdefault(node.id, PartySpec(id=node.id, role="validator"))
     defaults: dict[str, Any] = {"country": UNKNOWN_COUNTRY} if is_neutral(scenario) else {}
+    if spec.country:
+        defaults["country"] = spec.country
     for party in parties.values():
         fields = defaults | stated_fields(
             replace(party, role=PARTY_ROLES[party.role or ""], city=None, via=None, standby=None)

@@ -17,6 +17,8 @@ from msgspec.structs import asdict, replace
 
 from scenarios.data_files import data_names, data_text
 from scenarios.market.genesis_spec import (
+    HOLDER_ROLES,
+    PARTY_ROLES,
     AccountSpec,
     BalanceSpec,
     CrowdSpec,
@@ -103,6 +105,14 @@ def merged(scenario: Scenario) -> GenesisSpec:
         spec = _with_balances(spec, own.balances)
     _LATEST_MERGE[:] = [(own, spec)]
     return spec
+
+
+def holders_without_account(market: GenesisSpec) -> set[str]:
+    """The ministries, banks, exchanges and investors of a merged genesis that own no account."""
+    owners = {account.owner for account in market.accounts}
+    owners.update(crowd.owner for crowd in market.crowds)
+    roles = {party.id: PARTY_ROLES.get(party.role or "") for party in market.parties}
+    return {id_ for id_, role in roles.items() if role in HOLDER_ROLES and id_ not in owners}
 
 
 def _with_balances(spec: GenesisSpec, balances: tuple[BalanceSpec, ...]) -> GenesisSpec:

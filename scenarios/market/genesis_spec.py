@@ -19,7 +19,7 @@ from nodes.ledger.versions import LATEST_RULES, RULES_V1
 from scenarios.calendar.weekdays import Weekday
 from scenarios.places.standby_spec import Standby
 from scenarios.table import Name, Table
-from scenarios.units import Factor, Money, Percent, takes_file
+from scenarios.units import Factor, Money, Percent, Price, takes_file
 
 LEDGER_ROLES: Final[tuple[str, ...]] = get_args(LedgerRole)
 
@@ -35,6 +35,8 @@ PARTY_ROLES: Final[dict[str, str]] = {
 }
 """Maps each role name accepted for a party, including validator roles, to its ledger role.
 A client gets the role with the fewest rights: no account, and no power over other parties."""
+HOLDER_ROLES: Final = ("mof", "dealer", "vasp", "investor")
+"""The ledger roles that get an account by default."""
 
 
 def plain_role(role: str) -> str:
@@ -95,9 +97,10 @@ class PartySpec(Table, frozen=True, kw_only=True):
     answers it trusts. If empty, it talks to all validators. Left out: ``clients.via``."""
     standby: Standby | Literal["none"] | None = None
     """A second site for the party's client, or ``none``. Left out: that of its validator."""
-    balance: tuple[Money, ...] | None = None
+    balance: tuple[Money, ...] | Literal["none"] | None = None
     """Short for an account ID/cash with these opening balances. A new exchange with it is licensed
-    by default."""
+    by default. Left out: from schema 6, an empty account for a ministry, bank, exchange or investor
+    that has no other; ``none`` prevents that."""
 
 
 class AccountSpec(Table, frozen=True, kw_only=True):
@@ -207,7 +210,7 @@ class TaxSpec(Table, frozen=True, kw_only=True):
     """The rate in percent for holders from countries that aren't listed. Left out: 0."""
     countries: tuple[CountryRateSpec, ...] | dict[str, Percent] | None = None
     """The rates that differ by country, as a list of tables or like ``{ AE = 10 }``."""
-    issue_price: Decimal | None = None
+    issue_price: Price | None = None
     """For a series without coupons: the price per 100 at which its opening holdings were issued."""
     holders: tuple[HolderRateSpec, ...] | dict[str, Percent] | None = None
     """The rates of single parties, like ``{ pension-fund = 0 }``; they override ``countries``."""
@@ -411,8 +414,8 @@ class GenesisSpec(Table, frozen=True, kw_only=True):
     balances: Annotated[tuple[BalanceSpec, ...], takes_file("balances")] = ()
     """Opening balances, as a list or a file."""
     rules_version: Annotated[int, msgspec.Meta(ge=RULES_V1, le=LATEST_RULES)] | None = None
-    """The version of the ledger's rules: 1 for those of release 0.2.0. Left out: 8 from schema 5,
-    5 from schema 3, otherwise 4, or a later one if the genesis needs it."""
+    """The version of the ledger's rules: 1 for those of release 0.2.0. Left out: 9 from schema 6,
+    8 from schema 5, 5 from schema 3, otherwise 4, or a later one if the genesis needs it."""
     decimals: dict[str, int] | None = None
     """The decimal places of tokens among ``currencies``, from 0 to 6, like ``{ USDC = 2 }``. Left
     out: a token is counted in whole units."""
@@ -423,3 +426,6 @@ class GenesisSpec(Table, frozen=True, kw_only=True):
     cash_scale: Factor | None = None
     """A factor, like 0.75, on the free opening cash of all parties except the issuer (the ministry)
     and the central bank. Each balance is rounded down, but keeps at least one minor unit."""
+    country: Country | None = None
+    """The country of each party that states none, also if it is registered during the run. Left
+    out: PK; but unknown in an empty genesis, and from schema 6 in a registration."""

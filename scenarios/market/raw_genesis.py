@@ -10,7 +10,7 @@ from decimal import Decimal
 from functools import cache
 from typing import Any, Final
 
-from nodes.ledger.currencies import CURRENCIES, PKR, commodity_unit
+from nodes.ledger.currencies import CURRENCIES, OUNCES, PKR, commodity_unit
 from scenarios.commodity_units import unit_named
 from scenarios.data_files import data_names, data_text, shipped_calendars, shipped_holidays
 from scenarios.market.genesis_spec import GenesisSpec
@@ -95,6 +95,11 @@ class RawGenesis:
             str(it.get("id")): raw_commodity_unit(it) or self.currency_of(it, default)
             for it, default in series
         }
+
+    def precious_series(self) -> set[str]:
+        """The series of the genesis that are a precious metal, in whatever unit."""
+        metals = {id_: str(it.get("metal")) for id_, it in self.merged("series").items()}
+        return {id_ for id_, metal in metals.items() if commodity_unit(metal, None) == OUNCES}
 
     def series_places(self) -> dict[str, int]:
         """The decimal places of each series: those of its currency, or of a commodity's unit."""

@@ -17,7 +17,7 @@ from scenarios.errors import ScenarioError, did_you_mean
 from scenarios.faults.client import ClientFault
 from scenarios.faults.membership import RevokeLicence
 from scenarios.keys import Keys
-from scenarios.market.genesis import make_genesis
+from scenarios.market.genesis import make_genesis, registration_country
 from scenarios.market.genesis_spec import plain_role
 from scenarios.plan.membership import membership_changes
 from scenarios.plan.openings import hours_of, planned_timetable, real_weeks_of
@@ -99,6 +99,7 @@ def context_of(scenario: Scenario, genesis: Genesis, keys: Keys, index: int = 0)
         run_us=scenario.duration,
         stated_parties=scenario.genesis.parties,
         planned_days=planned_timetable(valid),
+        country=registration_country(scenario),
     )
 
 

@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from decimal import Decimal
 from typing import Final
 
 import msgspec
 
 from nodes.ledger.transactions import Reference
 from scenarios.table import Table
-from scenarios.units import Percent, Time
+from scenarios.units import Percent, Price, Time
 
 ANY_CODE: Final = "any"
 """The ``expect_code`` that accepts every outcome."""
@@ -56,7 +55,7 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
     """The party or account that gets the amount."""
     for_: str | None = None
     """The cash that the buyer of a sale pays in all."""
-    price: Decimal | None = None
+    price: Price | None = None
     """The clean price per 100 at which debt is issued. Left out: its face value."""
     rate: Percent | None = None
     """In place of ``price``, for a series that is bid in yields or coupon rates."""

@@ -34,10 +34,10 @@ from scenarios.units import (
     Duration,
     Money,
     Percent,
+    Price,
     Time,
     UnitError,
     parse_amount,
-    show_duration,
     takes_file,
     ten_thousandths,
 )
@@ -76,7 +76,7 @@ class BidSpec(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=T
 
     amount: Money
     """The face value that is bid for."""
-    price: Decimal | None = None
+    price: Price | None = None
     """The clean price per 100 of face value."""
     number: Annotated[int, msgspec.Meta(ge=0, lt=2**31)] | None = None
     """The bid's reference number. Left out: its position in the list."""
@@ -442,7 +442,7 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
             number = timetable.count_before(self.opens + 1) - 1 + self.settlement_days
             if self.settles <= (begins_us := timetable.span_us(number)[0]):
                 day = f"day T+{self.settlement_days} opens"
-                message = f"expected a time later than {show_duration(begins_us)}, when {day}"
+                message = f"expected a time later than {context.show_time(begins_us)}, when {day}"
                 yield ScenarioError("settles", message)
 
 

@@ -64,11 +64,25 @@ class Context(msgspec.Struct, frozen=True):
     """The duration of the run; under ``plan_until`` it differs from the plan's, ``duration_us``."""
     planned_days: Timetable | None = None
     """The business days that the workloads open."""
+    country: str = ""
+    """The country of a registration that states none; empty for the ledger's default."""
 
     @property
     def end_us(self) -> int:
         """The latest time that a step may have."""
         return max(self.duration_us, self.run_us)
+
+    def show_time(self, at_us: int) -> str:
+        """A point in time for a message, in the notation that a file would use for it."""
+        days = self.planned_days
+        # Planners space steps by microseconds, which no user has written.
+        elapsed = show_duration(at_us - at_us % 1000 if at_us >= 1000 else at_us)
+        if days is None or not days.day_us or not (days.is_real or days.has_days):
+            return elapsed
+        moment = days.moment_at(at_us).isoformat(" ", "seconds").removesuffix(":00")
+        if not days.is_real:
+            return f"{elapsed} ({moment})"
+        return moment if at_us >= HOUR_US else elapsed
 
     def stream(self, purpose: str) -> Stream:
         """The random stream of this workload for one purpose."""
@@ -111,7 +125,7 @@ class Context(msgspec.Struct, frozen=True):
         known = self.definitions()
         if id_ in known:
             if used_us is not None and used_us <= (at_us := known[id_].at_us):
-                message = f"{id_} is defined at {show_duration(at_us)}"
+                message = f"{id_} is defined at {self.show_time(at_us)}"
                 yield ScenarioError(path, f"{message}; begin this workload later")
         elif refused := [it.series for it in self._defined() if it.series.id == id_]:
             why = self._refusal(refused[0])

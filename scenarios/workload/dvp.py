@@ -11,7 +11,7 @@ from nodes.ledger.records import Series
 from scenarios.errors import ScenarioError
 from scenarios.market.genesis_spec import PartyId
 from scenarios.rng import Stream
-from scenarios.units import Duration, UnitError, ten_thousandths
+from scenarios.units import Duration, Price, UnitError, ten_thousandths
 from scenarios.workload.base import Context, Ordering, Submission
 from scenarios.workload.steady import Steady
 
@@ -33,9 +33,9 @@ class Dvp(Steady, frozen=True, kw_only=True, tag="dvp"):
     """Each party's cash account: ``"cash"`` means ``PARTY/cash``."""
     units: int = 10
     """The largest trade, in units of the denomination."""
-    lowest: Decimal = Decimal(94)
+    lowest: Price = Decimal(94)
     """The lowest price per 100, with at most four decimals."""
-    highest: Decimal = Decimal(98)
+    highest: Price = Decimal(98)
     """The highest price per 100, with at most four decimals."""
     step: Duration = 2_000_000
     """The time from proposal to acceptance, and from there to settlement."""

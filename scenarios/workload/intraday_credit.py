@@ -27,7 +27,7 @@ from scenarios.calendar.real_weeks import RealWeeks
 from scenarios.errors import ScenarioError, unknown
 from scenarios.market.genesis_spec import PartyId
 from scenarios.syntax.conversion import whole
-from scenarios.units import Percent, UnitError, ten_thousandths
+from scenarios.units import Percent, Price, UnitError, ten_thousandths
 from scenarios.workload.base import Context, Submission, Workload
 from scenarios.workload.days import Days
 from scenarios.workload.outlook import Outlook
@@ -54,7 +54,7 @@ class IntradayCredit(Workload, frozen=True, kw_only=True, tag="intraday-credit")
     """The part of a security's value that is not lent. 100 means no credit."""
     parties: tuple[PartyId, ...] | None = None
     """The banks that borrow. Left out: all dealers."""
-    prices: dict[str, Decimal] | None = None
+    prices: dict[str, Price] | None = None
     """The value of each series per 100 of face value, like ``{ TB91 = 97.5 }``; 0 makes it
     ineligible. Other series count at 100."""
 

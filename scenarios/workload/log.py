@@ -6,7 +6,6 @@ import datetime
 import re
 from collections import Counter
 from collections.abc import Iterator
-from decimal import Decimal
 from typing import Annotated, Final, Literal
 
 import msgspec
@@ -18,7 +17,7 @@ from scenarios.errors import ScenarioError
 from scenarios.market.party_names import matches_note
 from scenarios.syntax.conversion import entries, whole
 from scenarios.table import Table
-from scenarios.units import Duration, Money, show_duration, takes_file
+from scenarios.units import Duration, Money, Price, show_duration, takes_file
 from scenarios.workload.base import Context, Ordering, Submission, Workload
 from scenarios.workload.log_lookup import (
     ADD_PARTIES,
@@ -66,9 +65,9 @@ class LogRow(Table, frozen=True, kw_only=True, rename={"from_": "from"}, gc=Fals
     """The cash that is paid."""
     quantity: Money | None = None
     """The securities that are delivered."""
-    clean_price: Decimal | None = None
+    clean_price: Price | None = None
     """Instead of ``amount``: the price per 100, to which accrued interest is added."""
-    dirty_price: Decimal | None = None
+    dirty_price: Price | None = None
     """Instead of ``amount``: the price per 100, including accrued interest."""
     settlement_date: datetime.date | None = None
     """The earliest day of settlement, if it is later than ``date``."""

@@ -18,7 +18,7 @@ from scenarios.calendar.opening_hours import placed, total_us
 from scenarios.errors import ScenarioError, unknown
 from scenarios.market.genesis_spec import PartyId
 from scenarios.syntax.conversion import whole
-from scenarios.units import Duration, Money, Time, UnitError, parse_amount, ten_thousandths
+from scenarios.units import Duration, Money, Price, Time, UnitError, parse_amount, ten_thousandths
 from scenarios.workload.base import Context, Submission, Workload
 from scenarios.workload.days import Days
 
@@ -38,7 +38,7 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
     """The security or commodity that is sold or bought back."""
     amount: Money
     """The face value on offer, in the currency of the series, or like ``"1.000 GOLD"``."""
-    price: Decimal = _PAR
+    price: Price = _PAR
     """The clean price per 100 of face value; for a commodity, the price of its unit."""
     buyback: bool = False
     """Whether the issuer buys the series back. Holders then send TENDER, and the securities that

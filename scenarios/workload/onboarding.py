@@ -67,11 +67,13 @@ class Onboarding(Workload, frozen=True, kw_only=True, tag="onboarding"):
         yield [(pvara, tx.LicenceSet(party=name, state="APPLIED")) for name in names]
         yield [(pvara, tx.LicenceSet(party=name, state="LICENSED")) for name in names]
         clients = [(name, f"{name}-client-{k + 1}") for name in names for k in range(self.clients)]
-        signer = context.keys.party
-        yield [
-            (name, tx.PartyRegister(id=id_, role="investor", public_key=signer(id_).public_key))
-            for name, id_ in clients
-        ]
+
+        def registration(id_: str) -> tx.PartyRegister:
+            key = context.keys.party(id_).public_key
+            body = tx.PartyRegister(id=id_, role="investor", public_key=key)
+            return msgspec.structs.replace(body, country=context.country or body.country)
+
+        yield [(name, registration(id_)) for name, id_ in clients]
         yield [(name, tx.AccountOpen(id=f"{id_}/main", owner=id_)) for name, id_ in clients]
 
     def problems(self, context: Context) -> Iterator[ScenarioError]:

@@ -85,7 +85,8 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
             raise AssertionError(f"{path}: {message}")
 
         for step in self.steps:
-            body = _body_of(_with_recovered_key(step, context), context.keys, never)
+            completed = _with_country(_with_recovered_key(step, context), context)
+            body = _body_of(completed, context.keys, never)
             assert body is not None
             yield step, body
 
@@ -226,6 +227,12 @@ def _with_recovered_key(step: Step, context: Context) -> Step:
         return step
     key = context.keys.recovered(step.body["party"], step.at).public_key
     return msgspec.structs.replace(step, body={**step.body, "public_key": key.hex()})
+
+
+def _with_country(step: Step, context: Context) -> Step:
+    if step.tx != "PARTY_REGISTER" or not context.country:
+        return step
+    return msgspec.structs.replace(step, body={"country": context.country, **step.body})
 
 
 def _body_of(step: Step, keys: Keys, report: Report) -> Body | None:

@@ -9,7 +9,6 @@ from msgspec.structs import replace
 
 from scenarios.errors import ScenarioError
 from scenarios.syntax.conversion import whole
-from scenarios.units import show_duration
 from scenarios.verbs.spec import ANY_CODE, Verb, VerbError
 from scenarios.workload.base import Context, Submission, Workload
 from scenarios.workload.verb_planner import Planner
@@ -36,7 +35,7 @@ class Verbs(Workload, frozen=True, kw_only=True, tag="verbs"):
             # A saved session may end in the middle of a verb.
             must_end = last.verb is not None and last.verb.spec.expect_code != ANY_CODE
             if must_end and last.at_us > context.end_us:
-                problem = f"its {last.type} is due at {show_duration(last.at_us)}"
+                problem = f"its {last.type} is due at {context.show_time(last.at_us)}"
                 yield ScenarioError(
                     last.path, f"{problem}, after the end of the run; raise duration"
                 )

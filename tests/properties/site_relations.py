@@ -509,7 +509,12 @@ def survey(seeds: Iterable[int], *, outputs: bool = True) -> tuple[Counter[str],
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")  # such as those on cities that have only a standby site
         for seed in seeds:
-            market = site_market(seed, has_verbs=seed % 10 == 4, has_outsider=seed % 10 in (3, 4))
+            market = site_market(
+                seed,
+                schema=4 if seed % 4 < 2 else 6,
+                has_verbs=seed % 10 == 4,
+                has_outsider=seed % 10 in (3, 4),
+            )
             trial = Trial(market)
             relations = [*OF_ONE_RUN]
             if outputs:

@@ -20,7 +20,9 @@ OPENS, CLOSES = 9 * HOUR, 12 * HOUR
 STOPPING = ("crash", "crash", "isolate", "partition")
 
 
-def site_market(seed: int, *, has_verbs: bool = False, has_outsider: bool = False) -> Table:
+def site_market(
+    seed: int, *, schema: int = 4, has_verbs: bool = False, has_outsider: bool = False
+) -> Table:
     """The scenario file of a seed, as tables. The protocols take turns by seed."""
     draw = Stream(seed, "sites")
     # Faults that act on single messages keep idle time from being skipped, so they are cheap only
@@ -33,7 +35,7 @@ def site_market(seed: int, *, has_verbs: bool = False, has_outsider: bool = Fals
     gateways = [_site(draw, f"gate{number}") for number in range(gateway_count)]
     nodes = [node["id"] for node in (*validators, *gateways)]
     market = {
-        "schema": 4,
+        "schema": schema,
         "name": "generated-sites",
         "seed": seed,
         "duration": f"{CLOSES + 4 * HOUR}m",

@@ -77,12 +77,13 @@ def test_leader_pause_shorter_than_the_timeout_still_counts_as_an_outage(tmp_pat
     assert period.until_us == pytest.approx(3_350_000, abs=50_000)
 
 
-def test_an_outage_that_ends_after_the_duration_has_its_real_length():
+def test_an_outage_that_ends_after_the_duration_is_a_lower_bound():
     faults = '{ kind = "crash", node = "v0", at = "4s" }'
     summary = run(faults, 'consensus.request_timeout = "30s"', stop="6s", duration="20s")
     assert summary.service.length_us == 20 * SECOND
-    assert summary.service.longest_outage().length_us == pytest.approx(60 * SECOND, abs=SECOND)
-    assert "unrecovered" not in summary.settlement.market
+    outage = summary.service.longest_outage()
+    assert (outage.until_us, outage.is_over) == (20 * SECOND, False)
+    assert outage.length == "at least 16 s"
 
 
 def test_full_disks_lose_the_quorum_and_the_attempted_rounds_are_counted():

@@ -77,7 +77,7 @@ class Outage(msgspec.Struct, frozen=True):
 
     periods: tuple[Period, ...]
     until_us: int
-    """The outage's end; after the last period if it ended while the run settled."""
+    """The outage's end; after the last period only with a recorded ``Service.resumed_us``."""
     is_over: bool = True
     """False if the outage never ended; its length is then a lower bound."""
 
@@ -216,7 +216,7 @@ class Service(msgspec.Struct, frozen=True):
     clients: tuple[ClientDowntime, ...] = ()
     """The clients with the most downtime, the longest first."""
     resumed_us: int | None = None
-    """The first result after the end of the timeline, if the run went on to settle requests."""
+    """The first result after the end of the timeline. Only releases up to 0.12.0 recorded it."""
     hours: OpeningHours | msgspec.UnsetType = msgspec.UNSET
     """If set, totals and shares count only these hours. Periods and outages keep their lengths."""
     down_and_cut_off: dict[str, list[tuple[int, int]]] | msgspec.UnsetType = msgspec.UNSET

@@ -16,7 +16,7 @@ from chainsim.stress_testing.outages.ranges import START_PATH, TARGET_PATH
 from chainsim.stress_testing.ranking import Ranking
 from scenarios.plan.owners import ALL_VALIDATORS
 from scenarios.syntax.overrides import parse_value
-from scenarios.units import parse_duration, parse_moment
+from scenarios.units import parse_duration, parse_start
 
 DATED: Final = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2} ")
 """Matches the label of a start that begins with a date."""
@@ -50,7 +50,7 @@ def _outage_label(ranking: Ranking, path: str, text: str) -> str:
     if TARGET_PATH.fullmatch(path):
         selectors = value if isinstance(value, list) else [value]
         return " + ".join(_target(ranking, str(selector)) for selector in selectors)
-    if not parse_moment(value):
+    if not parse_start(value):
         return text
     return ranking.settings.value(path, value if isinstance(value, str) else text)
 
@@ -152,6 +152,6 @@ class Axes:
 
 def _time(text: str) -> tuple[str, int]:
     """A key that sorts starts by time; durations come before dates."""
-    if moment := parse_moment(value := parse_value(text)):
+    if moment := parse_start(value := parse_value(text)):
         return moment.isoformat(), 0
     return "", parse_duration(value) if text else 0

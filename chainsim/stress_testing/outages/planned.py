@@ -14,7 +14,7 @@ from chainsim.stress_testing.outages.ranges import START_PATH, TARGET_PATH, as_v
 from scenarios.plan.owners import ALL_VALIDATORS, OWNER
 from scenarios.syntax.overrides import parse_value
 from scenarios.syntax.toml_writer import inline
-from scenarios.units import parse_duration, parse_moment
+from scenarios.units import parse_duration, parse_start
 
 DAY_PATH: Final = re.compile(r"seed|duration|calendar\.start|workload\[[0-9]+\]\.rows(\.file)?")
 """The settings that choose another sample of the market's business. They are no remedies."""
@@ -95,7 +95,7 @@ def read_outage(point: Point) -> PlannedOutage:
             target += map(str, value) if isinstance(value, list) else [str(value)]
         elif START_PATH.fullmatch(path):
             value = parse_value(text)
-            starts.append(parse_moment(value) or parse_duration(value))
+            starts.append(parse_start(value) or parse_duration(value))
         elif DAY_PATH.fullmatch(path):
             day.append(setting)
         else:

@@ -7,7 +7,7 @@ The result is in the plain notation of ``scenarios.units``, in which no text cha
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from decimal import Context, Decimal
 from fractions import Fraction
 from typing import Final
@@ -17,6 +17,7 @@ from scenarios.commodity_units import size_in, split_unit
 from scenarios.files.formats import (
     Numbers,
     Unclear,
+    Written,
     decimal_mark,
     plain_sign,
     stray_symbol,
@@ -25,6 +26,7 @@ from scenarios.files.formats import (
 from scenarios.files.locales.cldr import signs_of
 from scenarios.files.quantities.local_scales import local_meaning
 from scenarios.files.quantities.money_words import MINOR, SCALES, unit_of, with_codes
+from scenarios.files.quantities.weight_units import weight_unit
 from scenarios.files.sheets import MAX_TEXT, trimmed, words
 from scenarios.units import (
     CURRENCIES,
@@ -37,12 +39,25 @@ from scenarios.units import (
 )
 
 _UNROUNDED: Final = Context(prec=2 * MAX_TEXT)
+_THOUSANDS: Final = re.compile(r"[1-9][0-9]{0,2},[0-9]{3}")
 
 
 class TypedAmounts:
-    """The amounts of one market. ``series`` gives each series' currency or commodity's unit."""
+    """The amounts of one market. ``series`` gives each series' currency or commodity's unit. With
+    ``comma_thousands``, "50,000" is fifty thousand, unless three decimals are usual there, as
+    in ounces and in the ``precious`` series."""
 
-    def __init__(self, codes: Iterable[str], tokens: Decimals, series: Mapping[str, str]) -> None:
+    def __init__(
+        self,
+        codes: Iterable[str],
+        tokens: Decimals,
+        series: Mapping[str, str],
+        *,
+        comma_thousands: bool = False,
+        precious: Collection[str] = (),
+    ) -> None:
+        self._comma_thousands: Final = comma_thousands
+        self._precious: Final = precious
         self._codes: Final = frozenset(codes)
         self._tokens: Final = tokens
         self._series: Final = {id_: unit for id_, unit in series.items() if id_ not in self._codes}
@@ -59,6 +74,9 @@ class TypedAmounts:
             if len(parts) == 2 and not isinstance(error, UnitError):
                 return text  # a script may name an unknown asset on purpose
             raise UnitError(str(error)) from None
+
+    def is_commodity(self, series: str) -> bool:
+        return self._series.get(series) in COMMODITY_UNITS
 
     def _is_plain(self, asset: str, series: str = "") -> bool:
         is_cash = asset in CURRENCIES or asset in self._tokens
@@ -95,18 +113,28 @@ class TypedAmounts:
         weight = "oz" if own == OUNCES and number.unit.split()[-1:] == ["oz"] else own
         is_weight = own in COMMODITY_UNITS and number.unit.endswith(weight)
         unit = number.unit.removesuffix(weight) if is_weight else number.unit
+        if own == OUNCES and not is_weight and (ounces := _ounces(number)) is not None:
+            return f"{ounces} {series}"
         scale, currency = self._unit(unit, text, own)
         if not (currency or own):
             return ""
         has_thousandths = scale == 1 and places_of(currency or own, self._tokens) >= 3
-        value = _number(number.digits, has_thousandths=has_thousandths)
+        # Precious metals and the dinar are quoted to three decimals, but wheat is not.
+        is_precious = own == OUNCES or series in self._precious
+        is_bulk = not currency and self.is_commodity(series) and not is_precious
+        may_group = self._comma_thousands and scale == 1 and (is_bulk or not has_thousandths)
+        if may_group and _THOUSANDS.fullmatch(number.digits):
+            value = Decimal(number.digits.replace(",", ""))
+            has_decimals = False
+        else:
+            value = _number(number.digits, has_thousandths=has_thousandths)
+            has_decimals = decimal_mark(number.digits).replace("?", ".") in set(number.digits)
         value = _UNROUNDED.multiply(Decimal(f"{number.sign}{value:f}{number.power}"), scale)
         digits = f"{value.normalize(_UNROUNDED):f}"
         if not own:
             return f"{digits} {currency}"
         if currency:
             return f"{digits} {currency} {series}"
-        has_decimals = decimal_mark(number.digits).replace("?", ".") in set(number.digits)
         is_bare = scale == 1 and not (is_weight or has_decimals)
         if is_bare and (doubt := self.doubt(f"{digits} {series}")):
             raise UnitError(doubt)
@@ -190,6 +218,20 @@ class TypedAmounts:
 
 def _in_thousandths(minor: int) -> str:
     return f"{minor // 1000}.{minor % 1000:03d}"
+
+
+def _ounces(number: Written) -> str | None:
+    """A weight such as "1 kg" in troy ounces, rounded to the ledger's unit of 0.001 oz; None if its
+    unit is no weight. Raises ``UnitError``."""
+    unit = weight_unit(number.unit)
+    if unit.ounces is None or unit.currency or not unit.is_clear:
+        return None
+    digits = _number(number.digits, has_thousandths=unit.multiple == 1)
+    ounces = Fraction(Decimal(f"{digits:f}{number.power}")) * unit.multiple * unit.ounces
+    thousandths = round(1000 * ounces)
+    if ounces and not thousandths:
+        raise UnitError("expected a weight of at least 0.001 oz")
+    return f"{number.sign}{_in_thousandths(thousandths)}"
 
 
 def _number(digits: str, *, has_thousandths: bool) -> Decimal:

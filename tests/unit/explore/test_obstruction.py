@@ -54,7 +54,7 @@ def test_small_markets_have_other_weekends_cash_accounts_and_sometimes_no_cap():
     assert any(account.cash_account for it in drawn for account in it.accounts)
 
 
-def test_script_of_a_market_under_schema_3_keeps_its_genesis():
+def test_script_of_a_market_under_the_latest_schema_keeps_its_genesis():
     base = replace(BASE, workload=(replace(BASE.workload[0], features=("trades",)),))
     for seed in range(8):
         drawn, keys = without_cap(few_deals(seeded(base, seed))), Keys(seed, "fast")

@@ -23,6 +23,10 @@ def test_released_schemas_keep_their_meanings():
         *("strict_units", "real_weeks", "calendar_weekend", "bank_holidays", "scripted_rates"),
         *("rules_v5", "market_defaults", "opening_holdings_count"),
     }
+    assert meant({"schema": 5}) == meant({"schema": 3}) | {
+        *("stated_cities", "strict_weights", "ordered_transfers"),
+        *("explicit_amounts", "rules_v8", "unannounced_orders"),
+    }
 
 
 @pytest.mark.parametrize("document", [{}, {"schema": "3"}, {"schema": 99}, {"schema": [3]}])

@@ -164,7 +164,7 @@ def test_generated_subscriptions_have_sizes_that_the_offer_accepts(
         (
             define(BILL),
             f'{AUCTION}, settlement_days=2, settles="12s"',
-            "settles: expected a time later than 20500ms, when day T+2 opens",
+            "settles: expected a time later than 20500ms (2026-03-04 00:00), when day T+2 opens",
         ),
     ],
 )

@@ -122,6 +122,7 @@ NEARLY_VALID = {
     "probability": r"[01](\.[0-9]{1,7})?%?",
     "factor": NUMBER,
     "percent": NUMBER + "%?",
+    "price": NUMBER + "%?",
     "money": NUMBER + " (PKR|EUR|JPY)",
 }
 """A pattern for each unit, because a unit refuses nearly all of ``ANYTHING``."""

@@ -11,6 +11,7 @@ from scenarios.calendar.weekdays import WEEKDAYS, Weekday
 from scenarios.market.genesis import first_business_day
 from scenarios.market.genesis_merge import NOTHING, merged
 from scenarios.market.genesis_spec import AccountSpec
+from scenarios.meanings import SCHEMAS
 from scenarios.rng import Stream
 from scenarios.schema import Scenario
 
@@ -53,10 +54,11 @@ def with_latest_rules(scenario: Scenario) -> Scenario:
 
 def without_cap(scenario: Scenario) -> Scenario:
     """Remove the programme cap of a scenario with the latest rules, and so its need for fixings.
-    Only a genesis of schema 3 or later that includes nothing can lack one."""
+    Only a genesis of schema 3 or later that includes nothing can lack one, so an older scenario
+    gets the latest schema."""
     spec = merged(scenario)
     parties = tuple(replace(it, country=it.country or "PK") for it in spec.parties)
     policies = replace(spec.policies, programme_cap=None)
     genesis = replace(spec, include=NOTHING, parties=parties, policies=policies)
-    schema = scenario.schema if scenario.meanings.market_defaults else 3
+    schema = scenario.schema if scenario.meanings.market_defaults else SCHEMAS[-1]
     return replace(scenario, schema=schema, genesis=genesis)
