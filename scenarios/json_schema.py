@@ -186,9 +186,10 @@ def _describe_tuning(table: dict[str, Any]) -> None:
 
 
 def _allow_shorthands(scenario: dict[str, Any]) -> None:
-    """Let the schema accept a count in place of the ``validators`` array."""
+    """Let the schema accept a count, or parties' ids, in the place of ``validators`` tables."""
     number = {"type": "integer", "minimum": 1, "maximum": 1000}
     properties = scenario["properties"]
     validators = properties["validators"]
     description = validators.pop("description")
+    validators["items"] = {"anyOf": [validators["items"], {"type": "string"}]}
     properties["validators"] = {"description": description, "anyOf": [validators, number]}

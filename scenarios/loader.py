@@ -173,7 +173,7 @@ def load_text(
         lost_cities += lost_city_warnings(document, override)
         if not by_hand.apply(override):
             errors += setting.apply(document, [override])
-        shorthands.expand_validator_count(document)
+        shorthands.expand_validators(document)
     errors += expand_preset(document)
     short = ShortForms(document)
     short.move_steps()
@@ -200,6 +200,7 @@ def load_text(
     errors += unread
     if not_text := setting.undecodable(document, settings):
         raise ScenarioErrors(source, [*errors, *not_text])
+    short.complete_validators()
     unify_cities(document)
     files = [it for it in read if isinstance(it, FileSummary)]
     imported = tuple(it.field for it in files)

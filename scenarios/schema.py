@@ -357,7 +357,7 @@ class Scenario(Table, frozen=True, kw_only=True):
     clients: ClientSettings | None = None
     """Payload sizes, the replies that clients wait for, and how long others wait for a client."""
     validators: tuple[Validator, ...]
-    """The validators in proposer order, or their number."""
+    """The validators in proposer order, as tables or the ids of their parties; or their number."""
     cities: tuple[str, ...] = ()
     """Cities assigned in rotation to validators that name none. Default: islamabad."""
     observers: tuple[Observer, ...] = ()

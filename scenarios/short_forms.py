@@ -15,21 +15,31 @@ from msgspec.structs import replace
 from nodes.ledger.currencies import places_of
 from scenarios import older_schemas
 from scenarios.data_files import shipped_calendars
-from scenarios.errors import ScenarioError
+from scenarios.errors import ScenarioError, unknown
 from scenarios.market.genesis import first_business_day
 from scenarios.market.genesis_merge import holders_without_account, merged
-from scenarios.market.genesis_spec import PARTY_ROLES, AccountSpec, PartySpec, SeriesSpec
+from scenarios.market.genesis_spec import (
+    PARTY_ROLES,
+    AccountSpec,
+    PartySpec,
+    SeriesSpec,
+    plain_role,
+)
 from scenarios.market.raw_genesis import Raw, RawGenesis, tables
 from scenarios.schema import Scenario
 from scenarios.sources import Source
 from scenarios.syntax.conversion import entries, whole
 from scenarios.syntax.minor_units import token_decimals
+from scenarios.syntax.shorthands import NAMED_BY_PARTY
+from scenarios.table import ROLES
 from scenarios.units import Amount, plain_words, show_amount
 from scenarios.verbs.spec import FIELDS
 from scenarios.workload import Workload
 from scenarios.workload.auction import Auction
 from scenarios.workload.dvp import Dvp
 
+_WITH_DEFAULTS: Final = ("bond", "bill", "sukuk", "commodity")
+"""The instruments whose terms have defaults. The others have national rules for dates and units."""
 _ENTRY: Final = re.compile(r"workload\[\d+\](\.steps\[\d+\])?|genesis\.accounts\[\d+\]")
 
 
@@ -126,6 +136,25 @@ class ShortForms:
                     name = Path(found.file or source.name).name
                     verb.setdefault("origin", f"{name}, line {found.line}")
 
+    def complete_validators(self) -> None:
+        """Give each validator that the file names by its party that party's role, name and city."""
+        listed = self._document.get("validators")
+        if not isinstance(listed, list):
+            return
+        parties = RawGenesis(self._document).merged("parties")
+        for path, validator in entries("validators", tuple(listed), dict):
+            if not validator.pop(NAMED_BY_PARTY, False):
+                continue
+            party = parties.get(str(validator.get("id")))
+            if party is None:
+                self.errors.extend(unknown(path, "party", validator.get("id"), parties))
+                continue
+            role = plain_role(PARTY_ROLES.get(str(party.get("role")), ""))
+            validator.setdefault("role", role if role in ROLES else "other")
+            for key in ("name", "city"):
+                if isinstance(party.get(key), str):
+                    validator.setdefault(key, party[key])
+
     def with_long_genesis(self, scenario: Scenario, copies: Collection[str]) -> Scenario:
         """Turn the parties' balances into accounts, and complete the terms of series. The series
         in ``copies`` get their terms from their programme instead."""
@@ -213,8 +242,7 @@ class ShortForms:
         completed = []
         for stated in scenario.genesis.series:
             series = known[stated.id]
-            # A national preset has rules for its dates and units.
-            if series.id in copies or series.instrument not in ("bond", "bill", "commodity"):
+            if series.id in copies or series.instrument not in _WITH_DEFAULTS:
                 completed.append(stated)
                 continue
             defaults: Raw = {}

@@ -68,7 +68,7 @@ class Source:
             self._refuse(ScenarioError("replace", "there is no base; add extends, or remove this"))
         self.meanings: Final = Meanings.of(self.document)
         """The meanings of this file, before any variant or override changes its schema."""
-        shorthands.expand_validator_count(self.document)
+        shorthands.expand_validators(self.document)
         self.node_ids: Final = shorthands.node_ids(self.document)
         """The validators and observers, before any variant or override changes them."""
 

@@ -269,13 +269,13 @@ class SeriesSpec(Table, frozen=True, kw_only=True):
     instrument: InstrumentName | None = None
     """bond, bill, or a Pakistani preset: mtb (treasury bill), pib (bond), sukuk, commodity."""
     issue_date: datetime.date | None = None
-    """The issue date, from which interest accrues. Left out, for a bond, bill or commodity: the
-    first business day."""
+    """The issue date, from which interest accrues. Left out, for a bond, bill, sukuk or commodity:
+    the first business day."""
     maturity_date: datetime.date | None = None
     """The redemption date; a commodity has none."""
     denomination: Money | None = None
     """The unit of which all quantities must be multiples. Left out: one unit of the currency of a
-    bond or bill, or a thousandth of a commodity's unit."""
+    bond, bill or sukuk, or a thousandth of a commodity's unit."""
     issuer_account: AccountId | None = None
     """The account that pays coupons and redemptions. Left out: the ministry's only account."""
     currency: str | None = None

@@ -1,4 +1,4 @@
-"""Expands shorthands in a raw scenario: a validator count, ``cities``, and plain clients."""
+"""Expands shorthands in a raw scenario: the list of validators, ``cities``, and plain clients."""
 
 from __future__ import annotations
 
@@ -22,15 +22,21 @@ DEFAULT_NODE_CITY: Final[str] = _Default.CITY
 """The city of a node that states none. It equals "islamabad", but ``is`` tells it from a stated
 city, also in another process."""
 MAX_VALIDATORS: Final = 1000
+NAMED_BY_PARTY: Final = "named by its party"
+"""The key that marks such a validator, until the loader knows all parties."""
 
 _CITY: Final = re.compile(r"validators\[([0-9]+)\]\.city")
 
 
-def expand_validator_count(document: dict[str, Any]) -> None:
-    """Expand ``validators = 7`` into the validators v0 to v6."""
-    count = document.get("validators")
-    if isinstance(count, int) and not isinstance(count, bool) and 0 < count <= MAX_VALIDATORS:
-        document["validators"] = [{"id": f"v{index}"} for index in range(count)]
+def expand_validators(document: dict[str, Any]) -> None:
+    """Expand ``validators = 7`` into the validators v0 to v6, and a party's id into a table."""
+    given = document.get("validators")
+    if isinstance(given, int) and not isinstance(given, bool) and 0 < given <= MAX_VALIDATORS:
+        document["validators"] = [{"id": f"v{index}"} for index in range(given)]
+    elif isinstance(given, list):
+        for index, entry in enumerate(given):
+            if isinstance(entry, str):
+                given[index] = {"id": entry, NAMED_BY_PARTY: True}
 
 
 def default_to_clients(document: dict[str, Any]) -> None:

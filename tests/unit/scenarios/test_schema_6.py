@@ -189,3 +189,30 @@ def test_the_country_of_the_genesis_is_that_of_each_party_that_states_none():
     source = text('genesis.country = "KE"')
     parties = genesis_of(load_text(source, "t", ["genesis.parties[4].country=AE"])).parties
     assert {party.id for party in parties if party.country != "KE"} == {"elm"}
+
+
+NAMED = 'validators = ["treasury", "reserve", "bourse", "vault"]'
+
+
+def test_a_validator_that_is_named_by_its_party_takes_its_role_and_city(variant):
+    base = text().replace("validators = 4", NAMED)
+    scenario = variant(base, 'genesis.parties = [{ id = "bourse", city = "dubai" }]')
+    assert [(node.id, node.role, node.city) for node in scenario.validators] == [
+        ("treasury", "ministry", "islamabad"),
+        ("reserve", "central-bank", "islamabad"),
+        ("bourse", "exchange", "dubai"),
+        ("vault", "other", "islamabad"),
+    ]
+    assert load_text(resolved_toml(scenario)) == scenario
+
+
+def test_a_validator_that_names_no_party_is_refused():
+    with pytest.raises(ScenarioErrors, match=r'validators\[2\]: unknown party "burse".*bourse'):
+        load_text(text(), overrides=[NAMED.replace("bourse", "burse")])
+
+
+def test_a_sukuk_has_the_defaults_of_a_bond():
+    asset = 'genesis.assets = [{ id = "ROAD", value = "400m USD" }]'
+    sukuk = ["genesis.series[0].instrument=sukuk", "genesis.series[0].underlying=ROAD"]
+    series = load_text(text(asset), overrides=sukuk).genesis.series[0]
+    assert series == replace(market().genesis.series[0], instrument="sukuk", underlying="ROAD")
