@@ -82,6 +82,8 @@ def _add_verbs(draw: Stream, market: Table) -> None:
     genesis["parties"].append({"id": "vault", "role": "vault", "city": _cities(market)[0]})
     treasury = next(party for party in genesis["parties"] if party["id"] == "treasury")
     treasury["city"] = _cities(market)[0]
+    if treasury.get("standby", {}).get("city") == treasury["city"]:
+        del treasury["standby"]  # a standby must be in another city
     genesis["series"] += [
         {"id": "BILL", "instrument": "bill", "maturity_date": START + timedelta(weeks=13)},
         {"id": "GOLD", "instrument": "commodity", "metal": "gold"},
