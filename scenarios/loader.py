@@ -177,6 +177,7 @@ def load_text(
     errors += expand_preset(document)
     short = ShortForms(document)
     short.move_steps()
+    short.name_commodities()
     origin = partial(_origin, parsed, settings)
     is_day_stated = _states_day(document)
     _state_clock(parsed, short, origin)

@@ -25,7 +25,7 @@ from scenarios.market.genesis_spec import (
     SeriesSpec,
     plain_role,
 )
-from scenarios.market.raw_genesis import Raw, RawGenesis, tables
+from scenarios.market.raw_genesis import Raw, RawGenesis, named_tables, tables
 from scenarios.schema import Scenario
 from scenarios.sources import Source
 from scenarios.syntax.conversion import entries, whole
@@ -83,6 +83,16 @@ class ShortForms:
             if self._lacks_days(verbs):
                 self._append({"kind": "days"}, {})
                 self.days_implied_by = next(iter(verbs))
+
+    def name_commodities(self) -> None:
+        """Take a commodity's ``metal`` from its id. Amounts need it, so this precedes them."""
+        genesis = self._document.get("genesis")
+        if not isinstance(genesis, dict):
+            return
+        known = RawGenesis(self._document).merged("series")
+        for series in named_tables(genesis, "series"):
+            if series.get("instrument") == "commodity" and "metal" not in known[series["id"]]:
+                series["metal"] = series["id"].lower()
 
     def _split(
         self, steps: list[Any], path: str, verbs: Raw, is_verb: Callable[[Any], bool]

@@ -296,7 +296,7 @@ class SeriesSpec(Table, frozen=True, kw_only=True):
     sealed: bool | None = None
     """Whether auctions of this series use sealed bids."""
     metal: str | None = None
-    """For a commodity: what it is, such as gold or wheat."""
+    """For a commodity: what it is, such as gold or wheat. Left out: its id, in lower case."""
     per_usd: Decimal | None = None
     """As ``pkr_per_usd``, in the series' own currency."""
     terms: TermsSpec | None = None

@@ -33,6 +33,11 @@ def test_a_stated_unit_reaches_the_ledger_and_brings_rules_version_9(word: str) 
     assert (genesis.series[-1].unit, genesis.rules_version) == ("tonne", 9)
 
 
+def test_a_commodity_without_a_metal_is_named_by_its_id() -> None:
+    text = market(series("WHEAT", "t").replace('metal = "wheat"\n', ""))
+    assert make_genesis(load_text(text), Keys(0, "fast")).series[-1].metal == "wheat"
+
+
 @pytest.mark.parametrize(
     ("tables", "settings", "error"),
     [
