@@ -20,10 +20,10 @@ from chainsim.processes.deployed.orders import Order, order_of, orders_of, read_
 from chainsim.processes.deployed.shared_client import SharedClient, connected
 from chainsim.processes.deployed.submit import submit
 from scenarios.syntax.minor_units import LATER_CODES
-from scenarios.typed_verbs import amounts_of, plain_amount
 from scenarios.units import UnitError, parse_duration
 from scenarios.verbs.names import Names
 from scenarios.verbs.spec import VerbError
+from scenarios.verbs.typed import amounts_of, plain_amount
 
 Place = str | os.PathLike[str]
 Transactions = Place | Iterable[Mapping[str, Any]]
@@ -127,9 +127,10 @@ class Party(_DeployedParty):
         return reading.once(self._folder, read, signals=False)
 
     def receipt(self, key: str | int) -> reading.Lookup:
-        """The party's own receipt, by reference or request number. Raises ``TimeoutError``."""
+        """The party's own receipt, by reference (a string) or request number (an integer).
+        Raises ``TimeoutError``."""
         _refuse_inside_trio()
-        read = partial(reading.receipt, key=str(key), timeout_us=self._timeout_us)
+        read = partial(reading.receipt, key=key, timeout_us=self._timeout_us)
         return reading.once(self._folder, read, signals=False)
 
     def _send(self, orders: Sequence[Order] | None, cosigners: Iterable[Place]) -> list[Result]:
@@ -195,7 +196,7 @@ class AsyncParty(_DeployedParty):
 
     async def receipt(self, key: str | int) -> reading.Lookup:
         """See ``Party.receipt``."""
-        return await reading.receipt(self._connected(), str(key), self._timeout_us)
+        return await reading.receipt(self._connected(), key, self._timeout_us)
 
     async def _send(self, orders: Sequence[Order], cosigners: Iterable[Place]) -> list[Result]:
         _warn(orders)

@@ -419,7 +419,9 @@ def _show_receipt(folder: Path, key: str, timeout_us: int, as_json: bool) -> int
 
     with refusing():
         party = Folder(folder)
-        found = reading.once(party, lambda client: reading.receipt(client, key, timeout_us))
+        found = reading.once(
+            party, lambda client: reading.receipt(client, key, timeout_us, or_number=True)
+        )
     if found.unanswered:
         output.note(found.unanswered)
     result = found.receipt
@@ -428,11 +430,14 @@ def _show_receipt(folder: Path, key: str, timeout_us: int, as_json: bool) -> int
     if as_json:
         fields = result and _as_dict(result)
         answer = {"height": found.height, "receipt": fields, "unanswered": found.unanswered}
-        output.write_json({**answer, "exit_code": int(code)})
+        output.write_json({**answer, "exit_code": int(code), "found_by": found.found_by})
     elif result is None:
         output.write(f"At height {found.height}, no receipt of {party.id} was found for {key}.\n")
     else:
         source = "In this folder's record" if found.unanswered else f"At height {found.height}"
         text = f"{source}: {_final_text(party, result)}\n{_name(party, result).strip()}"
         output.write(text.rstrip() + "\n" + _payment_text(result, found.payment))
+        if key.isdecimal():  # Only digits can mean both.
+            kind = "a reference" if found.found_by == "reference" else "a request number"
+            output.write(f"{key} was found as {kind}.\n")
     return code

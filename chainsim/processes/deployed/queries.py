@@ -29,7 +29,7 @@ from consensus.types import NodeId
 from nodes.ledger import references
 from nodes.ledger.kinds import ACCOUNT, PAYMENT, REFERENCE
 from nodes.ledger.records import Referenced
-from nodes.ledger.transactions import Transaction, decode
+from nodes.ledger.transactions import MAX_REFERENCE, Transaction, decode
 from nodes.validator import Validator
 from nodes.wal import decoded
 
@@ -162,15 +162,21 @@ def _holdings(node: Validator, party: str, id_: str, height: int) -> tuple[Holdi
     )
 
 
+def only_as_number(number: int) -> str:
+    """The subject that asks for a request number. It is too long to be taken for a reference."""
+    return str(number).zfill(MAX_REFERENCE + 1)
+
+
 def _receipt(node: Validator, party: str, subject: str, height: int) -> Referenced | None:
     """Finds a party's receipt by reference, or by request number if its block is still stored."""
     chain = node.ledger.genesis.hash
     first = node.ledger.get(REFERENCE, party, subject)
     if first is not None:
         return first if first.chain != chain or first.height <= height else None
-    for block in node.chain.between(1, height) if subject.isdecimal() else ():
+    number = subject.lstrip("0")
+    for block in node.chain.between(1, height) if number.isdecimal() else ():
         for it in block.receipts:
-            if (it.client, str(it.number)) == (party, subject) and it.code not in _NOT_ITS_OWN:
+            if (it.client, str(it.number)) == (party, number) and it.code not in _NOT_ITS_OWN:
                 return Referenced(
                     content=b"",
                     chain=chain,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import datetime
 from collections.abc import Awaitable, Callable
-from typing import TypeVar
+from typing import Literal, TypeVar
 
 import msgspec
 
@@ -13,13 +13,14 @@ from chainsim.processes.deployed import routine
 from chainsim.processes.deployed.folder import Folder, Unusable
 from chainsim.processes.deployed.intents import Result
 from chainsim.processes.deployed.outcomes import named, result_from
-from chainsim.processes.deployed.queries import Answer, Holding, Kind, PaymentState
+from chainsim.processes.deployed.queries import Answer, Holding, Kind, PaymentState, only_as_number
 from chainsim.processes.deployed.submit import OperatorClient, client_of
 from nodes.ledger import references
 from nodes.ledger.transactions import decode
 from nodes.ledger.versions import RULES_V1
 
 T = TypeVar("T")
+FoundBy = Literal["", "reference", "number"]
 
 
 class Balance(msgspec.Struct, frozen=True):
@@ -43,6 +44,8 @@ class Lookup(msgspec.Struct, frozen=True):
     """If validators gave no answer, the reason; the receipt is then the folder's own record."""
     payment: PaymentState | None = None
     """For a PAYMENT_QUEUE: the payment's id and status; None if validators didn't supply them."""
+    found_by: FoundBy = ""
+    """Whether the key was the receipt's reference or its request number; empty if none."""
 
 
 def once(
@@ -66,30 +69,43 @@ async def balance(client: OperatorClient, account: str, timeout_us: int) -> Bala
     return Balance(account, answer.height, answer.holdings)
 
 
-async def receipt(client: OperatorClient, key: str, timeout_us: int) -> Lookup:
-    """Finds the party's own receipt by reference or request number. Raises ``TimeoutError`` if
+async def receipt(
+    client: OperatorClient, key: str | int, timeout_us: int, *, or_number: bool = False
+) -> Lookup:
+    """Finds the party's own receipt by reference, or by request number if ``key`` is an integer.
+    With ``or_number``, digits that are no reference count as a number. Raises ``TimeoutError`` if
     validators don't answer and the folder has no final result either."""
-    intents, subject = client.intents, key
-    intent = intents.holder(key)
-    if intent is not None and not intent.on_ledger:
-        subject = str(intents.result(intent).number or key)
-    elif intent is None and key.isdecimal() and len(key) < 20:
+    intents, subject = client.intents, str(key)
+    intent = intents.holder(key) if isinstance(key, str) else None
+    found_by: FoundBy = "reference" if intent else "number"
+    may_be_number = isinstance(key, int) or (or_number and key.isdecimal() and len(key) < 20)
+    if intent is not None and not intent.on_ledger:  # Only the folder knows this reference.
+        subject, may_be_number = str(intents.result(intent).number or key), True
+    elif intent is None and may_be_number:
         intent = intents.by_ticket.get(intents.tickets.get(int(key), 0))
     try:
         answer = await _ask(client, "receipt", subject, timeout_us)
+        if isinstance(key, int) and answer.receipt and answer.receipt.number != key:
+            # The number is also a reference. Releases up to 0.12.0 know only the first question.
+            answer = await _ask(client, "receipt", only_as_number(key), timeout_us)
     except TimeoutError as error:
         if intent is None or not (own := client.result_of(intent)).code:
             raise
-        return Lookup(intents.acknowledged(client.chain), own, str(error))
-    own = client.result_of(intent) if intent else Result()
-    if (first := answer.receipt) is None:  # validators forget receipts that have no reference
-        return Lookup(answer.height, own if own.code else None)
+        return Lookup(intents.acknowledged(client.chain), own, str(error), found_by=found_by)
+    own, first = client.result_of(intent) if intent else Result(), answer.receipt
+    if first is None or not (first.content or may_be_number):
+        # Validators forget receipts that have no reference.
+        if not own.code:
+            return Lookup(answer.height, None)
+        return Lookup(answer.height, own, found_by=found_by)
     found = named(result_from(first), client.transaction_of(first))
     sent = decode(intent.operation) if intent else None
     if sent and first.content in (b"", references.content_of(sent)):
         found.type, found.body = own.type, own.body
-    found.reference = key if first.content else own.reference
-    return Lookup(answer.height, found, payment=client.payments[first.number])
+    found.reference = str(key) if first.content else own.reference
+    if first.content and isinstance(key, str):
+        found_by = "reference"
+    return Lookup(answer.height, found, payment=client.payments[first.number], found_by=found_by)
 
 
 def due(

@@ -68,7 +68,9 @@ if TYPE_CHECKING:
 else:
     AnyBody = reduce(or_, BODIES.values())  # msgspec decodes tags only through a union
 
-Reference: TypeAlias = Annotated[str, msgspec.Meta(min_length=1, max_length=128)]
+MAX_REFERENCE: Final = 128
+"""The maximum length of an idempotency key."""
+Reference: TypeAlias = Annotated[str, msgspec.Meta(min_length=1, max_length=MAX_REFERENCE)]
 
 
 class Transaction(msgspec.Struct, frozen=True, forbid_unknown_fields=True):

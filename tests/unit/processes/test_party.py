@@ -27,3 +27,24 @@ async def test_a_party_pays_once_for_each_reference_and_reads_balance_and_receip
 
     await network.start()
     await blocking(use)
+
+
+async def test_a_receipt_is_found_by_a_reference_or_a_number_and_never_by_the_other(
+    network, autojump_clock, blocking, submit
+) -> None:
+    folder, numbers = network.root / "dealer-a", []
+
+    def use() -> None:
+        party = chainsim.Party(folder)
+        rent = party.submit("TRANSFER", BODY, reference="rent").number
+        assert party.receipt(str(rent)).receipt is None
+        other = party.submit("TRANSFER", BODY, reference=str(rent)).number
+        assert party.receipt(str(rent)).receipt.number == other
+        assert party.receipt(rent).receipt.number == rent
+        numbers.extend((rent, other))
+
+    await network.start()
+    await blocking(use)
+    for number, kind in zip(numbers, ("a reference", "a request number"), strict=True):
+        code, text = await submit(folder, "--receipt", str(number))
+        assert (code, text.endswith(f"{number} was found as {kind}.\n")) == (0, True)
