@@ -41,7 +41,7 @@ def price_warnings(document: Raw, imported: tuple[str, ...], origin: Origin) -> 
     have judged the ``imported`` arrays."""
     units = RawGenesis(document).series_units()
     warnings = []
-    for path, table, keys in _priced_tables(document, imported):
+    for path, table, keys in _priced_tables(document, imported, units):
         if units.get(str(table.get("series"))) in COMMODITY_UNITS:
             continue
         for key in keys:
@@ -53,7 +53,7 @@ def price_warnings(document: Raw, imported: tuple[str, ...], origin: Origin) -> 
 
 
 def _priced_tables(
-    document: Raw, imported: tuple[str, ...]
+    document: Raw, imported: tuple[str, ...], units: Mapping[str, str]
 ) -> Iterator[tuple[str, Raw, Sequence[str]]]:
     """Yield each table of a valid document that may have prices per 100: path, table and keys."""
     for index, series in enumerate(tables(document.get("genesis", {}), "series")):
@@ -69,7 +69,10 @@ def _priced_tables(
                 continue
             for number, row in enumerate(tables(workload, field)):
                 place = f"{path}.{field}[{number}]"
-                if field == "steps":
+                if "issue" in row:
+                    if units.get(row["issue"].rpartition(" ")[2]) not in COMMODITY_UNITS:
+                        yield place, row, ["price"]
+                elif field == "steps":
                     yield (
                         f"{place}.body",
                         row.get("body", {}),

@@ -40,7 +40,6 @@ from scenarios.syntax.conversion import Converter, entries, whole
 from scenarios.syntax.minor_units import minor_codes, token_decimals
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY
 from scenarios.syntax.toml_writer import Rows, to_document
-from scenarios.typed_verbs import AMOUNT_KEYS, plain_amount
 from scenarios.units import (
     CURRENCIES,
     LOWEST_YIELD_FRACTION,
@@ -62,6 +61,7 @@ from scenarios.units import (
 )
 from scenarios.validation.closed_days import SENDING_TIMES
 from scenarios.verbs.spec import VerbError
+from scenarios.verbs.typed import AMOUNT_KEYS, plain_amount
 from scenarios.workload import WORKLOADS, Workload
 from scenarios.workload.bodies import convert_amounts, convert_fields, unit_of
 from scenarios.workload.script import Script

@@ -23,7 +23,9 @@ from nodes.validator import Validator
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import brief_toml, load_text
 from scenarios.schema import Scenario
+from scenarios.verbs.spec import Verb
 from scenarios.workload.script import Script, Step, step
+from scenarios.workload.verbs import Verbs
 
 MAX_EVENTS: Final = 1_000_000
 """The messages and timers that a run may simulate from the start of its attack."""
@@ -34,6 +36,8 @@ class Excerpt(NamedTuple):
 
     context: tuple[Step, ...]
     at_us: int
+    verbs: tuple[Verb, ...] = ()
+    """The user's verbs. They stay verbs, since each step of one depends on the one before it."""
 
     def send(self, party: str, body: AnyBody, *cosigners: str, after_us: int = 0) -> Step:
         """A step at the excerpt's moment, or after it, that waits for no other."""
@@ -41,8 +45,9 @@ class Excerpt(NamedTuple):
 
     def text(self, base: Scenario, steps: Sequence[Step], watch_us: int) -> str:
         """The scenario file. Its last workload has ``steps``."""
-        scripts = tuple(Script(steps=tuple(part)) for part in (self.context, steps) if part)
-        return brief_toml(replace(base, workload=scripts, duration=self.at_us + watch_us))
+        parts = Script(steps=self.context), Verbs(steps=self.verbs), Script(steps=tuple(steps))
+        workloads = tuple(part for part in parts if part.steps)
+        return brief_toml(replace(base, workload=workloads, duration=self.at_us + watch_us))
 
 
 def _loaded(text: str) -> Scenario:

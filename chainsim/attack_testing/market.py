@@ -6,6 +6,7 @@ for the work of the members, or for their failure.
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from functools import cached_property
 from typing import Final, NamedTuple
@@ -40,6 +41,7 @@ from scenarios.market.party_names import distinct_names
 from scenarios.plan.order import phase_of
 from scenarios.plan.submissions import of_workload
 from scenarios.schema import Scenario, conduct, ledger_nodes, seats
+from scenarios.verbs.spec import ANY_CODE, PlannedVerb, Verb
 from scenarios.workload.base import Submission
 from scenarios.workload.script import Script, Step, step_of
 from scenarios.workload.steady import Steady
@@ -173,13 +175,17 @@ class AttackedMarket:
             return body.state == "REVOKED" and body.party in self.members.validators
         return step.type == "VALIDATOR_UPDATE"
 
-    def _context(self, before_us: int, without: Submission | None = None) -> tuple[Step, ...]:
+    def _excerpt(self, at_us: int, before_us: int, without: Submission | None = None) -> Excerpt:
+        """The excerpt for an attack at ``at_us``, with the plan up to ``before_us``."""
         steps = [step for step in self.plan if step.at_us < before_us and step is not without]
         if len(steps) > MAX_CONTEXT:
             steps = [step for step in steps if not self._is_bulk(step)]
-        return tuple(
-            step_of(step, self._keys) for step in steps if not self.changes_validators(step)
+        script = tuple(
+            step_of(step, self._keys)
+            for step in steps
+            if step.verb is None and not self.changes_validators(step)
         )
+        return Excerpt(script, at_us, tuple(_whole_verbs(steps)))
 
     def _is_bulk(self, step: Submission) -> bool:
         workload = self.scenario.workload[step.workload or 0]
@@ -187,7 +193,8 @@ class AttackedMarket:
 
     def undisturbed(self, excerpt: Excerpt, *steps: Step) -> ExcerptRun:
         """Run an excerpt without any attack."""
-        last_us = max((step.at for step in excerpt.context), default=0)
+        times_us = [step.at for step in excerpt.context] + [verb.at or 0 for verb in excerpt.verbs]
+        last_us = max(times_us, default=0)
         text = excerpt.text(self.base, steps, max(0, last_us - excerpt.at_us) + self.watch_us)
         return ExcerptRun(text, self.members.validators, excerpt.at_us)
 
@@ -220,7 +227,7 @@ class AttackedMarket:
         """The moment of the first business, at which the opening balances still hold."""
         business = (step.at_us for step in self.plan if step.type not in OPENING)
         first_us = next(business, 2 * SECOND_US)
-        context = self._context(first_us)
+        context = self._excerpt(first_us, first_us).context
         quiet_us = max((step.at for step in context), default=0) + 5 * SECOND_US + 2 * self.block_us
         return Excerpt(context, max(first_us, quiet_us))
 
@@ -275,7 +282,7 @@ class AttackedMarket:
             body = _body(planned)
             if not isinstance(body, FreezeOrder):
                 continue
-            excerpt = Excerpt(self._context(planned.at_us), planned.at_us)
+            excerpt = self._excerpt(planned.at_us, planned.at_us)
             order = excerpt.send(planned.party, body)
             purse = self._caught_by(body, self.undisturbed(excerpt).ledger)
             if purse is None or not purse.payees:
@@ -303,8 +310,9 @@ class AttackedMarket:
 
     @cached_property
     def rival_bids(self) -> list[Submission]:
-        """The planned bids of parties outside the coalition."""
-        bids = (step for step in self.plan if step.type in BIDS)
+        """The planned bids of parties outside the coalition. The verb ``issue`` has no rival and
+        no time of closing, so its bid doesn't count."""
+        bids = (step for step in self.plan if step.type in BIDS and step.verb is None)
         return [bid for bid in bids if bid.party not in self.members.parties]
 
     def bid(self) -> TargetBid | None:
@@ -332,12 +340,23 @@ class AttackedMarket:
             key=lambda bid: (not self.members.serve(bid[0].party), min(bid[1], self.delay_us))
         )
         for planned, slack_us, series in timely[:CANDIDATES]:
-            excerpt = Excerpt(self._context(planned.at_us + slack_us + 1, planned), planned.at_us)
+            excerpt = self._excerpt(planned.at_us, planned.at_us + slack_us + 1, planned)
             bid = step_of(planned, self._keys)
             if self.undisturbed(excerpt, bid).success(0):
                 face = getattr(_body(planned), "amount", 0)  # a sealed bid shows none
                 return TargetBid(excerpt, bid, Subject(planned.party, face, series), slack_us)
         return None
+
+
+def _whole_verbs(steps: Sequence[Submission]) -> Iterator[Verb]:
+    """Yield the verbs whose transactions are all among ``steps``, each with its planned time."""
+    times_us: dict[PlannedVerb, list[int]] = defaultdict(list)
+    for step in steps:
+        if step.verb and step.verb.first is None:  # A repetition does nothing.
+            times_us[step.verb].append(step.at_us)
+    for verb, own_us in times_us.items():
+        if len(own_us) == verb.length:
+            yield replace(verb.spec, at=own_us[0], wait=verb.wait, expect_code=ANY_CODE)
 
 
 def _body(step: Submission) -> AnyBody | None:

@@ -12,6 +12,7 @@ from chainsim.exit_codes import Refused
 from chainsim.runs.live_verbs import SentVerb
 from chainsim.runs.recording import ended
 from chainsim.text.transactions import refusal_line
+from chainsim.text.verbs import remark, stop_reason
 from nodes.byzantine import BEHAVIOURS
 from nodes.ledger.codes import E_DUP
 from nodes.ledger.transactions import decode
@@ -22,6 +23,7 @@ from scenarios.faults.membership import LASTING
 from scenarios.market.implied import with_workloads
 from scenarios.schema import Scenario
 from scenarios.validation.rules import problems
+from scenarios.verbs.outcome import VerbOutcome
 from scenarios.verbs.spec import FIELDS, VerbError
 from scenarios.workload.verbs import Verbs
 
@@ -37,7 +39,7 @@ def execute(run: LiveRun, line: str, leader: str | None) -> str:
     if kind not in (*COMMANDS, *BEHAVIOURS):
         raise Refused(f"unknown command {quoted(word)}{did_you_mean(word, COMMANDS)}")
     if kind in FIELDS:
-        _send(run, kind, rest)
+        message = _send(run, kind, rest)
     elif kind == "heal":
         message = _heal(run, rest.strip())
     else:
@@ -46,7 +48,7 @@ def execute(run: LiveRun, line: str, leader: str | None) -> str:
     return message
 
 
-def _send(run: LiveRun, kind: str, text: str) -> None:
+def _send(run: LiveRun, kind: str, text: str) -> str:
     if run.REAL:
         raise Refused(f"with --real, the prompt takes only faults and heal; {kind} in a simulation")
     if not run.simulation.genesis.accounts:
@@ -58,6 +60,7 @@ def _send(run: LiveRun, kind: str, text: str) -> None:
     scenario = run.continued()
     _validate(with_workloads(scenario, (*scenario.workload, Verbs(steps=(verb,)))))
     run.send(verb)
+    return run.recording.warning(verb)
 
 
 def _inject(run: LiveRun, line: str, leader: str | None) -> str:
@@ -127,20 +130,33 @@ def receipts(run: LiveRun, count: int, *, is_paused: bool) -> tuple[tuple[str, s
 
 
 def _result(run: LiveRun, sent: SentVerb, *, is_paused: bool) -> tuple[str, str]:
-    outcome = sent.outcome
+    outcome, original = sent.outcome, sent.original
     if outcome is None and not run.over:
-        due_us = sent.submissions[len(sent.receipts)].at_us
+        done = original.run.succeeded if original.run else 0
+        due_us = original.submissions[min(done, len(original.submissions) - 1)].at_us
         state = "WAITING since" if due_us <= run.now_us else "due at"
         hint = " (Space continues)" if is_paused else ""
         return f"{state} {run.model.info.clock.at(due_us)}{hint}", "warn"
-    if outcome is None or outcome.receipt is None:
+    if outcome is None:
         return "its sender got no receipt", "bad"
+    parts = _ending(run, sent, outcome), remark(outcome, sent.verb)
+    return "; ".join(filter(None, parts)), "ok" if outcome.ok else "bad"
+
+
+def _ending(run: LiveRun, sent: SentVerb, outcome: VerbOutcome) -> str:
+    step = sent.original.submissions[outcome.position]
+    if outcome.receipt is None:
+        if not outcome.code:
+            return "its sender got no receipt"
+        return f"✗ {stop_reason(outcome, sent.original.verb, step)} ({outcome.code})"
     block = f"block {outcome.receipt.height}"
+    if outcome.ok and sent.first:
+        return f"already done under this reference, in {block}"
     if outcome.ok and outcome.receipt.code == E_DUP:
-        return f"already paid under this reference, says {block}", "ok"
+        return f"already paid under this reference, says {block}"
     if outcome.ok:
-        return f"✓ final in {block}", "ok"
-    transaction = decode(sent.submissions[outcome.position].operation)
+        return f"✓ final in {block}"
+    transaction = decode(step.operation)
     body = transaction.body if transaction else None
     reason = refusal_line(outcome.code, outcome.detail, body, run.model.subjects)
-    return f"✗ {reason}; refused in {block}", "bad"
+    return f"✗ {reason}; refused in {block}"

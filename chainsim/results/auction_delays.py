@@ -43,6 +43,8 @@ class AuctionDelays:
         for row in requests.planned:
             if row.plan is None or row.plan.type not in _TYPES:
                 continue
+            if row.plan.verb:  # A verb states no time of closing, so it can't extend or miss one.
+                continue
             body = body_of(row.plan)
             if isinstance(body, tx.AuctionClose) and row.succeeded:
                 self._closes[body.auction] = row

@@ -45,6 +45,7 @@ from nodes.ledger.receipts import NETTING
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.plan.order import body_of
 from scenarios.plan.probe import user_receipts
+from scenarios.verbs.outcome import is_harmless
 
 
 def highlights_of(result: RunResult) -> Highlights:
@@ -61,7 +62,7 @@ def highlights_of(result: RunResult) -> Highlights:
         for receipt in user_receipts(block)
         if receipt.client not in attackers and not requests.is_copy(receipt)
     )
-    results -= Counter(_consequent_refusals(steps))
+    results -= Counter(_incidental_refusals(requests))
     system_receipts = (receipt for block in result.chain for receipt in block.system_receipts)
     nettings = (receipt for receipt in system_receipts if receipt.type == NETTING)
     moves = (
@@ -170,14 +171,15 @@ def _frozen(steps: Sequence[RequestRow], table: SettlementTable) -> tuple[Frozen
     return tuple(Frozen(asset, table.units.get(asset, ""), total) for asset, total in sums.items())
 
 
-def _consequent_refusals(steps: Sequence[RequestRow]) -> Iterator[tuple[str, str]]:
-    """Yield the type and code of each refusal that follows from an earlier one of its verb."""
-    failed = set[str]()
-    for step in steps:
-        if step.plan and step.plan.verb and step.code.startswith("E_"):
-            if step.plan.verb.id in failed:
-                yield step.type, step.code
-            failed.add(step.plan.verb.id)
+def _incidental_refusals(requests: Requests) -> Iterator[tuple[str, str]]:
+    """Yield the type and code of each refusal of a verb that doesn't decide its outcome: that of a
+    clean-up, of a step that was given up, or of a price that the day has already."""
+    for row in requests.rows:
+        if not row.code.startswith("E_"):
+            continue
+        is_fixed = row.plan and row.plan.verb and is_harmless(row.type, row.code)
+        if is_fixed or row.cleans_up is not None or row.step in requests.stops:
+            yield row.type, row.code
 
 
 def _abandoned(steps: Sequence[RequestRow]) -> dict[str, int]:

@@ -14,14 +14,15 @@ import msgspec
 from chainsim.checks.results import outcome_of
 from chainsim.runs.setup import Setup
 from chainsim.simulation.dispatch.steps import Step
+from chainsim.simulation.dispatch.verb_run import VerbRun
 from chainsim.trace import records
 from nodes.ledger.receipts import Receipt
 from scenarios.plan.submissions import context_of
-from scenarios.typed_verbs import amounts_of, plain_verb
 from scenarios.verbs.outcome import MAY_LAPSE, VerbOutcome, judge
 from scenarios.verbs.spec import PlannedVerb, Verb, VerbError
+from scenarios.verbs.typed import amounts_of, plain_verb, price_warning
 from scenarios.workload.base import Submission
-from scenarios.workload.verbs import planner_after
+from scenarios.workload.verbs import planner_after, submissions_of
 
 
 class NeedsNewPlan(VerbError):
@@ -29,43 +30,57 @@ class NeedsNewPlan(VerbError):
 
 
 class SentVerb(msgspec.Struct):
-    """A verb that was added to a simulation."""
+    """A verb of a simulation, and its progress."""
 
+    verb: PlannedVerb
     submissions: list[Submission]
-    on_done: Callable[[VerbOutcome], None] | None
-    receipts: list[Receipt | None] = []
-    """The results that the clients have so far; None for a request that its client gave up."""
-    answers: list[records.Final | records.Refused | None] = []
-    """The clients' records of those results."""
+    on_done: Callable[[VerbOutcome], None] | None = None
+    first: SentVerb | None = None
+    """For a repetition: the verb whose outcome it gets."""
+    run: VerbRun | None = None
+    """None until the verb is due."""
     outcome: VerbOutcome | None = None
-    """None until every transaction has ended."""
+    """None until the verb has ended, and has released all that it can for now."""
+
+    @property
+    def original(self) -> SentVerb:
+        """The verb that has the transactions: this one, or the one that it repeats."""
+        return self.first or self
 
 
 class LiveVerbs:
-    """The verbs that are added to one simulation."""
+    """The verbs that are added to one simulation, and those of its plan that have a reference.
+    If the plan has any of those, the run must not have begun."""
 
     def __init__(self, simulation: Setup) -> None:
         self._simulation: Final = simulation
         context = context_of(simulation.scenario, simulation.genesis, simulation.keys)
         self._planner: Final = planner_after(context, len(context.workloads))
         self._amounts: Final = amounts_of(self._planner.names)
-        self._pending: Final[dict[PlannedVerb | None, SentVerb]] = {}
+        self._followed: Final[dict[str, SentVerb]] = {}
+        self.referenced: Final[dict[tuple[str, str], SentVerb]] = {}
+        """By owner and reference: the first verb that has used it."""
         self._settlements: Final[dict[tuple[str, int, int], Receipt]] = {}
         """By sender, request number and height. A reply doesn't say what they delivered."""
+        self._follow([it for it in simulation.plan if it.verb and it.verb.spec.reference])
         simulation.world.recorder.subscribe(records.Executed, self._on_executed)
-        simulation.world.dispatch.on_verb_answer = self._on_answer
+        simulation.world.dispatch.on_verb = self._on_verb
 
     def plain(self, verb: Verb) -> Verb:
         """A typed verb in the form to add and to save. Raises ``VerbError``."""
         return plain_verb(self._amounts, verb)
+
+    def warning(self, verb: Verb) -> str:
+        """A doubt about the price of a ``plain`` verb; empty if there is none."""
+        return price_warning(self._planner.names, verb)
 
     def add(self, verb: Verb, on_done: Callable[[VerbOutcome], None] | None = None) -> SentVerb:
         """Schedule a ``plain`` verb whose ``at`` is in the future. Raises ``VerbError``."""
         assert verb.at is not None
         assert verb.wait is False, "the order of the plan is fixed before the run"
         world, client_of = self._simulation.world, self._simulation.nodes.client_of
-        sent = SentVerb(self._planner.plan(verb), on_done)
-        for submission in sent.submissions:
+        submissions = submissions_of(self._planner, verb)
+        for submission in submissions:
             if client_of(submission.party) not in world.network.hosts:
                 raise NeedsNewPlan("", f'"{submission.party}" has no client in this run')
             if submission.type == "VAULT_ATTEST" and any(
@@ -73,48 +88,63 @@ class LiveVerbs:
                 for step in self._simulation.plan
             ):
                 raise NeedsNewPlan("", "a later attestation must cover this metal too")
-        for submission in sent.submissions:
+        for submission in submissions:
             self._simulation.nodes.supply_keys(submission)
             world.dispatch.add(Step(client_of(submission.party), submission))
-        self._pending[sent.submissions[0].verb] = sent
+        (sent,) = self._follow(submissions)
+        sent.on_done = on_done
         return sent
 
     def follow(self, workload: int) -> list[SentVerb]:
-        """Follow the verbs of a workload, in the order of their times. They must have
-        ``wait = false``, and the run must not have begun."""
-        verbs: dict[PlannedVerb | None, SentVerb] = {}
-        for submission in self._simulation.plan:
-            if submission.workload == workload:
-                verbs.setdefault(submission.verb, SentVerb([], None)).submissions.append(submission)
-        self._pending.update(verbs)
-        return [
-            verbs[verb] for verb in sorted(filter(None, verbs), key=lambda verb: verb.spec.at or 0)
-        ]
+        """Follow the verbs of a workload, in the order of their times. The run must not have
+        begun."""
+        steps = [step for step in self._simulation.plan if step.workload == workload]
+        return sorted(self._follow(steps), key=lambda sent: sent.verb.spec.at or 0)
+
+    def _follow(self, steps: list[Submission]) -> list[SentVerb]:
+        """Follow the verbs of which ``steps`` are all transactions, and return them."""
+        verbs: dict[str, SentVerb] = {}
+        for step in steps:
+            assert step.verb is not None
+            verbs.setdefault(step.verb.id, SentVerb(step.verb, [])).submissions.append(step)
+        followed = [self._followed.setdefault(id_, sent) for id_, sent in verbs.items()]
+        for sent in followed:
+            verb = sent.verb
+            if verb.first is None and verb.spec.reference:
+                self.referenced.setdefault((verb.owner, verb.spec.reference), sent)
+            elif verb.first and not verb.is_conflict:
+                sent.first = self._followed[verb.first.id]
+        return followed
 
     def _on_executed(self, record: records.Executed) -> None:
-        if not self._pending or record.block is None:
+        if not self._followed or record.block is None:
             return
         for receipt in record.block.receipts:
             if receipt.type in MAY_LAPSE:
                 key = receipt.client, receipt.number, receipt.height
                 self._settlements.setdefault(key, receipt)
 
-    def _on_answer(self, step: Step) -> None:
-        sent = self._pending.get(step.plan.verb)
-        if sent is None:  # a verb of the scenario itself
+    def _on_verb(self, run: VerbRun) -> None:
+        sent = self._followed.get(run.verb.id)
+        if sent is None:
             return
-        sent.answers.append(step.answer)
-        sent.receipts.append(self._receipt(step))
-        if len(sent.receipts) == len(sent.submissions):
-            del self._pending[step.plan.verb]
-            sent.outcome = judge(sent.receipts)
-            if sent.on_done:
-                sent.on_done(sent.outcome)
+        sent.run = run
+        if not run.has_outcome:
+            return
+        if sent.first:
+            sent.outcome = sent.first.outcome
+        else:
+            receipts = [self._receipt(step) for step in run.steps]
+            receipts += [None] * (run.verb.length - len(receipts))
+            clean_up = list(filter(None, map(self._receipt, run.clean_up)))
+            sent.outcome = judge(receipts, clean_up, run.stop)
+        if sent.on_done and sent.outcome:
+            sent.on_done(sent.outcome)
 
     def _receipt(self, step: Step) -> Receipt | None:
         answer, party = step.answer, step.plan.party
         if not isinstance(answer, records.Final) or (reply := outcome_of(answer.result)) is None:
-            return None
+            return step.receipt
         return self._settlements.get((party, answer.number, reply.height)) or Receipt(
             reply.height,
             reply.index,

@@ -61,8 +61,9 @@ class Recording:
         self._simulation = simulation
         self._live: LiveVerbs | None = None
         self.sent = []
-        if self.verbs:
+        if self.verbs or any(it.verb and it.verb.spec.reference for it in simulation.plan):
             self._live = LiveVerbs(simulation)
+        if self._live and self.verbs:
             self.sent = self._live.follow(len(simulation.scenario.workload) - 1)
 
     def add_step(
@@ -97,6 +98,14 @@ class Recording:
         """A typed verb as ``add_verb`` would record it. Raises ``VerbError``."""
         self._live = self._live or LiveVerbs(self._simulation)
         return self._live.plain(replace(verb, at=at_us, wait=False, expect_code=ANY_CODE))
+
+    def warning(self, verb: Verb) -> str:
+        """A doubt about a verb from ``as_added``; empty if there is none."""
+        return self._live.warning(verb) if self._live else ""
+
+    def referenced(self, owner: str, reference: str) -> SentVerb | None:
+        """The first verb of the scenario, or of those added, that has a party's reference."""
+        return self._live.referenced.get((owner, reference)) if self._live else None
 
     def add_verb(self, at_us: int, verb: Verb) -> bool:
         """Begin a verb at a future time, later than the last one. Raises ``VerbError``."""

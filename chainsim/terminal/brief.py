@@ -93,6 +93,13 @@ def _verbs(summary: RunSummary, gap: str) -> Iterator[str]:
             counts["refused as expected" if line.ok and line.asked else "not done"] += 1
     if counts:
         yield gap.join(f"{count:,} {state}" for state, count in sorted(counts.items()))
+    yield from _capped(
+        [
+            f"{it.name}: {it.covered}"
+            for it in summary.expectations
+            if it.subject == "verb" and it.covered
+        ]
+    )
 
 
 def _needless_rows(summary: RunSummary) -> Iterator[str]:

@@ -7,6 +7,7 @@ in the order of the calls. ``run_for``, ``run_until`` and ``settle`` advance tim
 from __future__ import annotations
 
 import os
+import warnings
 from collections.abc import Callable, Set
 from functools import partial, wraps
 from pathlib import Path
@@ -162,6 +163,8 @@ class Cluster(Readings):
         at_us = self._stepper.now_us + 1
         if not self._recording.add_verb(at_us, verb):
             self._stepper.rebuild()
+        if warning := self._recording.warning(self._recording.verbs[-1]):
+            warnings.warn(warning, stacklevel=6)
         self._run(at_us)
 
     def _require_running(self) -> None:

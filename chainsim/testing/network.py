@@ -80,9 +80,15 @@ class AsyncSimulatedParty(Business[Awaitable[Result]]):
     def submit_all(
         self, transactions: Transactions, *, cosigners: Iterable[str] = ()
     ) -> Awaitable[list[Result]]:
-        return self._driver.tracked(
-            lambda: self._results(self._session.submit_all(transactions, cosigners))
-        )
+        async def call() -> list[Result]:
+            requests, groups = self._session.submit_all(transactions, cosigners)
+            for group in groups:
+                await self._results(group)
+                if not all(pending.done for pending in group):
+                    break
+            return [pending.result for pending in requests]
+
+        return self._driver.tracked(call)
 
     def wait(self, *sent: Pending) -> Awaitable[list[Result]]:
         return self._driver.tracked(lambda: self._results(sent or self._session.last))

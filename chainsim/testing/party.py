@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import warnings
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from pathlib import Path
 from typing import Any, Final, Generic, NamedTuple, TypeVar
@@ -13,14 +13,21 @@ from msgspec.structs import replace
 
 from chainsim.processes.deployed import orders, outcomes, queries
 from chainsim.processes.deployed.intents import Intent, Result
-from chainsim.processes.deployed.reading import Balance, Lookup
+from chainsim.processes.deployed.reading import Balance, FoundBy, Lookup
 from chainsim.results.transactions.request_log import Ticket
 from chainsim.testing.errors import WrongUse, as_wrong_use
 from chainsim.testing.faults import read_table
-from chainsim.testing.pending import Pending, PendingTransaction, PendingVerb, readable
+from chainsim.testing.pending import (
+    Pending,
+    PendingTransaction,
+    PendingVerb,
+    Unsent,
+    readable,
+    verb_result,
+)
 from chainsim.testing.stepper import Stepper
 from nodes.ledger.kinds import PAYMENT
-from nodes.ledger.transactions import Transaction, decode
+from nodes.ledger.transactions import Transaction, decode, type_of
 from nodes.validator import Validator
 from scenarios.verbs.names import Names
 from scenarios.verbs.spec import Verb
@@ -70,16 +77,34 @@ class PartySession:
         self.last = [self._send(order, tuple(cosigners))]
         return self.last[0]
 
-    def submit_all(self, transactions: Transactions, cosigners: Iterable[str]) -> Sequence[Pending]:
+    def submit_all(
+        self, transactions: Transactions, cosigners: Iterable[str]
+    ) -> tuple[Sequence[Pending], Iterator[Sequence[Pending]]]:
+        """Return the requests of a batch, and an iterator that sends the next group of them each
+        time that it is advanced. The caller waits for each group before it asks for the next."""
         with as_wrong_use():
             if isinstance(transactions, str | os.PathLike):
                 batch = orders.read_orders(self._chain(), Path(transactions))
             else:
                 items = [(f"transactions[{n}]", item) for n, item in enumerate(transactions)]
                 batch = orders.orders_of(self._chain(), items)
-        signers = tuple(cosigners)
-        self.last = [self._send(order, signers) for order in batch]
-        return self.last
+        for order in batch:
+            self._check_reference(order.reference)
+        requests: list[Pending] = [Unsent(self._stepper, _signed(order)) for order in batch]
+        self.last = requests
+        return requests, self._send_in_groups(batch, requests, tuple(cosigners))
+
+    def _send_in_groups(
+        self, batch: Sequence[orders.Order], requests: list[Pending], signers: tuple[str, ...]
+    ) -> Iterator[Sequence[Pending]]:
+        start = 0
+        for index, order in enumerate(batch):
+            # As on real nodes, only transfers overlap: anything else may need the lines above it.
+            if index and not (_is_transfer(batch[index - 1]) and _is_transfer(order)):
+                yield requests[start:index]
+                start = index
+            requests[index] = self._send(order, signers)
+        yield requests[start:]
 
     def _chain(self) -> orders.ChainNow:
         return orders.ChainNow(self._genesis, self._stepper.now_us + 1)
@@ -88,7 +113,7 @@ class PartySession:
         self._check_reference(order.reference)
         for warning in order.warnings:
             warnings.warn(warning, stacklevel=5)
-        signed = outcomes.to_sign(Intent(0, "", order.operation, order.reference, on_ledger=True))
+        signed = _signed(order)
         transaction = decode(signed)
         assert transaction is not None
         ticket = self.cluster.send(self.party, transaction, cosigners)
@@ -112,9 +137,16 @@ class PartySession:
         return Balance(account, answer.height, answer.holdings)
 
     def receipt(self, key: str | int) -> Lookup:
-        answer, history = self._ask("receipt", str(key)), self._stepper.history
+        subject = key if isinstance(key, str) else queries.only_as_number(key)
+        answer, history = self._ask("receipt", subject), self._stepper.history
+        verb = self._stepper.recording.referenced(self.party, subject)
+        if verb and verb.verb.spec.kind != "pay":
+            # One transaction has the reference, but only the outcome says what the verb did.
+            if verb.outcome is None:
+                return Lookup(answer.height, None)
+            return Lookup(answer.height, verb_result(self._stepper, verb), found_by="reference")
         first = answer.receipt
-        if first is None:
+        if first is None or (isinstance(key, str) and not first.content):
             return Lookup(answer.height, None)
         result = replace(outcomes.result_from(first), reference=str(key) if first.content else "")
         if transaction := history.transaction(self.party, first.number):
@@ -123,7 +155,8 @@ class PartySession:
         queued = history.payments.get((self.party, first.number), "")
         payment = self._validator().ledger.get(PAYMENT, queued)
         state = queries.PaymentState(payment.id, payment.status) if payment else None
-        return Lookup(answer.height, result, payment=state)
+        found_by: FoundBy = "reference" if first.content else "number"
+        return Lookup(answer.height, result, payment=state, found_by=found_by)
 
     def _ask(self, kind: queries.Kind, subject: str) -> queries.Answer:
         question = queries.Question(kind, subject, nonce=b"")
@@ -136,6 +169,14 @@ class PartySession:
         if validator is None:
             raise TimeoutError("The query got no answer: no honest validator is running")
         return validator
+
+
+def _signed(order: orders.Order) -> bytes:
+    return outcomes.to_sign(Intent(0, "", order.operation, order.reference, on_ledger=True))
+
+
+def _is_transfer(order: orders.Order) -> bool:
+    return type_of(order.operation) == "TRANSFER"
 
 
 class Business(Generic[R]):
@@ -174,26 +215,34 @@ class Business(Generic[R]):
         return self._verb(pay=amount, from_=self.id, to=to, reference=reference)
 
     def issue(
-        self, amount: str, *, to: str, price: float | None = None, rate: str | None = None
+        self,
+        amount: str,
+        *,
+        to: str,
+        price: float | None = None,
+        rate: str | None = None,
+        reference: str | None = None,
     ) -> R:
-        """Creates cash, a commodity, or debt at a ``price`` per 100 or a ``rate`` like ``"5%"``."""
-        return self._verb(issue=amount, by=self.id, to=to, price=price, rate=rate)
+        """Creates cash, a commodity, or debt at a ``price`` per 100 or a ``rate`` like ``"5%"``.
+        The ``price`` of a commodity only values it for the programme cap."""
+        terms = {"price": price, "rate": rate, "reference": reference}
+        return self._verb(issue=amount, by=self.id, to=to, **terms)
 
-    def sell(self, amount: str, *, to: str, for_: str) -> R:
+    def sell(self, amount: str, *, to: str, for_: str, reference: str | None = None) -> R:
         """Delivers an asset against the cash ``for_``; the buyer agrees."""
-        return self._verb(sell=amount, from_=self.id, to=to, for_=for_)
+        return self._verb(sell=amount, from_=self.id, to=to, for_=for_, reference=reference)
 
-    def redeem(self, amount: str) -> R:
+    def redeem(self, amount: str, *, reference: str | None = None) -> R:
         """Withdraws a commodity or cash from the ledger."""
-        return self._verb(redeem=amount, from_=self.id)
+        return self._verb(redeem=amount, from_=self.id, reference=reference)
 
-    def freeze(self, target: str) -> R:
+    def freeze(self, target: str, *, reference: str | None = None) -> R:
         """Freezes a party or an account."""
-        return self._verb(freeze=target, by=self.id)
+        return self._verb(freeze=target, by=self.id, reference=reference)
 
-    def unfreeze(self, target: str) -> R:
+    def unfreeze(self, target: str, *, reference: str | None = None) -> R:
         """Lifts a ``freeze``."""
-        return self._verb(unfreeze=target, by=self.id)
+        return self._verb(unfreeze=target, by=self.id, reference=reference)
 
 
 class Sender(Business[Pending]):
@@ -215,8 +264,14 @@ class SimulatedParty(Business[Result]):
     def submit_all(
         self, transactions: Transactions, *, cosigners: Iterable[str] = ()
     ) -> list[Result]:
-        """Sends a file's transactions, or dicts of ``reference``, ``type`` and ``body``."""
-        return self.wait(*self._session.submit_all(transactions, cosigners))
+        """Sends a file's transactions, or dicts of ``reference``, ``type`` and ``body``. Only
+        transfers overlap. After a time-out, the remaining lines are not sent."""
+        requests, groups = self._session.submit_all(transactions, cosigners)
+        for group in groups:
+            self.wait(*group)
+            if not all(pending.done for pending in group):
+                break
+        return [pending.result for pending in requests]
 
     def wait(self, *sent: Pending) -> list[Result]:
         """Waits for the results of ``sent``, or else for those of the party's last call."""
@@ -236,6 +291,6 @@ class SimulatedParty(Business[Result]):
         return self._session.balance(account)
 
     def receipt(self, key: str | int) -> Lookup:
-        """The party's own receipt, by reference or request number."""
+        """The party's own receipt, by reference (a string) or request number (an integer)."""
         self._session.cluster.run_for(READ_US)
         return self._session.receipt(key)

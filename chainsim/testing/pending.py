@@ -6,14 +6,17 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.checks.results import outcome_of
+from chainsim.checks.results import Outcome, outcome_of
 from chainsim.processes.deployed import outcomes
 from chainsim.processes.deployed.intents import Intent, Result, is_conflict
 from chainsim.results.transactions.request_log import Ticket
+from chainsim.runs.live_verbs import SentVerb
 from chainsim.testing.stepper import Stepper
 from chainsim.text.receipts import Refusals
+from chainsim.text.verbs import remark, stop_reason
 from chainsim.trace import records
 from nodes.ledger.kinds import REFERENCE
+from nodes.ledger.receipts import Receipt
 from nodes.ledger.transactions import decode
 from scenarios.workload import Submission
 
@@ -49,27 +52,30 @@ class Pending:
         """The result so far; its ``code`` is None until it is final."""
         raise NotImplementedError
 
-    def _intent(self, operation: bytes, relative: tuple[str, ...] = ()) -> Intent:
-        transaction = decode(operation)
-        assert transaction is not None
-        chain, reference = self._stepper.simulation.genesis.hash.hex(), transaction.reference or ""
-        return Intent(0, chain, operation, reference, on_ledger=True, relative=relative)
 
-    def _result(self, intent: Intent, answer: records.Final | Result) -> Result:
-        result = answer if isinstance(answer, Result) else self._final(intent, answer)
-        return outcomes.named(replace(result, reference=intent.reference), decode(intent.operation))
+def _intent(stepper: Stepper, operation: bytes, relative: tuple[str, ...] = ()) -> Intent:
+    transaction = decode(operation)
+    assert transaction is not None
+    chain, reference = stepper.simulation.genesis.hash.hex(), transaction.reference or ""
+    return Intent(0, chain, operation, reference, on_ledger=True, relative=relative)
 
-    def _final(self, intent: Intent, final: records.Final) -> Result:
-        outcome = outcome_of(final.result)
-        if outcome is None:  # only Byzantine validators send such a reply
-            return Result(number=final.number, detail="the reply is unreadable")
-        result = outcomes.final_result(intent, final.number, outcome)
-        if is_conflict(result) and (validator := self._stepper.most_advanced()):
-            party = self._stepper.simulation.clients[final.node]
-            if first := validator.ledger.get(REFERENCE, party, intent.reference):
-                earlier = self._stepper.history.transaction(party, first.number)
-                result = outcomes.looked_up(intent, result, first, earlier)
-        return replace(result, latency_us=final.latency_us)
+
+def _result(stepper: Stepper, intent: Intent, answer: records.Final | Result) -> Result:
+    result = answer if isinstance(answer, Result) else _final(stepper, intent, answer)
+    return outcomes.named(replace(result, reference=intent.reference), decode(intent.operation))
+
+
+def _final(stepper: Stepper, intent: Intent, final: records.Final) -> Result:
+    outcome = outcome_of(final.result)
+    if outcome is None:  # only Byzantine validators send such a reply
+        return Result(number=final.number, detail="the reply is unreadable")
+    result = outcomes.final_result(intent, final.number, outcome)
+    if is_conflict(result) and (validator := stepper.most_advanced()):
+        party = stepper.simulation.clients[final.node]
+        if first := validator.ledger.get(REFERENCE, party, intent.reference):
+            earlier = stepper.history.transaction(party, first.number)
+            result = outcomes.looked_up(intent, result, first, earlier)
+    return replace(result, latency_us=final.latency_us)
 
 
 class PendingTransaction(Pending):
@@ -85,7 +91,7 @@ class PendingTransaction(Pending):
     ) -> None:
         super().__init__(stepper, text, stepper.now_us)
         self._ticket: Final = ticket
-        self._sent: Final = self._intent(operation, relative)
+        self._sent: Final = _intent(stepper, operation, relative)
 
     @property
     def done(self) -> bool:
@@ -95,13 +101,29 @@ class PendingTransaction(Pending):
     def result(self) -> Result:
         row = self._stepper.request(self._ticket)
         unanswered = Result(number=row.number or None, detail=row.reason)
-        result = self._result(self._sent, self._answer() or unanswered)
+        result = _result(self._stepper, self._sent, self._answer() or unanswered)
         sent = Submission(0, row.client.removesuffix(".desk"), result.type, self._sent.operation)
         return readable(self._stepper, result, sent)
 
     def _answer(self) -> records.Final | None:
         row = self._stepper.request(self._ticket)
         return self._stepper.history.answers.get((row.client, row.number))
+
+
+class Unsent(Pending):
+    """A line of a batch that was not sent, because a line above it got no result in time."""
+
+    def __init__(self, stepper: Stepper, operation: bytes) -> None:
+        super().__init__(stepper, "a transaction that was not sent", stepper.now_us)
+        self._operation: Final = operation
+
+    @property
+    def done(self) -> bool:
+        return True
+
+    @property
+    def result(self) -> Result:
+        return _result(self._stepper, _intent(self._stepper, self._operation), Result())
 
 
 class PendingVerb(Pending):
@@ -113,7 +135,7 @@ class PendingVerb(Pending):
         super().__init__(stepper, str(recording.verbs[-1]), sent.submissions[-1].at_us)
         self._index: Final = len(recording.verbs) - 1
         self._ticket: Ticket | None = None
-        if len(sent.submissions) == 1 and self.due_us == stepper.now_us:
+        if len(sent.submissions) == 1 and sent.run and sent.run.steps[0].state == "sent":
             self._ticket = stepper.last_ticket(sent.submissions[0].party)
 
     @property
@@ -123,16 +145,46 @@ class PendingVerb(Pending):
     @property
     def result(self) -> Result:
         sent = self._stepper.recording.sent[self._index]
-        if sent.outcome is None:
-            number = self._stepper.request(self._ticket).number if self._ticket else None
-            intent = self._intent(sent.submissions[-1].operation)
-            return self._result(intent, Result(number=number or None))
-        intent = self._intent(sent.submissions[sent.outcome.position].operation)
-        answer = sent.answers[sent.outcome.position]
-        assert answer is not None
-        if isinstance(answer, records.Refused):
-            return self._result(intent, Result(number=answer.number or None, detail=answer.reason))
-        result = self._result(intent, answer)
-        if result.ok and not sent.outcome.ok:
-            return replace(result, code=sent.outcome.code or None, detail="nothing was delivered")
-        return readable(self._stepper, result, sent.submissions[sent.outcome.position])
+        if sent.outcome is not None:
+            return verb_result(self._stepper, sent)
+        number = self._stepper.request(self._ticket).number if self._ticket else None
+        intent = _intent(self._stepper, sent.original.submissions[-1].operation)
+        result = _result(self._stepper, intent, Result(number=number or None))
+        return replace(result, reference=sent.verb.spec.reference or "")
+
+
+def verb_result(stepper: Stepper, sent: SentVerb) -> Result:
+    """The result of a verb that has an outcome."""
+    original = sent.original
+    outcome, run = original.outcome, original.run
+    assert outcome is not None
+    assert run is not None
+    step = run.steps[outcome.position]
+    intent = _intent(stepper, step.plan.operation)
+    if run.stop:
+        reason = stop_reason(outcome, run.verb, step.plan)
+        result = Result(code=outcome.code, detail=reason)
+        if not run.verb.first:
+            result = _result(stepper, intent, result)
+    elif isinstance(step.answer, records.Refused):
+        lost = Result(number=step.answer.number or None, detail=step.answer.reason)
+        result = _result(stepper, intent, lost)
+    else:
+        result = _result(stepper, intent, step.answer or _from_block(intent, step.receipt))
+        if result.ok and not outcome.ok:
+            result = replace(result, code=outcome.code or None, detail="nothing was delivered")
+        else:
+            result = readable(stepper, result, step.plan)
+    return replace(
+        result,
+        detail="; ".join(filter(None, (result.detail, remark(outcome, run.verb)))),
+        reference=sent.verb.spec.reference or "",
+        repeated=result.repeated or sent is not original,
+    )
+
+
+def _from_block(intent: Intent, receipt: Receipt | None) -> Result:
+    """The result of a step whose success a block has shown before its client got the reply."""
+    assert receipt is not None
+    reply = Outcome(receipt.code, receipt.height, receipt.index, receipt.detail)
+    return outcomes.final_result(intent, receipt.number, reply)

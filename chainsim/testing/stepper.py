@@ -33,7 +33,7 @@ class Stepper:
         self.watch: Callable[[Record], bool] | None = None
         """Ends the step at the first record that it accepts, and is then reset to None."""
         self.stops_at_answer = False
-        """Whether the step ends when a client gets a result, or gives a request up."""
+        """Whether the step ends when a client gets a result, or gives a request or a verb up."""
         self._is_stopping = False
         self._build()
 
@@ -100,7 +100,7 @@ class Stepper:
             kinds += (MessageMoved,)
         for kind in kinds:
             recorder.subscribe(kind, self._on_record)
-        for kind in (records.Final, records.Refused):
+        for kind in (records.Final, records.Refused, records.Dropped):
             recorder.subscribe(kind, self._on_answer)
         self.simulation = build(self.recording.whole(), recorder, memoise=self._memoise)
         self.recording.attach(self.simulation)

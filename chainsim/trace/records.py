@@ -151,6 +151,8 @@ class Offered(Record, frozen=True, tag="offered"):
     """The position of the last step that it waited for."""
     is_probe: bool | msgspec.UnsetType = msgspec.UNSET
     """Set for the NOOP with which a central bank tests the network; it is no user's request."""
+    cleans_up: int | msgspec.UnsetType = msgspec.UNSET
+    """For the clean-up of a verb: the position of the step at which that verb failed."""
 
 
 class Held(Record, frozen=True, tag="held"):
@@ -176,6 +178,17 @@ class Deferred(Record, frozen=True, tag="deferred"):
 
     step: int
     """The step's position in the plan."""
+
+
+class Dropped(Record, frozen=True, tag="dropped"):
+    """A verb has ended, so the client ``node`` will not get this step, or its result is ignored."""
+
+    step: int | msgspec.UnsetType
+    """The step's position in the plan; unset for a verb that a test has added."""
+    code: str
+    """Why the verb ended: a refusal's code, a client's reason for giving up, or REPEAT."""
+    is_cause: bool = False
+    """Whether the verb ended at this step: by its deadline, or because its reference is taken."""
 
 
 class Refused(Record, frozen=True, tag="refused"):
@@ -537,7 +550,7 @@ _Milestone = (
     | Moved
     | Accused
 )
-_Note = Offered | Held | Awaited | Deferred | Refused | Violation | Skipped | Routed
+_Note = Offered | Held | Awaited | Deferred | Dropped | Refused | Violation | Skipped | Routed
 AnyRecord = _Milestone | _Note | MessageMoved
 
 MILESTONES: tuple[type[Record], ...] = get_args(_Milestone)

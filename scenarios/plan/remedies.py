@@ -97,6 +97,12 @@ def may_be_repeated(step: Submission, code: str) -> bool:
     return transaction is not None and not transaction.reference  # which keeps its first result
 
 
+def has_reference(step: Submission) -> bool:
+    """Whether a step has an idempotency key, and so only one attempt."""
+    transaction = decode(step.operation)
+    return bool(transaction and transaction.reference)
+
+
 def _names(body: msgspec.Struct | None) -> Iterator[str]:
     for field in body.__struct_fields__ if body else ():
         value = getattr(body, field)

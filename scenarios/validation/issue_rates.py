@@ -60,7 +60,10 @@ def rate_warnings(scenario: Scenario) -> Iterator[str]:
             lacking = f"rate of {currency} per {USD}"
             remedy = f"per_usd = {{ {currency} = RATE }} in the days workload"
         elif series.metal and fixed.get(series.metal, date.min) < oldest:
-            lacking, remedy = f"price of {series.metal}", "a commodity workload"
+            lacking, remedy = (
+                f"price of {series.metal}",
+                "a `price` on the verb, or a commodity workload",
+            )
         else:
             continue
         if lacking in warned:

@@ -39,7 +39,7 @@ class Names:
         }
 
     def money(self, text: str, field: str) -> Money:
-        """An amount in plain notation; ``scenarios.typed_verbs`` rewrites the others."""
+        """An amount in plain notation; ``scenarios.verbs.typed`` rewrites the others."""
         try:
             amount = self._amount(text)
         except UnitError as error:

@@ -1,13 +1,14 @@
-"""Judges from a verb's receipts whether its business happened."""
+"""Judges from a verb's receipts whether its business happened, and what a failure has left."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
+from enum import Enum, auto
 from typing import Final
 
 import msgspec
 
-from nodes.ledger.codes import E_DUP, OK
+from nodes.ledger.codes import E_DEADLINE, E_DUP, E_PAUSED, E_STATE, OK
 from nodes.ledger.issuance.offer_settlement import lapse_codes
 from nodes.ledger.receipts import Receipt
 from nodes.ledger.references import first_result
@@ -16,15 +17,50 @@ MAY_LAPSE: Final = ("AUCTION_SETTLE", "OFFER_SETTLE")
 """The transactions that are accepted even if they deliver nothing."""
 
 
+class Remainder(Enum):
+    """The part of an unfinished verb that stays on the ledger."""
+
+    PROPOSED_TRADE = auto()
+    RESERVED_TRADE = auto()
+    UNSETTLED_AUCTION = auto()
+    OPEN_OFFER = auto()
+    RESERVED_ORDER = auto()
+
+
+_LEAVES: Final[dict[str, Remainder | None]] = {
+    "DVP_PROPOSE": Remainder.PROPOSED_TRADE,
+    "DVP_ACCEPT": Remainder.RESERVED_TRADE,
+    "DVP_SETTLE": None,
+    "DVP_CANCEL": None,
+    "AUCTION_OPEN": Remainder.UNSETTLED_AUCTION,
+    "AUCTION_SETTLE": None,
+    "OFFER_OPEN": Remainder.OPEN_OFFER,
+    "SUBSCRIBE": Remainder.RESERVED_ORDER,
+    "OFFER_SETTLE": None,
+}
+"""What is on the ledger after each of these transactions has succeeded; None for nothing."""
+
+
+class Stop(msgspec.Struct, frozen=True):
+    """The end of a verb that no receipt explains: its deadline, or a reference that is taken."""
+
+    position: int
+    """The index, among the verb's transactions, of the one that was given up."""
+    code: str
+
+
 class VerbOutcome(msgspec.Struct, frozen=True):
     """The outcome of a verb."""
 
     code: str
-    """OK if the business happened, or else the ledger's reason; empty if it has given none."""
+    """OK if the business happened, or else the reason; empty if there is none yet."""
     position: int
     """The index, among the verb's transactions, of the one that decided the outcome."""
     receipt: Receipt | None = None
-    """The receipt of that transaction. Its own code is OK if a delivery lapsed."""
+    """The receipt of that transaction, if it decided. Its own code is OK if a delivery lapsed."""
+    remainder: Remainder | None = None
+    awaits_unpause: bool = False
+    """Whether the remainder is cleaned up once the ledger's pause ends."""
 
     @property
     def ok(self) -> bool:
@@ -36,26 +72,53 @@ class VerbOutcome(msgspec.Struct, frozen=True):
         return self.receipt.detail if self.receipt else ""
 
 
-def judge(receipts: Sequence[Receipt | None]) -> VerbOutcome:
-    """The outcome of a verb, given the receipt, or None, of each of its transactions in order.
+def judge(
+    receipts: Sequence[Receipt | None], clean_up: Sequence[Receipt] = (), stop: Stop | None = None
+) -> VerbOutcome:
+    """The outcome of a verb, given the receipt, or None, of each of its transactions in order, and
+    the receipts of its clean-up. The first transaction that has not succeeded decides it."""
+    position, code = len(receipts) - 1, OK
+    for index, receipt in enumerate(receipts):
+        if (own := _code(receipt)) != OK:
+            position, code = index, own
+            break
+    last = receipts[-1]
+    if last and last.code == E_DUP and (first := first_result(last.detail)):
+        code = first.code  # The ledger repeats the result of the reference.
+    if code == OK:
+        return VerbOutcome(OK, position, receipts[position])
+    remainder = _remainder([*filter(None, receipts), *clean_up])
+    is_paused = bool(remainder and clean_up and clean_up[-1].code == E_PAUSED)
+    if stop:  # The transaction that was given up may still have got a result afterwards.
+        return VerbOutcome(stop.code, stop.position, None, remainder, is_paused)
+    return VerbOutcome(code, position, receipts[position], remainder, is_paused)
 
-    The last transaction does the business. If it hasn't, the first failure is the reason, because
-    the later ones follow from it.
-    """
-    codes = [_code(receipt) for receipt in receipts]
-    position = len(codes) - 1
-    if codes[position] != OK:
-        position = next(index for index, code in enumerate(codes) if code != OK)
-    return VerbOutcome(codes[position], position, receipts[position])
+
+def is_harmless(type_: str, code: str) -> bool:
+    """Whether a verb goes on after a refusal: the day already has a price, which stands."""
+    return (type_, code) == ("PRICE_FIX", E_DUP)
+
+
+def shows_trade_ended(type_: str, code: str) -> bool:
+    """Whether a refusal shows that a trade has expired, or that an authority has cancelled it."""
+    return type_ in ("DVP_ACCEPT", "DVP_SETTLE", "DVP_CANCEL") and code in (E_DEADLINE, E_STATE)
 
 
 def _code(receipt: Receipt | None) -> str:
     if receipt is None:
         return ""
-    if receipt.code == E_DUP and (first := first_result(receipt.detail)):
-        return first.code
     if receipt.code != OK or receipt.type not in MAY_LAPSE or receipt.minted:
-        return receipt.code
+        return OK if is_harmless(receipt.type, receipt.code) else receipt.code
     lapsed = [code for name, code in receipt.data if name.startswith("bid.")]
     lapsed += lapse_codes(receipt.data).values()
     return lapsed[0] if lapsed else ""
+
+
+def _remainder(receipts: Sequence[Receipt]) -> Remainder | None:
+    remainder = None
+    for receipt in receipts:
+        if shows_trade_ended(receipt.type, receipt.code):
+            return None
+        if receipt.code == OK:
+            remainder = _LEAVES.get(receipt.type, remainder)
+    return remainder

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Final, NamedTuple
 
 import msgspec
 
@@ -13,13 +13,17 @@ from scenarios.units import Percent, Price, Time
 ANY_CODE: Final = "any"
 """The ``expect_code`` that accepts every outcome."""
 
+DEADLINE_US: Final = 24 * 3_600_000_000
+"""How long a verb waits for an absent party. It can't depend on the run's duration, which may
+grow."""
+
 FIELDS: Final[dict[str, tuple[tuple[str, ...], tuple[str, ...]]]] = {
-    "issue": (("to",), ("by", "price", "rate")),
+    "issue": (("to",), ("by", "price", "rate", "reference")),
     "pay": (("from_", "to"), ("reference",)),
-    "sell": (("from_", "to", "for_"), ()),
-    "redeem": (("from_",), ("by",)),
-    "freeze": ((), ("by",)),
-    "unfreeze": ((), ("by",)),
+    "sell": (("from_", "to", "for_"), ("reference",)),
+    "redeem": (("from_",), ("by", "reference")),
+    "freeze": ((), ("by", "reference")),
+    "unfreeze": ((), ("by", "reference")),
 }
 """The required and the optional fields of each verb, apart from those that all verbs have."""
 
@@ -56,13 +60,14 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
     for_: str | None = None
     """The cash that the buyer of a sale pays in all."""
     price: Price | None = None
-    """The clean price per 100 at which debt is issued. Left out: its face value."""
+    """The clean price per 100 at which debt is issued; left out, its face value. For a commodity,
+    the value of one unit in the home currency, which counts towards the cap; nothing is paid."""
     rate: Percent | None = None
     """In place of ``price``, for a series that is bid in yields or coupon rates."""
     by: str | None = None
     """The authority that acts. Left out: the central bank, or the issuer of the series."""
     reference: Reference | None = None
-    """The idempotency key of a payment: a repetition has the first result, and pays nothing."""
+    """The idempotency key of the verb: a repetition has the first outcome, and does nothing."""
     expect_code: str | None = None
     """The code with which the verb must fail, or ``any``. Left out: it must succeed."""
     wait: bool | None = None
@@ -103,9 +108,33 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
         return " ".join(f"{word} {value}" for word, value in parts.items() if value)
 
 
-class PlannedVerb(msgspec.Struct, frozen=True):
-    """Links the transactions of one verb."""
+class Need(NamedTuple):
+    """The minor units that a transaction takes from the free balance of an account."""
+
+    account: str
+    asset: str
+    amount: int
+
+
+class PlannedVerb(msgspec.Struct, frozen=True, cache_hash=True):
+    """Links the transactions of one verb, and tells their executor what it must know."""
 
     id: str
     """Unique within a run; also the id of the verb's auction, offer or trade on the ledger."""
     spec: Verb
+    owner: str
+    """The party in whose name the verb acts, and to which its reference belongs."""
+    wait: bool | None
+    """True for a strict verb, and False for one that waits for no other."""
+    length: int = 1
+    """The number of its transactions."""
+    binding: int = 0
+    """The number of transactions that must succeed before the deadline no longer ends the verb."""
+    parties: tuple[str, ...] = ()
+    """The parties that it names, apart from the authority that acts."""
+    commodity: str = ""
+    """The commodity that it issues, if any."""
+    first: PlannedVerb | None = None
+    """The earlier verb that has its reference. If there is one, this verb sends nothing."""
+    is_conflict: bool = False
+    """Whether that verb does other business, so that this one is no repetition of it."""

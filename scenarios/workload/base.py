@@ -25,7 +25,7 @@ from scenarios.market.genesis_spec import PartySpec, plain_role
 from scenarios.meanings import Meanings
 from scenarios.rng import Stream
 from scenarios.units import show_duration
-from scenarios.verbs.spec import PlannedVerb
+from scenarios.verbs.spec import Need, PlannedVerb
 from scenarios.workload.auction_book import Book, Decision
 
 
@@ -246,6 +246,11 @@ class Submission(msgspec.Struct, frozen=True):
     """Set if members of a coalition were meant to sign the submission, and don't."""
     verb: PlannedVerb | None = None
     """The verb that the submission is part of. ``expect_code`` then applies to the whole verb."""
+    undo: tuple[Submission, ...] = ()
+    """The clean-up, if this is the last step of its verb that succeeds. Of two that follow each
+    other with one type, the second is sent only if the first is refused."""
+    need: Need | None = None
+    """The funds that a verb's step takes, where its body doesn't state them as a debit."""
 
     @classmethod
     def of(
@@ -302,6 +307,11 @@ class Workload(
     def attested(self) -> Iterable[object]:
         """The ids of the series for which the workload states what the vault attests."""
         return ()
+
+    def fixes_price(self, context: Context, commodity: str, day: int) -> bool:
+        """Whether the workload fixes a commodity's price on the business day with this number.
+        May be called before validation."""
+        return False
 
     def buyers(self, context: Context, series: str) -> Iterable[str]:
         """The accounts known to order ``series``; may be called before validation."""

@@ -13,6 +13,7 @@ from consensus.limits import MAX_OPERATION_BYTES
 from nodes.ledger import transactions as tx
 from scenarios.errors import ScenarioError, unknown
 from scenarios.market.genesis_spec import AccountId
+from scenarios.syntax.conversion import whole
 from scenarios.units import Time, UnitError, ten_thousandths
 from scenarios.workload.base import Context, Submission, Workload, size_problems
 
@@ -59,6 +60,11 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
 
     def attested(self) -> Iterator[object]:
         yield self.series
+
+    def fixes_price(self, context: Context, commodity: str, day: int) -> bool:
+        series = context.series(self.series) if whole(self.series) else None
+        has_ended = isinstance(self.count, int) and day >= self.count
+        return series is not None and series.metal == commodity and not has_ended
 
     def _steps(self, context: Context) -> Iterator[Submission]:
         genesis, hours = context.genesis, context.hours

@@ -137,6 +137,13 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
         for step in self._accepted("VAULT_ATTEST"):
             yield step.body.get("series")
 
+    def fixes_price(self, context: Context, commodity: str, day: int) -> bool:
+        days = context.planned_days or context.timetable(0)
+        return any(
+            step.body.get("metal") == commodity and days.number_at(step.at) == day
+            for step in self._accepted("PRICE_FIX")
+        )
+
     def registrations(self) -> Iterator[tuple[str, Step]]:
         """Yield each party that a step tries to register, with that step."""
         for _, step in entries("steps", self.steps, Step):
@@ -255,9 +262,8 @@ def step_of(submission: Submission, keys: Keys | None = None) -> Step:
         usual = [("new_public_key", keys.successor(found.from_).public_key.hex())]
         usual += [("public_key", keys.party(owner).public_key.hex())] if owner else []
         body = dict(item for item in body.items() if item not in usual)
+    assert submission.verb is None, "a script would send the step even if its verb had failed"
     wait = next((key for key, it in ORDERINGS.items() if it == submission.ordering), None)
-    if submission.verb and wait is False:
-        wait = None  # Outside their verb, only the plan's order keeps its transactions in sequence.
     return msgspec.structs.replace(found, body=body, expect_code=code, wait=wait)
 
 

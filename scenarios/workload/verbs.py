@@ -1,17 +1,25 @@
-"""``verbs``: business in one line each, which ``verb_planner`` expands into transactions."""
+"""``verbs``: business in one line each, which ``scenarios.verbs`` expands into transactions."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import partial
 from heapq import heapify, heappop, heappush
 
-from msgspec.structs import replace
+from msgspec import UNSET
 
-from scenarios.errors import ScenarioError
+from nodes.ledger import transactions as tx
+from scenarios.errors import ScenarioError, did_you_mean, quoted
 from scenarios.syntax.conversion import whole
-from scenarios.verbs.spec import ANY_CODE, Verb, VerbError
+from scenarios.verbs.parts import Part
+from scenarios.verbs.planner import Planner
+from scenarios.verbs.spec import ANY_CODE, PlannedVerb, Verb, VerbError
+from scenarios.verbs.surroundings import Surroundings
 from scenarios.workload.base import Context, Submission, Workload
-from scenarios.workload.verb_planner import Planner
+from scenarios.workload.bodies import CODES
+from scenarios.workload.days import Days
+from scenarios.workload.market import Market
+from scenarios.workload.script import ORDERINGS
 
 
 class Verbs(Workload, frozen=True, kw_only=True, tag="verbs"):
@@ -29,12 +37,13 @@ class Verbs(Workload, frozen=True, kw_only=True, tag="verbs"):
         return iter(sorted(planned, key=lambda step: step.at_us))
 
     def problems(self, context: Context) -> Iterator[ScenarioError]:
-        planned, errors = self.expand(Planner(context))
+        planned, errors = self.expand(planner_after(context, 0))
         yield from errors
         for last in {step.path: step for step in planned}.values():
             # A saved session may end in the middle of a verb.
             must_end = last.verb is not None and last.verb.spec.expect_code != ANY_CODE
-            if must_end and last.at_us > context.end_us:
+            is_sent = last.verb is not None and last.verb.first is None
+            if must_end and is_sent and last.at_us > context.end_us:
                 problem = f"its {last.type} is due at {context.show_time(last.at_us)}"
                 yield ScenarioError(
                     last.path, f"{problem}, after the end of the run; raise duration"
@@ -45,7 +54,7 @@ class Verbs(Workload, frozen=True, kw_only=True, tag="verbs"):
         verbs = {index: verb for index, verb in enumerate(self.steps) if whole(verb)}
         due = [(verb.at, index) for index, verb in verbs.items() if verb.at is not None]
         if 0 in verbs and verbs[0].at is None:
-            due.append((planner.ready_us(0), 0))
+            due.append((planner.start_us, 0))
         heapify(due)
         planned: list[Submission] = []
         errors = []
@@ -53,7 +62,7 @@ class Verbs(Workload, frozen=True, kw_only=True, tag="verbs"):
             at_us, index = heappop(due)
             path = f"steps[{index}]"
             try:
-                planned += (replace(step, path=path) for step in planner.plan(verbs[index], at_us))
+                planned += submissions_of(planner, verbs[index], at_us, path)
                 at_us = planned[-1].at_us
             except VerbError as error:
                 errors.append(ScenarioError(f"{path}.{error.field}".rstrip("."), str(error)))
@@ -64,8 +73,65 @@ class Verbs(Workload, frozen=True, kw_only=True, tag="verbs"):
 
 def planner_after(context: Context, count: int) -> Planner:
     """A planner that has planned the verbs of a scenario's first ``count`` workloads."""
-    planner = Planner(context)
+    planner = Planner(_surroundings(context))
     for workload in context.workloads[:count]:
         if isinstance(workload, Verbs):
             workload.expand(planner)
     return planner
+
+
+def submissions_of(
+    planner: Planner, verb: Verb, default_us: int = 0, path: str = ""
+) -> list[Submission]:
+    """Plan a verb, from its ``at`` or else from ``default_us``. Raises ``VerbError``."""
+    if verb.expect_code not in (None, "", ANY_CODE, *CODES):
+        code = str(verb.expect_code)
+        raise VerbError("expect_code", f"unknown code {quoted(code)}{did_you_mean(code, CODES)}")
+    planned, parts = planner.plan(verb, default_us)
+    # The steps of a sale share their clean-up, which is encoded only once.
+    shared = parts[0].undo
+    undo = tuple(_submission(planned, part, "") for part in shared)
+    assert all(part.undo in ((), shared) for part in parts)
+    return [_submission(planned, part, path, undo if part.undo else ()) for part in parts]
+
+
+def _submission(
+    verb: PlannedVerb, part: Part, path: str, undo: tuple[Submission, ...] = ()
+) -> Submission:
+    code = verb.spec.expect_code
+    return Submission(
+        part.at_us,
+        part.sender,
+        tx.TYPES[type(part.body)],
+        tx.Transaction(part.body, reference=part.reference or UNSET).encode(),
+        tuple(party for party in part.cosigners if party != part.sender),
+        expect_code="" if code in (None, ANY_CODE) else str(code),
+        path=path,
+        ordering=ORDERINGS[verb.wait],
+        verb=verb,
+        undo=undo,
+        need=part.need,
+    )
+
+
+def _surroundings(context: Context) -> Surroundings:
+    days = context.planned_days or context.timetable(0)
+    open_days, in_run = len(days.openings_us), days.count_before(context.duration_us)
+    for workload in context.workloads:
+        if isinstance(workload, Days) and isinstance(workload.count, int):
+            open_days = max(open_days, min(in_run, workload.count))
+        elif isinstance(workload, Days | Market):
+            open_days = max(open_days, in_run)
+    return Surroundings(
+        genesis=context.genesis,
+        series=[definition.series for definition in context.definitions().values()],
+        days=days,
+        hours=context.hours,
+        attested=[id_ for workload in context.workloads for id_ in workload.attested()],
+        open_days=open_days,
+        fixes_price=partial(_fixes_price, context),
+    )
+
+
+def _fixes_price(context: Context, commodity: str, day: int) -> bool:
+    return any(workload.fixes_price(context, commodity, day) for workload in context.workloads)

@@ -37,7 +37,7 @@ DOWN = ("no-quorum", "changing-leader", "stalled")
 CALLED = "view-change-started"
 RANKS = {"p50": 50, "p99": 99, "max": 100}
 RECORDS = ("held", "offered", "submitted", "final", "refused", "node", "fault", "reached")
-RECORDS += ("deferred", "awaited")
+RECORDS += ("deferred", "awaited", "dropped")
 
 
 class Period(NamedTuple):
@@ -353,6 +353,8 @@ def _requests(records):
             origins.append((held[record["step"]], record))
         elif kind in ("deferred", "awaited"):
             absent[record["step"]] = client
+        elif kind == "dropped":
+            held.pop(record.get("step"), None)
         elif kind == "offered":
             held.pop(record.get("step"), None)
             requests.append(Request(client, record["ticket"], record.get("planned_us", at_us)))

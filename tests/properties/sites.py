@@ -101,8 +101,12 @@ def _add_verbs(draw: Stream, market: Table) -> None:
             [{"freeze": giver}, {"unfreeze": giver}],
         )
         common = {"expect_code": "any"} | draw.pick(({}, {}, {"wait": False}))
+        if number % 3 == 2:
+            common["reference"] = f"verb-{number}"
         for delay, verb in enumerate(choices[0] if number < 5 else draw.pick(choices)):
             own = {"at": f"{minute + 5 * delay}m", "origin": f"#{len(market['steps'])}"}
+            if delay:  # An unfreeze is other business than its freeze.
+                own["reference"] = f"verb-{number}-end"
             market["steps"].append(verb | common | own)
 
 

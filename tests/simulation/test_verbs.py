@@ -162,7 +162,8 @@ def test_defaults_of_a_series_leave_a_wrong_genesis_to_validation(setting):
 
 
 def test_trade_that_a_redemption_cancels_is_not_blamed_on_an_authority():
-    text = (STORY + MARKET).replace('"99.00 USD"', '"999.00 USD"')
+    away = '{ kind = "isolate", node = "bob", at = "20s", for = "59s" }, { kind = "partition"'
+    text = (STORY + MARKET).replace('{ kind = "partition"', away)
     scenario = load_text(text.replace('"days" }', '"days" }, { kind = "coupons" }'))
     money = summarise(scenario, build(scenario, Recorder()).run(), 0).money
     reasons = [ledger_reason(money, setback) for setback in money.setbacks]

@@ -1,10 +1,11 @@
 """No planned step executes before the steps that it depends on.
 
 For example, a step waits for its day's opening, and for earlier steps on its trade or accounts. It
-need not wait for an earlier step whose party is absent or whose client lost it. An earlier step
-also counts as done if Byzantine nodes have confirmed it, or if another branch of a fork has
-executed it. Unordered cash transfers, and the steps of a script with `wait = false`, are exempt.
-From schema 5, business need not wait for another party's restrictive order.
+need not wait for an earlier step whose party is absent, whose client lost it, or whose verb has
+failed. An earlier step also counts as done if Byzantine nodes have confirmed it, or if another
+branch of a fork has executed it. Unordered cash transfers, and the steps of a script with
+`wait = false`, are exempt. From schema 5, business need not wait for another party's restrictive
+order.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ from chainsim.checks.base import Text
 from chainsim.checks.context import CheckContext, RunEnd
 from chainsim.checks.results import BlockProperty
 from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import Deferred, Executed, Offered, Record, Refused, Submitted
+from chainsim.trace.records import Deferred, Dropped, Executed, Offered, Record, Refused, Submitted
 from chainsim.trace.records import Final as Confirmed
 from consensus.types import Digest, NodeId, Sequence
 from nodes.block import Block
@@ -45,7 +46,7 @@ class StepOrder(BlockProperty):
     phrase = "a transaction was executed before one that the scenario plans earlier"
     kind = "money"
     formal = True
-    subscribes = (Offered, Submitted, Refused, Deferred, Confirmed)
+    subscribes = (Offered, Submitted, Refused, Deferred, Dropped, Confirmed)
 
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)
@@ -56,6 +57,8 @@ class StepOrder(BlockProperty):
         self._repeats: Final[list[Execution]] = []
         """The further executions of steps, such as those on a second branch."""
         self._excused: Final[set[int]] = set()
+        self._dropped: Final[set[int]] = set()
+        """The steps of verbs that have ended without them."""
 
     def listen(self, recorder: Recorder) -> None:
         if any(self.context.places):
@@ -71,6 +74,9 @@ class StepOrder(BlockProperty):
                 self._steps[record.digest] = self._steps[record.node, record.number] = step
         elif isinstance(record, Deferred):
             self._excused.add(record.step)
+        elif isinstance(record, Dropped):
+            if record.step is not UNSET:
+                self._dropped.add(record.step)
         elif isinstance(record, Confirmed):
             # The plan goes on at a receipt, even a false one, which is for other checks to report.
             confirmed = self._steps.get((record.node, record.number))
@@ -129,7 +135,7 @@ class StepOrder(BlockProperty):
                     overtaken = before[count - 1]
             if place.order_groups:  # only the steps that know of an order must follow it
                 shared = [(group, place.round, place.round) for group in place.order_groups]
-            if step not in self._excused:
+            if step not in self._excused and step not in self._dropped:
                 for subject, rank, _ in shared:
                     before = latest[subject]
                     ranks[subject].append(max(rank, ranks[subject][-1]) if before else rank)
@@ -146,7 +152,8 @@ class StepOrder(BlockProperty):
         return "" if self._executions else "no step with an order was executed"
 
     def held(self) -> str:
-        excused = f"; the plan went on without {len(self._excused):,}" if self._excused else ""
+        count = len(self._excused - self._dropped)
+        excused = f"; the plan went on without {count:,}" if count else ""
         return f"{len(self._executions):,} steps were executed after their prerequisites{excused}"
 
 

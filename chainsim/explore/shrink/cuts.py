@@ -12,6 +12,7 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import FaultTouched, Violation
 from scenarios.schema import Scenario
 from scenarios.workload.script import Script
+from scenarios.workload.verbs import Verbs
 
 
 class Cuts:
@@ -56,8 +57,8 @@ def _with_faults(scenario: Scenario, indexes: set[int]) -> Scenario:
 
 def _without_later_steps(scenario: Scenario, end_us: int) -> Scenario:
     workloads = tuple(
-        replace(each, steps=tuple(step for step in each.steps if step.at <= end_us))
-        if isinstance(each, Script)
+        replace(each, steps=tuple(step for step in each.steps if (step.at or 0) <= end_us))
+        if isinstance(each, Script | Verbs)
         else each
         for each in scenario.workload
     )

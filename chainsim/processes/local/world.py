@@ -37,6 +37,7 @@ LEAD_NS: Final = 100_000_000
 _PARENT_RECORDS: Final = (
     records.Awaited,
     records.Deferred,
+    records.Dropped,
     records.FaultChanged,
     records.FaultTouched,
     records.Held,

@@ -3,46 +3,91 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from typing import Final
 
 from chainsim.results.expectations.facts import Facts, line
 from chainsim.results.summary import IGNORED, ExpectationLine
+from chainsim.results.transactions.request_log import RequestRow
+from chainsim.results.transactions.requests import Requests
 from chainsim.text.receipts import Refusals
 from chainsim.text.refusals import refusal
+from chainsim.text.verbs import remark, stop_reason
 from nodes.ledger.codes import OK
+from nodes.ledger.receipts import Receipt
 from scenarios.schema import Scenario
-from scenarios.verbs.outcome import VerbOutcome, judge
+from scenarios.verbs.outcome import Stop, VerbOutcome, judge
 from scenarios.verbs.spec import ANY_CODE, PlannedVerb
 from scenarios.workload import Submission
 
 
+class _Verbs:
+    """The verbs of a run, which are judged by the receipts of the agreed chain."""
+
+    def __init__(self, requests: Requests) -> None:
+        self.steps: Final[dict[PlannedVerb, list[RequestRow]]] = defaultdict(list)
+        for row in requests.planned:
+            if row.plan and row.plan.verb:
+                self.steps[row.plan.verb].append(row)
+        self._stops: Final = requests.stops
+        self._clean_up: Final[dict[int | None, list[RequestRow]]] = defaultdict(list)
+        for row in requests.rows if self.steps else ():
+            if row.cleans_up is not None:
+                self._clean_up[row.cleans_up].append(row)
+
+    def outcome(self, verb: PlannedVerb, receipts: dict[tuple[str, int], Receipt]) -> VerbOutcome:
+        """The outcome of a verb, given the receipts by sender and request number."""
+
+        def receipt_of(row: RequestRow) -> Receipt | None:
+            return receipts.get((row.client.removesuffix(".desk"), row.number))
+
+        rows, stop = self.steps[verb], None
+        clean_up: list[Receipt] = []
+        for position, row in enumerate(rows):
+            clean_up += filter(None, map(receipt_of, self._clean_up.get(row.step, ())))
+            if row.step is not None and row.step in self._stops:
+                stop = Stop(position, self._stops[row.step])
+        return judge([receipt_of(row) for row in rows], clean_up, stop)
+
+
 def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
-    """A line for each verb, which is judged by the receipts of the agreed chain."""
-    verbs: dict[PlannedVerb, list[tuple[Submission, int]]] = defaultdict(list)
-    for step, number in facts.submissions:
-        if step.verb:
-            verbs[step.verb].append((step, number))
-    if not verbs:
+    """A line for each verb."""
+    if facts.requests is None or not (verbs := _Verbs(facts.requests)).steps:
         return
     receipts = {(receipt.client, receipt.number): receipt for receipt in facts.results()}
     details = Refusals(scenario, (step for step, _ in facts.submissions if step.verb))
-    for verb, steps in verbs.items():
-        outcome = judge([receipts.get((step.party, number)) for step, number in steps])
-        decisive, _ = steps[outcome.position]
+    for verb, rows in verbs.steps.items():
+        judged = verb.first if verb.first and not verb.is_conflict else verb
+        outcome = verbs.outcome(judged, receipts)
         wanted = verb.spec.expect_code or OK
         if wanted == ANY_CODE:
             wanted = OK if outcome.ok else IGNORED
-        name = f"{verb.spec} ({verb.spec.origin or decisive.path})"
-        got = OK if outcome.ok else _reason(outcome, decisive, details)
-        yield line(name, wanted in (outcome.code, IGNORED), wanted, got, "")
+        got = _result(outcome, judged, _plans(verbs.steps[judged])[outcome.position], details)
+        if outcome.code not in ("", OK) and verb.spec.expect_code is None:
+            got += f'; if that is intended, add expect_code = "{outcome.code}"'
+        covered = remark(outcome, judged) if outcome.ok else ""
+        name = f"{verb.spec} ({verb.spec.origin or _plans(rows)[0].path})"
+        yield line(name, wanted in (outcome.code, IGNORED), wanted, got, covered)
 
 
-def _reason(outcome: VerbOutcome, step: Submission, details: Refusals) -> str:
-    if outcome.receipt is None:
-        return f"no result (the {step.type} of {step.party} was not executed)"
-    if not outcome.code:
-        return "no delivery"
-    if outcome.receipt.code == OK:
-        return f"{outcome.code} (nothing was delivered, because {refusal(outcome.code)})"
-    why = refusal(outcome.code, details.readable(outcome.detail, step))
-    return f"{outcome.code} ({why})"
+def _plans(rows: Sequence[RequestRow]) -> list[Submission]:
+    return [row.plan for row in rows if row.plan]
+
+
+def _result(outcome: VerbOutcome, verb: PlannedVerb, step: Submission, details: Refusals) -> str:
+    """The code of an outcome, and in brackets the reason of a failure and what it has left."""
+    code, reason = outcome.code, ""
+    if outcome.ok:
+        return OK
+    if outcome.receipt is None and code:
+        reason = stop_reason(outcome, verb, step)
+    elif outcome.receipt is None:
+        code, reason = "no result", f"the {step.type} of {step.party} was not executed"
+    elif not code:
+        code = "no delivery"
+    elif outcome.receipt.code == OK:
+        reason = f"nothing was delivered, because {refusal(code)}"
+    else:
+        reason = refusal(code, details.readable(outcome.detail, step))
+    explanation = "; ".join(filter(None, (reason, remark(outcome, verb))))
+    return f"{code} ({explanation})" if explanation else code

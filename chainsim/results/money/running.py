@@ -98,6 +98,8 @@ class RunningTable:
             return replace(log.rows[ticket], plan=planned.plan, type=planned.type)
         if held := log.held.get(position):
             return replace(planned, ticket=0, waited_for=waited_for(held))
+        if dropped := log.dropped.get(position):
+            return replace(planned, refused_us=dropped.at_us, reason=dropped.code)
         return planned
 
 

@@ -25,6 +25,7 @@ from chainsim.results.money.rows.planned import Trades, linked, missing_rows
 from chainsim.results.money.rows.register import Register
 from chainsim.results.money.rows.requested import Requested
 from chainsim.results.money.rows.sales import Sales
+from chainsim.results.money.rows.verbs import CleanedDeals
 from chainsim.results.money.summary.credit import CreditDay, credit_totals
 from chainsim.results.money.summary.obligations import Obligations
 from chainsim.results.money.summary.subjects import summarise
@@ -221,6 +222,7 @@ class SettlementLog:
             # In a run with a plan, only an attacker sends requests that have no origin.
             if digest not in known and (origin.plan is None if origin else not clock.timed):
                 rows.append(linked(row, origin))
+        rows = list(map(CleanedDeals(requests).explained, rows))
         trades, attempts = Trades(rows, steps, intentions), Attempts(steps, requests.rows)
         blocking = self.register.blocking
         return SettlementTable(

@@ -17,6 +17,7 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import (
     Awaited,
     Deferred,
+    Dropped,
     Executed,
     Held,
     Installed,
@@ -81,6 +82,8 @@ class RequestRow(msgspec.Struct, gc=False):
     plan: Submission | None = None
     waited_for: int | None = None
     """The position of the last step that the request waited for, if any."""
+    cleans_up: int | None = None
+    """For the clean-up of a verb: the position of the step at which that verb failed."""
     position: Position | None = None
     """The receipt of the agreed chain that is the request's result."""
     chain_code: str = ""
@@ -121,6 +124,8 @@ class RequestLog:
         """The latest request of each step of the plan, by the step's position."""
         self.held: Final[dict[int, Held]] = {}
         """The steps that are due and that their clients haven't got yet, by position."""
+        self.dropped: Final[dict[int, Dropped]] = {}
+        """The steps of the verbs that have ended without them, by position."""
         self.deferred: Final[dict[int, NodeId]] = {}
         """The steps that the plan skipped because a client was absent, each with that client."""
         self.absent: Final[dict[int, NodeId]] = {}
@@ -145,6 +150,7 @@ class RequestLog:
     def listen(self, recorder: Recorder) -> None:
         recorder.subscribe(Offered, self._on_offered)
         recorder.subscribe(Held, self._on_held)
+        recorder.subscribe(Dropped, self._on_dropped)
         recorder.subscribe(Deferred, self._on_deferred)
         recorder.subscribe(Awaited, self._on_deferred)
         recorder.subscribe(Submitted, self._on_submitted)
@@ -176,6 +182,8 @@ class RequestLog:
         client, ticket = record.node, record.ticket
         due_us = record.at_us if record.planned_us is msgspec.UNSET else record.planned_us
         row = RequestRow(client, ticket, due_us, record.at_us, waited_for=waited_for(record))
+        if record.cleans_up is not msgspec.UNSET:
+            row.cleans_up = record.cleans_up
         if record.is_probe:
             self.probes.append(row)
         else:
@@ -190,6 +198,11 @@ class RequestLog:
 
     def _on_held(self, record: Held) -> None:
         self.held[record.step] = record
+
+    def _on_dropped(self, record: Dropped) -> None:
+        if record.step is not msgspec.UNSET:
+            self.held.pop(record.step, None)
+            self.dropped[record.step] = record
 
     def _on_deferred(self, record: Deferred | Awaited) -> None:
         self.absent[record.step] = record.node

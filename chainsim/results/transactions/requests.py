@@ -71,6 +71,8 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The steps that the plan skipped because their client was absent, each with that client."""
     absent: Mapping[int, NodeId] = {}
     """Like ``deferred``, but also with the steps that the plan did not skip."""
+    stops: Mapping[int, str] = {}
+    """The steps at which verbs ended without a refusal by the ledger, each with the code."""
     probes: frozenset[Digest] = frozenset()
     """The requests with which the central bank tested the network. They have no rows."""
     later: Mapping[Ticket, RequestRow] = {}
@@ -261,6 +263,8 @@ def read_requests(
         row = rows[log.steps[index]] if index in log.steps else held.get(index)
         if row is None:
             row = RequestRow(client, _NOT_DUE + index, submission.at_us, step=index)
+            if dropped := log.dropped.get(index):  # It is no request, but it has failed.
+                row.refused_us, row.reason = dropped.at_us, dropped.code
         row.plan, row.type = submission, row.type or submission.type
         planned.append(row)
     for row in due if planned else ():
@@ -278,6 +282,7 @@ def read_requests(
         planned=planned,
         deferred=dict(log.deferred),
         absent=dict(log.absent),
+        stops={n: it.code for n, it in log.dropped.items() if it.is_cause},
         probes=frozenset(row.digest for row in log.probes if row.digest),
         later=later,
         window=window,

@@ -23,7 +23,8 @@ the step until then, and ``attempts`` follows it to its result.
 ``resending`` finds the refused steps that get another attempt.
 One that lacked funds is held until no earlier step is under way, and is sent again if ``timeline``
 shows that the steps planned before it have brought them.
-``sequences`` keeps the order within a verb that waits for no other step.
+``verbs`` executes verbs: ``verb_run`` sends a step only after the previous one has succeeded, or
+else cleans up, and ``verb_order`` keeps verbs in order while a party is absent.
 ``censored`` finds the clients whose requests a coalition keeps out.
 ``newcomers`` keeps the steps whose signer is not registered yet.
 ``closing`` decides when an auction or offer closes, and ``auctions`` on what terms an auction does.

@@ -5,7 +5,7 @@ A result arrives twice: in a block, which shows what money has moved, and in the
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Final
 
 from chainsim.simulation.dispatch.arrears import Arrears
@@ -17,7 +17,7 @@ from chainsim.simulation.dispatch.interface import (
     Netted,
 )
 from chainsim.simulation.dispatch.resending import Resending
-from chainsim.simulation.dispatch.steps import Queues, Sender, Step
+from chainsim.simulation.dispatch.steps import CleanUp, Queues, Sender, Step
 from chainsim.simulation.dispatch.waiting import Waiting
 from consensus.types import Digest, NodeId
 from nodes.block import Block
@@ -39,8 +39,11 @@ class Attempts:
         arrears: Arrears | None,
         answer_us: int,
         effects: list[Effect],
+        on_done: Callable[[int, Step], None],
     ) -> None:
-        """``answer_us`` is the time that a reply may take. Alarms are appended to ``effects``."""
+        """``answer_us`` is the time that a reply may take. Alarms are appended to ``effects``.
+        ``on_done`` gets the time and each finished step, before later steps stop waiting for it."""
+        self._on_done: Final = on_done
         self._senders: Final = senders
         self._waiting: Final = waiting
         self._resending: Final = resending
@@ -63,12 +66,15 @@ class Attempts:
         step.sent_us = now_us
         if step.code:  # an earlier attempt was refused
             self._resending.unwatch(step)
+            step.answer = step.receipt = None
 
     def on_signed(self, digest: Digest, step: Step) -> None:
         """Note the digest by which a block will name a step's request."""
         self._unexecuted[digest] = step
 
     def _operation(self, step: Step) -> bytes:
+        if step.plan.verb:  # Its close follows its bid, so there is nothing to fit.
+            return step.plan.operation
         if self._arrears and (operation := self._arrears.operation(step)):
             return operation
         return self._auctions.operation(step) if self._auctions else step.plan.operation
@@ -87,6 +93,7 @@ class Attempts:
                 self._on_executed(now_us, step, receipt.code)
                 if step.place is not None:
                     positions[number] = step.index
+                    step.receipt = receipt if step.plan.verb else None
         if self._waiting.is_disturbed:
             self._funds.timeline.enter(block, positions)
             self._release_credited(now_us)
@@ -134,16 +141,17 @@ class Attempts:
         if is_believed and self._auctions:  # of real processes, a client may report first
             self._auctions.books.enter(plan.party, plan.type, answered.operation)
         if code == OK or not self._keep_refused(now_us, answered):
-            self._finish(now_us, answered)
+            self.finish(now_us, answered)
         self._waiting.review_closings()
 
-    def _finish(self, now_us: int, ended: Step) -> None:
+    def finish(self, now_us: int, ended: Step) -> None:
         """Mark a step as done, and also the parked steps that have nothing left to wait for."""
         undecided = [ended]
         for step in undecided:
             if step is not ended and self._keep_refused(now_us, step):
                 continue
             step.state, step.ended_us = "done", now_us
+            self._on_done(now_us, step)
             self._funds.on_ended(step)
             del self._senders[step.client].steps[step]
             self._waiting.unexamined.extend(step.leave_queues())
@@ -153,6 +161,8 @@ class Attempts:
 
     def _keep_refused(self, now_us: int, step: Step) -> bool:
         """Hold or park a refused step for another attempt; return False if it gets none."""
+        if isinstance(step, CleanUp):  # its verb decides what follows
+            return False
         is_stale = step.operation != self._operation(step) and may_be_repeated(step.plan, step.code)
         if not is_stale:
             awaits_funds = self._waiting.is_disturbed and self._resending.watch(step, step.code)
@@ -202,5 +212,5 @@ class Attempts:
             elif remedy := self._resending.park_unfunded(step):
                 self._waiting.park(now_us, step, remedy)
             else:
-                self._finish(now_us, step)
+                self.finish(now_us, step)
             self._waiting.review_closings()

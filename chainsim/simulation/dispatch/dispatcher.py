@@ -28,8 +28,8 @@ from chainsim.simulation.dispatch.interface import (
 from chainsim.simulation.dispatch.newcomers import Newcomers
 from chainsim.simulation.dispatch.patience import Patience
 from chainsim.simulation.dispatch.resending import Resending
-from chainsim.simulation.dispatch.sequences import Sequences
-from chainsim.simulation.dispatch.steps import Probe, Queues, Sender, Step
+from chainsim.simulation.dispatch.steps import CleanUp, Probe, Queues, Sender, Step
+from chainsim.simulation.dispatch.verbs import Verbs
 from chainsim.simulation.dispatch.waiting import Waiting
 from chainsim.simulation.settings import WorldSettings
 from chainsim.trace import records
@@ -63,7 +63,6 @@ class Dispatcher:
         self._senders: Final = {client: Sender(settings.client_queue) for client in senders}
         self._tickets: Final[Counter[NodeId]] = Counter()
         self._queues: Final = Queues()
-        self._sequences: Final = Sequences()
         self._funds: Final = Funds(genesis.balances if genesis else ())
         self._day_end: Final = DayEnd()
         self._newcomers: Final = Newcomers(genesis)
@@ -81,6 +80,9 @@ class Dispatcher:
         """The effects of the current event. All parts add to this one list, to keep their order."""
         resending = Resending()
         self._waiting: Final = Waiting(self._senders, resending, self._effects)
+        self._verbs: Final = Verbs(
+            self._senders, self._waiting, resending, self._funds, self._effects
+        )
         self._attempts: Final = Attempts(
             senders=self._senders,
             waiting=self._waiting,
@@ -90,12 +92,13 @@ class Dispatcher:
             arrears=self._arrears,
             answer_us=settings.answer_us,
             effects=self._effects,
+            on_done=self._verbs.on_done,
         )
 
     @property
     def held(self) -> int:
         """The number of steps that are due, and wait to be sent."""
-        return self._waiting.held + self._sequences.held
+        return self._waiting.held + len(self._verbs.held)
 
     def handle(self, event: Event) -> list[Effect]:
         """Apply an event, and return the effects in the order in which to carry them out."""
@@ -105,8 +108,7 @@ class Dispatcher:
         elif isinstance(event, Alarm):
             self._on_alarm(now_us, event)
         elif isinstance(event, Answer):
-            if ended := self._sequences.on_answer(event):
-                self._effects.append(Alarm(now_us, "verb", ended))
+            self._verbs.on_answer(event)
             if self._senders:
                 self._on_answer(now_us, event)
         elif not self._senders:
@@ -165,8 +167,9 @@ class Dispatcher:
         elif alarm.timer == "resume":
             self._review_withheld()
         elif alarm.timer == "verb" and alarm.step is not None:
-            if following := self._sequences.after(alarm.step):
-                self._send(now_us, following)
+            self._review_unordered(now_us, alarm.step)
+        elif alarm.timer == "deadline":
+            self._verbs.on_deadline(now_us)
         elif alarm.step is not None:
             self._attempts.on_result(now_us, alarm.step, OK)
 
@@ -175,14 +178,15 @@ class Dispatcher:
     def _on_due(self, now_us: int, step: Step) -> None:
         if self._arrears:
             self._arrears.on_due(step)
+        self._verbs.on_due(now_us, step)
         if step.place is None:
             if step.client in self._senders:
                 self._day_end.unordered[step] = None
-            earlier = self._sequences.enter(step)
-            if earlier is None:
+            if step.plan.verb is None:
                 self._send(now_us, step)
-            elif step.index >= 0:
-                step.waited_for = earlier.index
+                return
+            self._review_unordered(now_us, step)
+            if step in self._verbs.held and step.index >= 0:
                 self._effects.append(Held(now_us, step.client, step.index, step.waited_for))
             return
         if step.place.order_groups and step.plan.type == "FORCED_TRANSFER":
@@ -196,6 +200,17 @@ class Dispatcher:
         self._examine_next(now_us)
         if step.state == "held":
             self._effects.append(Held(now_us, step.client, step.index, step.waited_for))
+
+    def _review_unordered(self, now_us: int, step: Step) -> None:
+        """Send or drop a verb's step that has no order, unless it must still wait."""
+        if step not in self._verbs.held or self._verbs.awaited(now_us, step):
+            return
+        self._verbs.held.remove(step)
+        if self._verbs.drops(now_us, step):
+            self._day_end.unordered.pop(step, None)
+            self._verbs.on_done(now_us, step)
+        else:
+            self._send(now_us, step)
 
     def _examine_next(self, now_us: int) -> None:
         """Send the first step that no longer has to wait; a client takes one step per event."""
@@ -219,6 +234,15 @@ class Dispatcher:
             absent = (
                 ""  # The market can't go on without this step, and the censors may let it pass.
             )
+        if step.plan.verb:
+            if awaited := self._verbs.awaited(now_us, step):
+                self._waiting.defer(now_us, step, awaited.absent or absent)
+                return None
+            if self._verbs.drops(now_us, step):
+                self._attempts.unfunded.discard(step)
+                self._waiting.release(step)
+                self._attempts.finish(now_us, step)
+                return None
         earlier = step.wait_in_deal()
         self._waiting.defer(now_us, step, (earlier and earlier.absent) or absent)
         if earlier or absent:
@@ -226,6 +250,9 @@ class Dispatcher:
         is_free = not step.wait_in_queues(may_overlap=self._may_overlap(step))
         if is_free and (newcomer := self._newcomers.wait(step)):
             self._waiting.defer(now_us, step, newcomer)
+            return None
+        if is_free and (provider := self._verbs.provider(step)):
+            self._waiting.defer(now_us, step, provider.absent)
             return None
         if step in self._attempts.unfunded:
             if not (is_free and self._attempts.is_funded(step)):
@@ -288,7 +315,7 @@ class Dispatcher:
         client, plan = step.client, step.plan
         ticket = self._tickets[client] = self._tickets[client] + 1
         self._attempts.begin(now_us, step)
-        self._sequences.on_offered(ticket, step)
+        self._verbs.on_offered(ticket, step)
         if sender := self._senders.get(client):
             sender.offered(ticket, step)
             for closing in self._waiting.closings.values():
@@ -299,6 +326,8 @@ class Dispatcher:
         index = UNSET if step.index < 0 else step.index
         is_probe = isinstance(step, Probe) or UNSET
         offered = Offered(now_us, client, ticket, index, planned_us, step.waited_for, is_probe)
+        if isinstance(step, CleanUp):
+            offered = Offered(now_us, client, ticket, cleans_up=index)
         self._effects.extend((offered, Submit(client, step.operation, plan.cosigners)))
 
     # Answers of clients

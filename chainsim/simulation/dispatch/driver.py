@@ -22,6 +22,7 @@ from chainsim.simulation.dispatch.interface import (
     Withheld,
 )
 from chainsim.simulation.dispatch.steps import Step
+from chainsim.simulation.dispatch.verb_run import VerbRun
 from chainsim.trace.availability import Availability
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Offered, Record
@@ -44,6 +45,8 @@ class Outlet(Protocol):
 
     def withhold(self, client: NodeId, now_us: int, /) -> None: ...
 
+    def report(self, run: VerbRun, /) -> None: ...
+
     def note(self, record: Note, /) -> None: ...
 
 
@@ -57,6 +60,8 @@ def drive(dispatcher: Dispatcher, outlet: Outlet, event: Event, event_id: int = 
             outlet.set_alarm(effect)
         elif isinstance(effect, Withheld):
             outlet.withhold(effect.client, event.at_us)
+        elif isinstance(effect, VerbRun):
+            outlet.report(effect)
         else:
             outlet.note(effect)
 
@@ -72,8 +77,8 @@ class DispatchDriver:
         self._block_limit: Callable[[Batch], str] = lambda _batch: ""
         self._on_withheld: Callable[[int, NodeId], None] = lambda _now_us, _client: None
         self._planned = self._height = 0
-        self.on_verb_answer: Callable[[Step], None] = lambda _step: None
-        """Called with each answered step of a verb that has ``wait = false``."""
+        self.on_verb: Callable[[VerbRun], None] = lambda _run: None
+        """Called when a verb has begun or ended, or its clean-up has."""
 
     @property
     def unsent(self) -> int:
@@ -120,6 +125,9 @@ class DispatchDriver:
     def withhold(self, client: NodeId, now_us: int) -> None:
         self._on_withheld(now_us, client)
 
+    def report(self, run: VerbRun) -> None:
+        self.on_verb(run)
+
     def note(self, record: Note) -> None:
         if self._censored and isinstance(record, Offered):
             self._censored.on_offered(record)
@@ -141,8 +149,6 @@ class DispatchDriver:
     def _on_alarm(self, now_us: int, event_id: int, alarm: Alarm) -> None:
         self._world.scheduler.bring_near(event_id)
         self.handle(alarm, event_id)
-        if alarm.timer == "verb" and alarm.step is not None:
-            self.on_verb_answer(alarm.step)
 
     def _on_record(self, record: Record) -> None:
         availability = self._availability

@@ -11,6 +11,7 @@ from chainsim.simulation.dispatch.timeline import Timeline
 from nodes.block import Block
 from nodes.ledger.genesis import OpeningBalance
 from scenarios.plan.order import Holding
+from scenarios.verbs.spec import Need
 
 
 class Funds:
@@ -57,6 +58,10 @@ class Funds:
     def can_pay(self, step: Step) -> bool:
         """Whether the ledger would find a step's funds now."""
         return all(self._free[holding] >= amount for holding, amount in step.debits)
+
+    def has(self, need: Need) -> bool:
+        """Whether an account has an amount free now."""
+        return self._free[need.account, need.asset] >= need.amount
 
     def covers_as_planned(self, step: Step) -> bool:
         """Whether the money of the steps that are planned before a step suffices for it."""

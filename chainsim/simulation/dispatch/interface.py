@@ -8,16 +8,19 @@ from typing import Literal
 import msgspec
 
 from chainsim.simulation.dispatch.steps import Step
+from chainsim.simulation.dispatch.verb_run import VerbRun
 from chainsim.trace import records
 from consensus.types import Digest, NodeId
 from nodes.block import Block
 from nodes.ledger.plain_payments import PlainPayment
 
-Timer = Literal["examine", "patience", "extension", "resume", "reply", "cut-off", "verb"]
+Timer = Literal[
+    "examine", "patience", "extension", "resume", "reply", "cut-off", "verb", "deadline"
+]
 """``examine`` sends the next free step, and ``patience`` looks for absent clients. ``extension``
 reviews the held closes, ``resume`` the steps that wait for others to come back, and ``reply`` the
 wait for the reply to a step that has succeeded. ``cut-off`` ends the wait for late payments.
-``verb`` goes on with a verb whose step has been answered."""
+``verb`` reviews a verb's step that has no order, and ``deadline`` ends the waits of verbs."""
 
 
 class Due(msgspec.Struct, frozen=True, gc=False):
@@ -88,8 +91,9 @@ class Withheld(msgspec.Struct, frozen=True):
 
 Answer = records.Submitted | records.Final | records.Refused
 """A client has signed a submission, has its result, or has given it up."""
-Note = records.Offered | records.Held | records.Deferred | records.Awaited
+Note = records.Offered | records.Held | records.Deferred | records.Awaited | records.Dropped
 """A record to add to the trace."""
 
 Event = Due | Answer | Conditions | Appended | Netted | Alarm
-Effect = Submit | Alarm | Withheld | Note
+Effect = Submit | Alarm | Withheld | VerbRun | Note
+"""A ``VerbRun`` reports that a verb has begun or ended, or that its clean-up has."""

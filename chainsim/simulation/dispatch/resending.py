@@ -15,7 +15,7 @@ from operator import attrgetter
 from typing import Final
 
 from chainsim.simulation.dispatch.steps import Step
-from nodes.ledger.codes import OK
+from nodes.ledger.codes import E_FUNDS, E_PAUSED, OK
 from scenarios.plan import remedies
 from scenarios.plan.remedies import Key
 
@@ -66,6 +66,11 @@ class Resending:
         """Whether any refused step waits for money."""
         return bool(self._uncredited.keys or self._displaced.keys)
 
+    @property
+    def has_deferred(self) -> bool:
+        """Whether any unfinished step is or was deferred."""
+        return bool(self._open.keys)
+
     def was_deferred(self, step: Step) -> bool:
         """Whether an unfinished step is or was deferred, so that refused steps may wait for it."""
         return step in self._open.keys
@@ -91,6 +96,20 @@ class Resending:
                 if step.index < refused.index and not was_in_time:
                     return step
         return self._park(refused, keys)
+
+    def awaited_before(self, step: Step, *, is_covered: bool) -> Step | None:
+        """For a step that gets only one attempt: an earlier deferred step that may bring its funds,
+        unless it ``is_covered``, or that may lift a freeze or a pause."""
+        keys = remedies.lacked(step.plan, step.place, E_PAUSED if is_covered else E_FUNDS)
+        if step.plan.need and not is_covered:
+            keys += (("account", step.plan.need.account), ("name", step.plan.need.account))
+        for key in (*keys, ("type", "UNPAUSE")):
+            for earlier in self._open.steps.get(key, ()):
+                if earlier.index >= step.index:
+                    break
+                if not is_covered or earlier.plan.type in ("UNFREEZE", "UNPAUSE"):
+                    return earlier
+        return None
 
     def watch(self, refused: Step, code: str) -> bool:
         """Look out for credits if a step lacked funds and may be repeated; return whether so."""

@@ -11,6 +11,7 @@ from msgspec import UNSET, UnsetType
 from chainsim.trace import records
 from consensus.types import NodeId
 from nodes.ledger.codes import OK
+from nodes.ledger.receipts import Receipt
 from nodes.ledger.transactions import Body
 from scenarios.plan.order import ALL_ORDERS, Debit, Place, body_of
 from scenarios.plan.probe import PROBE
@@ -28,6 +29,7 @@ class Step:
         "deal",
         "ended_us",
         "executed_us",
+        "followers",
         "index",
         "joined",
         "last_absent",
@@ -35,6 +37,7 @@ class Step:
         "place",
         "plan",
         "queues",
+        "receipt",
         "resumes_us",
         "sent_us",
         "state",
@@ -62,6 +65,8 @@ class Step:
         self.joined: tuple[tuple[Queue, int, int], ...] = ()
         """Likewise, the queues in which others wait for it."""
         self.waits_in: Queue | None = None
+        self.followers: dict[Step, None] | None = None
+        """The steps of verbs that wait for this one even while it is deferred."""
         self.sent_us = self.executed_us = self.ended_us = 0
         """When the step was last handed to its client, executed, and done; 0 if it wasn't."""
         self.resumes_us = 0
@@ -69,7 +74,9 @@ class Step:
         self.code = ""
         """The receipt code of the step's latest result; empty if it has none."""
         self.answer: records.Final | records.Refused | None = None
-        """The client's result; kept only for a verb's step without an order."""
+        """The client's result; kept only for a verb's step."""
+        self.receipt: Receipt | None = None
+        """The receipt in a block, for a verb's ordered step, whose client may never get it."""
         self.operation = b""
         """The transaction as it was last sent."""
         self.waited_for: int | UnsetType = UNSET
@@ -134,6 +141,25 @@ class Probe(Step):
 
     def __init__(self, now_us: int, close: Step) -> None:
         super().__init__(close.client, Submission(now_us, close.plan.party, "NOOP", PROBE))
+
+
+class CleanUp(Step):
+    """A transaction that releases what a failed verb has reserved or opened.
+
+    It is outside the plan. It stands in for the step that failed, and has its position, so that the
+    steps which waited for that one also wait for the clean-up. It waits for none itself.
+    """
+
+    __slots__ = ()
+
+    def __init__(self, client: NodeId, plan: Submission, failed: Step) -> None:
+        super().__init__(client, plan, failed.index, failed.place and Place(0, None))
+        self.joined = failed.joined
+
+    def __lt__(self, other: Step) -> bool:
+        return False  # In a queue it ties with the failed step, and either may come first.
+
+    __gt__ = __lt__
 
 
 class Queue:

@@ -41,7 +41,7 @@ class Waiting:
         step.state = "held"
         self.held += 1
         self.unexamined.append(step)
-        if step.plan.type in CLOSES:
+        if step.plan.type in CLOSES and step.plan.verb is None:  # a verb waits for its one order
             self.closings[step] = Closing(step, self._senders)
 
     def release(self, step: Step) -> None:
@@ -72,6 +72,8 @@ class Waiting:
             return
         step.absent, step.last_absent = absent, absent or step.last_absent
         self.is_disturbed = True
+        if step.followers:
+            self.unexamined.extend(follower for follower in step.followers if follower.place)
         if absent:
             self.unexamined.extend(step.step_aside())
             if self._resending.on_deferred(step):

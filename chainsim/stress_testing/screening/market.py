@@ -27,6 +27,7 @@ from chainsim.runs.bare_chain import BareChain
 from chainsim.runs.build import Simulation
 from chainsim.simulation.dispatch.driver import drive
 from chainsim.simulation.dispatch.interface import Alarm, Appended, Due, Event, Note, Submit
+from chainsim.simulation.dispatch.verb_run import VerbRun
 from chainsim.stress_testing.screening.schedule import Pace, Schedule
 from chainsim.trace import records
 from chainsim.trace.recorder import Recorder
@@ -163,6 +164,9 @@ class Market:
 
     def withhold(self, _client: NodeId, _now_us: int) -> None:
         """Do nothing, because only a full run counts what each fault has touched."""
+
+    def report(self, _run: VerbRun) -> None:
+        """Do nothing, because screening measures money, and judges no verb."""
 
     def note(self, record: Note) -> None:
         self._note_hold(record)

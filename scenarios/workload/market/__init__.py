@@ -54,6 +54,9 @@ class Market(Workload, frozen=True, kw_only=True, tag="market"):
         for number, drafts in enumerate(plan.rounds):
             yield from (draft.submission(plan.time_us(number), context) for draft in drafts)
 
+    def fixes_price(self, context: Context, commodity: str, day: int) -> bool:
+        return True  # It may draw a fixing of any commodity on any day.
+
     def plan(self, context: Context) -> Plan:
         """Generate the workload's random holidays and transactions."""
         days = next((other for other in context.workloads if isinstance(other, Days)), None)

@@ -47,9 +47,45 @@ def test_a_time_out_leaves_the_result_open_until_wait():
     assert dealer.wait()[0].ok
 
 
+@pytest.mark.parametrize("seed", range(1, 5))
+def test_a_batch_line_that_is_no_transfer_waits_for_the_lines_above_it(seed):
+    key = "174254f7fd26df1dbba15f145a458ad44afd90a842a4aa3067ac1489a6e2fa7a"
+    registration = {"id": "ann", "role": "investor", "public_key": key}
+    batch = [
+        {"reference": "who", "type": "PARTY_REGISTER", "body": registration},
+        {"reference": "where", "type": "ACCOUNT_OPEN", "body": {"id": "ann/cash", "owner": "ann"}},
+    ]
+    first, second = cluster(scenario=MARKET, seed=seed).party("bob").submit_all(batch)
+    assert (first.ok, second.ok, first.height < second.height) == (True, True, True)
+
+
+def test_a_batch_stops_at_a_time_out():
+    c = cluster(scenario=MARKET)
+    bob = c.party("bob", timeout="5s")
+    c.crash("v0", "v1")
+    results = bob.submit_all([{"type": "NOOP", "reference": name} for name in "ab"])
+    assert [(it.reference, it.code, it.is_open) for it in results] == [
+        ("a", None, True),
+        ("b", None, False),
+    ]
+    c.heal()
+    c.settle()
+    assert [bob.receipt(name).receipt is None for name in "ab"] == [False, True]
+
+
+def test_a_string_is_a_reference_and_an_integer_a_request_number():
+    bob = cluster(scenario=MARKET).party("bob")
+    rent = bob.pay("1 USD", to="alice", reference="rent")
+    assert bob.receipt(str(rent.number)).receipt is None
+    other = bob.pay("2 USD", to="alice", reference=str(rent.number))
+    assert bob.receipt(str(rent.number)).receipt.number == other.number
+    assert bob.receipt(rent.number).receipt.number == rent.number
+
+
 def test_a_full_queue_refuses_only_the_surplus():
     c = cluster(scenario=MARKET, settings={"consensus.limits.client_queue": 1})
-    batch = [{"type": "NOOP", "reference": str(number)} for number in range(300)]
+    cent = {"source": "bob/cash", "target": "alice/cash", "amount": "0.01 USD"}
+    batch = [{"type": "TRANSFER", "body": cent, "reference": str(n)} for n in range(300)]
     results = c.party("bob").submit_all(batch)
     assert (results[0].ok, results[-1].code, results[-1].detail) == (True, None, "queue-full")
     assert c.party("bob").submit("TRANSFER", BODY).ok

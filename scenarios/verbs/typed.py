@@ -10,6 +10,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from scenarios.errors import quoted
+from scenarios.files.quantities.quotes import price_doubt
 from scenarios.files.quantities.typed import TypedAmounts
 from scenarios.units import UnitError
 from scenarios.verbs.names import WEIGHT, Names
@@ -47,3 +48,11 @@ def plain_verb(amounts: TypedAmounts, verb: Verb) -> Verb:
         if (typed := getattr(verb, attribute)) is not None:
             verb = replace(verb, **{attribute: plain_amount(amounts, typed, key)})
     return verb
+
+
+def price_warning(names: Names, verb: Verb) -> str:
+    """A warning if a plain verb issues debt at a price that is far from 100; otherwise ""."""
+    if verb.issue is None or verb.price is None:
+        return ""
+    series = names.series.get(names.money(verb.issue, "issue").asset)
+    return price_doubt(verb.price) if series and not series.metal else ""

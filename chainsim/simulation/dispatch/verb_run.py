@@ -1,0 +1,113 @@
+"""The progress of one verb: its steps, its failure and its clean-up.
+
+running ──> succeeded
+   │ a refusal, or the deadline
+   v
+cleaning ──> failed
+   ^ │ E_PAUSED
+   │ v
+  paused            (the verb has its outcome, and the clean-up goes on after UNPAUSE)
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from chainsim.simulation.dispatch.steps import Step
+from chainsim.trace import records
+from consensus.types import NodeId
+from nodes.ledger.codes import E_PAUSED, OK
+from scenarios.verbs.outcome import Stop, is_harmless, shows_trade_ended
+from scenarios.verbs.spec import PlannedVerb
+from scenarios.workload.base import Submission
+
+
+class VerbRun:
+    """The state of a verb whose first step is due."""
+
+    def __init__(self, verb: PlannedVerb) -> None:
+        self.verb: Final = verb
+        self.steps: Final[list[Step]] = []
+        """The steps that have been due so far."""
+        self.succeeded = 0
+        """The number of those that have succeeded, which is the index of the current one."""
+        self.unfinished = verb.length
+        """The number of steps that are neither done nor dropped."""
+        self.failure = ""
+        """The code or reason with which the verb has stopped; empty while it hasn't."""
+        self.stop: Stop | None = None
+        """Set if no refusal is the cause of that failure."""
+        self.is_overdue = False
+        """Whether the deadline has passed."""
+        self.earlier: Final[dict[Step, list[tuple[VerbRun, Step]]]] = {}
+        """For each step, the steps of other verbs that it follows during an absence."""
+        self.clean_up: Final[list[Step]] = []
+        """The transactions of the clean-up so far."""
+        self.cleaning: Step | None = None
+        """The one of those that is under way."""
+        self.undo: list[Submission] = []
+        """The rest of the clean-up, beginning with the transaction that is under way or paused."""
+
+    @property
+    def has_outcome(self) -> bool:
+        """Whether the verb has succeeded, or has failed and released all that it can for now."""
+        if self.failure:
+            return self.cleaning is None
+        return self.succeeded == self.verb.length
+
+    @property
+    def current(self) -> Step | None:
+        """The step that is to succeed next, or at which the verb failed; None if it isn't due."""
+        return self.steps[self.succeeded] if self.succeeded < len(self.steps) else None
+
+    def client_of(self, party: str) -> NodeId:
+        """The client of a party that cleans up. It has one of the steps that were due."""
+        return next(step.client for step in self.steps if step.plan.party == party)
+
+    def on_result(self, step: Step) -> None:
+        """Go on after the last result of a step that was sent, or else decide on the clean-up."""
+        code = _code_of(step)
+        if self.failure:
+            # The step was given up while its client had it. If it opens a deal, nothing could be
+            # cleaned up at that time.
+            if code == OK and not self.succeeded:
+                self.undo = list(step.plan.undo)
+        elif code == OK:
+            self.succeeded += 1
+        else:
+            self.fail(code)
+            if shows_trade_ended(step.plan.type, code):
+                self.undo.clear()
+
+    def fail(self, code: str) -> None:
+        """Stop the verb at its current step."""
+        self.failure = code
+        if self.succeeded:
+            self.undo = list(self.steps[self.succeeded - 1].plan.undo)
+
+    def give_up(self, code: str) -> None:
+        """Stop the verb at its current step, which has not been refused."""
+        self.stop = Stop(self.succeeded, code)
+        self.fail(code)
+
+    def on_cleaned(self, step: Step) -> None:
+        """Take the result of a transaction of the clean-up."""
+        self.cleaning = None
+        if step.code == E_PAUSED:
+            return
+        type_ = self.undo.pop(0).type
+        has_fallback = bool(self.undo) and self.undo[0].type == type_
+        if step.code == OK:
+            if has_fallback:
+                self.undo.pop(0)
+        elif not has_fallback or shows_trade_ended(type_, step.code):
+            self.undo.clear()  # The rest could deliver what the verb has reported as failed.
+
+
+def _code_of(step: Step) -> str:
+    """The code by which a verb goes on after a step, or the reason why its client gave it up."""
+    if isinstance(step.answer, records.Refused) and not step.code:
+        return step.answer.reason
+    if is_harmless(step.plan.type, step.code):
+        return OK
+    return step.code or "unreadable"  # Only Byzantine validators send a reply without a code.

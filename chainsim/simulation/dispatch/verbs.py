@@ -1,0 +1,309 @@
+"""Executes verbs: tells the dispatcher when a verb's step waits or is dropped, and cleans up.
+
+A step is sent only after the previous step of its verb has succeeded. While a party is absent, its
+verb waits, and the rest of the market goes on. After a refusal, the later steps are dropped, and
+the verb releases what it has reserved or opened.
+
+A verb waits for 24 hours from its planned time. It then stops waiting for other verbs. If it still
+lacks a step of an absent party, and is not binding yet, it is given up with E_DEADLINE.
+
+Steps with a place in the plan's order are held by ``waiting``, and ended by ``attempts``. The
+others, of verbs with ``wait = false``, are held and ended here.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict, deque
+from collections.abc import Iterable, Mapping
+from typing import Final
+
+from msgspec import UNSET
+from msgspec.structs import replace
+
+from chainsim.simulation.dispatch.funds import Funds
+from chainsim.simulation.dispatch.interface import Alarm, Answer, Effect
+from chainsim.simulation.dispatch.resending import Resending
+from chainsim.simulation.dispatch.steps import CleanUp, Sender, Step
+from chainsim.simulation.dispatch.verb_order import VerbOrder
+from chainsim.simulation.dispatch.verb_run import VerbRun
+from chainsim.simulation.dispatch.waiting import Waiting
+from chainsim.trace import records
+from consensus.types import NodeId
+from nodes.ledger.codes import E_DEADLINE, E_DUP, E_PAUSED, OK
+from nodes.ledger.references import REPEAT
+from nodes.ledger.transactions import type_of
+from scenarios.plan.remedies import has_reference
+from scenarios.verbs.spec import DEADLINE_US
+
+_OPENING: Final = ("DAY_OPEN", "FX_FIX", "PRICE_FIX")
+"""The steps of other workloads without which an issue may be refused."""
+
+
+class Verbs:
+    """The verbs of a run. Alarms, records and reports are appended to ``effects``."""
+
+    def __init__(
+        self,
+        senders: Mapping[NodeId, Sender],
+        waiting: Waiting,
+        resending: Resending,
+        funds: Funds,
+        effects: list[Effect],
+    ) -> None:
+        self._senders: Final = senders
+        self._waiting: Final = waiting
+        self._resending: Final = resending
+        self._funds: Final = funds
+        self._effects: Final = effects
+        self.held: Final[set[Step]] = set()
+        """The due and unsent steps that have no place in the plan's order."""
+        self._runs: Final[dict[str, VerbRun]] = {}
+        """The verbs that have begun and are not over, by id."""
+        self._concluded: Final[set[str]] = set()
+        """The ids of the verbs with a reference that have their outcome."""
+        self._repetitions: Final[dict[str, list[Step]]] = defaultdict(list)
+        """By id of a verb that has no outcome yet, the repetitions that wait for it."""
+        self._order: Final = VerbOrder()
+        self._opening: Final[dict[Step, None]] = {}
+        """The due and unfinished steps of a day's opening."""
+        self._deadlines: Final[deque[tuple[int, str]]] = deque()
+        """The deadline and the id of each verb, in order of time. The first has an alarm."""
+        self._paused: Final[list[VerbRun]] = []
+        self._unpaused_us = -1
+        """When a client last learnt that it has ended a pause."""
+        self._clients: Final[dict[NodeId, Sender]] = defaultdict(lambda: Sender(client_queue=0))
+
+    def _run_of(self, step: Step) -> VerbRun:
+        assert step.plan.verb is not None
+        return self._runs[step.plan.verb.id]
+
+    def on_due(self, now_us: int, step: Step) -> None:
+        """Enter a step into its verb, which begins with its first."""
+        verb = step.plan.verb
+        if verb is None:
+            if step.place and step.plan.type in _OPENING:
+                self._opening[step] = None
+            return
+        if (run := self._runs.get(verb.id)) is None:
+            run = self._runs[verb.id] = VerbRun(verb)
+            self._effects.append(run)
+            if not self._deadlines:
+                self._effects.append(Alarm(now_us + DEADLINE_US, "deadline"))
+            self._deadlines.append((now_us + DEADLINE_US, verb.id))
+        run.steps.append(step)
+        run.earlier[step] = self._order.enter(run, step)
+        if step.place:
+            return
+        self.held.add(step)
+        if verb.first and not verb.is_conflict and verb.first.id not in self._concluded:
+            self._repetitions[verb.first.id].append(step)
+
+    # Waiting
+
+    def awaited(self, now_us: int, step: Step) -> Step | None:
+        """A step for whose end a verb's held step must wait; a deferred one if there is any."""
+        run = self._run_of(step)
+        if run.is_overdue and self._lacks_absent_party(run):
+            self._give_up(now_us, run)
+        if run.failure:
+            return None
+        if run.verb.first:  # A repetition stands for its own wait, since the first may not be due.
+            has_outcome = run.verb.is_conflict or run.verb.first.id in self._concluded
+            return None if has_outcome else step
+        awaited = list(self._unfinished_before(run, step))
+        for earlier in awaited:
+            _follow(earlier, step)
+        if not awaited:
+            return None
+        earlier = next((it for it in awaited if it.absent), awaited[0])
+        if 0 <= earlier.index < step.index:
+            step.waited_for = earlier.index
+        return earlier
+
+    def _unfinished_before(self, run: VerbRun, step: Step) -> Iterable[Step]:
+        if step is not run.current:
+            yield run.steps[run.steps.index(step) - 1]
+        if step.place is None and run.verb.spec.issue and step.plan.type != "CASH_MINT":
+            # An issue outside the plan's order still needs its business day.
+            yield from (it for it in self._opening if it.plan.at_us <= step.plan.at_us)
+        if not run.is_overdue:
+            for other, earlier in run.earlier[step]:
+                if other.cleaning:
+                    yield other.cleaning
+                elif earlier.state != "done" and not other.failure:
+                    yield earlier
+
+    def provider(self, step: Step) -> Step | None:
+        """An earlier deferred step without which a verb's step would be refused for good.
+
+        Other steps are simply sent again. But a reference keeps its first result, and an auction's
+        allotment lapses if the cash is missing.
+        """
+        plan = step.plan
+        if plan.verb is None or not self._resending.has_deferred or isinstance(step, CleanUp):
+            return None
+        is_single = plan.type == "AUCTION_SETTLE" or has_reference(plan)
+        if not is_single or self._run_of(step).is_overdue:
+            return None
+        is_covered = self._funds.has(plan.need) if plan.need else self._funds.covers(step)
+        if provider := self._resending.awaited_before(step, is_covered=is_covered):
+            _follow(provider, step)
+            step.waited_for = provider.index
+        return provider
+
+    def drops(self, now_us: int, step: Step) -> bool:
+        """Whether a step that waits for no other must end unsent. If so, record that."""
+        run = self._run_of(step)
+        if run.verb.first:
+            run.give_up(E_DUP if run.verb.is_conflict else REPEAT)
+            self._note_dropped(now_us, step, run.failure, is_cause=True)
+            self._conclude(now_us, run)
+        elif not run.failure or isinstance(step, CleanUp):
+            return False
+        elif step is not run.current:  # which was recorded when it was given up
+            self._note_dropped(now_us, step, run.failure)
+        step.state = "done"
+        return True
+
+    def _note_dropped(self, now_us: int, step: Step, code: str, *, is_cause: bool = False) -> None:
+        index = step.index if step.index >= 0 else UNSET
+        self._effects.append(records.Dropped(now_us, step.client, index, code, is_cause))
+
+    def _review(self, now_us: int, steps: Iterable[Step]) -> None:
+        """Have the dispatcher look at held steps again."""
+        for step in steps:
+            if step.place:
+                self._waiting.unexamined.append(step)
+            elif step in self.held:
+                self._effects.append(Alarm(now_us, "verb", step))  # One event sends one step.
+
+    # Results
+
+    def on_offered(self, ticket: int, step: Step) -> None:
+        """Follow a submission. Those of no verb count too, as answers are matched by position."""
+        self._clients[step.client].offered(ticket, step)
+
+    def on_answer(self, answer: Answer) -> None:
+        """Note a client's answer, before ``attempts`` does."""
+        client = self._clients[answer.node]
+        if isinstance(answer, records.Submitted):
+            client.on_signed(answer.number)
+            return
+        if (step := client.on_result(answer)) is None:
+            return
+        code = answer.code if isinstance(answer, records.Final) else ""
+        if step.plan.verb:
+            step.answer = answer
+            if step.place is None:
+                step.code, step.state = code, "done"
+                self.on_done(answer.at_us, step)
+        elif self._runs and code == OK and type_of(step.operation) == "UNPAUSE":
+            self._unpaused_us = answer.at_us
+            for run in self._paused:
+                self._clean_up(answer.at_us, run)
+            self._paused.clear()
+
+    def on_done(self, now_us: int, step: Step) -> None:
+        """Go on after a step that has its last result, or was dropped."""
+        if step.plan.verb is None:
+            self._opening.pop(step, None)
+        elif isinstance(step, CleanUp):
+            self._on_cleaned(now_us, self._run_of(step), step)
+        else:
+            self._on_step_done(now_us, self._run_of(step), step)
+        if step.followers:
+            self._review(now_us, step.followers)
+            step.followers = None
+
+    def _on_step_done(self, now_us: int, run: VerbRun, step: Step) -> None:
+        run.unfinished -= 1
+        if step is run.current and step.operation:  # only a step that was sent has one
+            had_failed = bool(run.failure)
+            run.on_result(step)
+            if run.failure and not had_failed:
+                self._on_failed(now_us, run)
+            elif run.failure and run.undo and not run.clean_up:
+                self._clean_up(now_us, run)
+            elif run.succeeded == run.verb.length:
+                self._conclude(now_us, run)
+        self._forget_if_over(run)
+
+    def _on_failed(self, now_us: int, run: VerbRun) -> None:
+        self._review(now_us, run.steps[run.succeeded :])
+        self._clean_up(now_us, run)
+
+    def _conclude(self, now_us: int, run: VerbRun) -> None:
+        self._effects.append(run)
+        if run.verb.spec.reference:
+            self._concluded.add(run.verb.id)
+            self._review(now_us, self._repetitions.pop(run.verb.id, ()))
+
+    def _forget_if_over(self, run: VerbRun) -> None:
+        if not run.unfinished and not run.undo:
+            del self._runs[run.verb.id]
+            self._order.leave(run)
+            run.earlier.clear()  # or else each verb would keep all before it in memory
+
+    # Cleaning up
+
+    def _clean_up(self, now_us: int, run: VerbRun) -> None:
+        """Hold the next transaction of a clean-up, or conclude the verb if none is left."""
+        failed = run.current
+        if not run.undo or failed is None:
+            self._conclude(now_us, run)
+            return
+        plan = replace(run.undo[0], at_us=now_us)
+        step = run.cleaning = CleanUp(run.client_of(plan.party), plan, failed)
+        run.clean_up.append(step)
+        if step.place is None:
+            self.held.add(step)
+            self._review(now_us, [step])
+        else:
+            self._senders[step.client].steps[step] = None
+            self._waiting.hold(step)
+            step.rejoin_queues()
+
+    def _on_cleaned(self, now_us: int, run: VerbRun, step: Step) -> None:
+        run.on_cleaned(step)
+        # The reply to the end of the pause may have overtaken the reply to this refusal.
+        if step.code == E_PAUSED and self._unpaused_us < step.sent_us:
+            self._paused.append(run)
+            self._conclude(now_us, run)
+        else:
+            self._clean_up(now_us, run)
+        self._forget_if_over(run)
+
+    # The deadline
+
+    def on_deadline(self, now_us: int) -> None:
+        """Let the verbs whose deadline has come stop waiting."""
+        while self._deadlines:
+            deadline_us, id_ = self._deadlines[0]
+            if (run := self._runs.get(id_)) is not None:
+                if deadline_us > now_us:
+                    self._effects.append(Alarm(deadline_us, "deadline"))
+                    return
+                run.is_overdue = True
+                self._review(now_us, run.steps)
+            self._deadlines.popleft()
+
+    def _lacks_absent_party(self, run: VerbRun) -> bool:
+        step = run.current
+        if run.failure or step is None or run.succeeded >= run.verb.binding:
+            return False
+        if step.place is None:  # Nothing tells an absence from an outage here.
+            return True
+        return step.state == "parked" or self._senders[step.client].is_absent
+
+    def _give_up(self, now_us: int, run: VerbRun) -> None:
+        assert run.current is not None
+        run.give_up(E_DEADLINE)
+        self._note_dropped(now_us, run.current, E_DEADLINE, is_cause=True)
+        self._on_failed(now_us, run)
+
+
+def _follow(earlier: Step, step: Step) -> None:
+    """Have ``step`` examined again when ``earlier`` ends, is deferred or comes back."""
+    if earlier.followers is None:
+        earlier.followers = {}
+    earlier.followers[step] = None

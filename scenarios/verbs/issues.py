@@ -1,0 +1,259 @@
+"""Expands the verb ``issue``: into a mint, an auction with one bid, or an offer with one order."""
+
+from __future__ import annotations
+
+import datetime
+from collections import defaultdict
+from collections.abc import Iterable
+from contextlib import suppress
+from decimal import Decimal
+from fractions import Fraction
+from typing import Final
+
+from msgspec.structs import replace
+
+from nodes.ledger import transactions as tx
+from nodes.ledger.instruments import bonds
+from nodes.ledger.instruments.pricing import PER_100_E4
+from nodes.ledger.instruments.registry import auction_rules
+from nodes.ledger.instruments.schedule import ex_coupons
+from nodes.ledger.records import Account, Series
+from scenarios.units import UnitError, show_duration, ten_thousandths
+from scenarios.verbs.names import Names
+from scenarios.verbs.parts import Part, authority
+from scenarios.verbs.spec import Need, Verb, VerbError
+from scenarios.verbs.surroundings import Surroundings
+
+PAR: Final = Decimal(100)
+MAX_COMMODITY_PRICE: Final = 10**9
+"""The highest price that the ledger fixes, in the home currency."""
+
+
+class Issues:
+    """Expands the issues of one run, in the order in which they are planned."""
+
+    def __init__(
+        self, surroundings: Surroundings, names: Names, notes: list[tuple[Verb, str]]
+    ) -> None:
+        """The choices that the author of a verb may not expect are appended to ``notes``."""
+        self._surroundings: Final = surroundings
+        self._days: Final = surroundings.days
+        self._names: Final = names
+        self._notes: Final = notes
+        self._deposits: Final[dict[str, list[tuple[int, int]]]] = defaultdict(list)
+        """By commodity series: the time and the weight of each issue so far."""
+        self._prices: Final[dict[tuple[str, int], Decimal]] = {}
+        """The price that verbs give to each commodity on each business day."""
+        self._fixed_us: Final[dict[tuple[str, int], int]] = {}
+        """When the first ordered verb fixes each of those prices."""
+
+    def foresee(self, verbs: Iterable[Verb]) -> None:
+        """Make attestations cover the metal of verbs that begin earlier, but are planned later."""
+        references = set()
+        for verb in verbs:
+            if not verb.issue or verb.at is None or (verb.by, verb.reference) in references:
+                continue
+            if verb.reference:  # A repetition deposits nothing.
+                references.add((verb.by, verb.reference))
+            with suppress(VerbError):  # reported when the verb is planned
+                money = self._names.money(verb.issue, "issue")
+                self._deposits[money.asset].append((verb.at, money.amount))
+
+    def issuer(self, verb: Verb) -> str:
+        """The party in whose name a verb issues."""
+        series = self._names.series.get(self._names.money(verb.subject, "issue").asset)
+        if series is None or verb.by is not None:
+            return authority(self._names, verb)
+        return self._names.owner(series.issuer_account, "")
+
+    def parts(self, verb: Verb, id_: str, at_us: int) -> list[Part]:
+        """The transactions of an issue that is due at ``at_us``. Raises ``VerbError``."""
+        money = self._names.money(verb.subject, "issue")
+        account = self._names.account(str(verb.to), money.asset, "to")
+        series = self._names.series.get(money.asset)
+        if series is None:
+            if (verb.price, verb.rate) != (None, None):
+                problem = f"{money.asset} is issued without payment; remove price and rate"
+                raise VerbError("", problem)
+            return [Part(self.issuer(verb), tx.CashMint(account=account.id, amount=money))]
+        if not self._days.has_days:
+            raise VerbError("", 'an issue needs a business day; add the workload { kind = "days" }')
+        at_us = max(at_us, self._surroundings.first_issue_us)
+        if series.metal:
+            first, *rest = self._mint(verb, money, account, at_us)
+        elif self._can_bid(series, account):
+            first, *rest = self._auction(verb, id_, money, account, at_us)
+        else:
+            first, *rest = self._offer(verb, id_, money, account, at_us)
+        if series.instrument == "bill" and (verb.price, verb.rate) == (None, None):
+            note = "sells the bill at face value; give a `price` below 100 for a discount"
+            self._notes.append((verb, note))
+        return [replace(first, at_us=at_us), *rest]
+
+    def _sender(self, verb: Verb, series: Series) -> str:
+        """The sender of an issue. The central bank co-signs it, so it acts through the issuer."""
+        party = self.issuer(verb)
+        is_agent = party == self._names.with_role("sbp")
+        return self._names.owner(series.issuer_account, "") if is_agent else party
+
+    # Commodities
+
+    def _mint(self, verb: Verb, goods: tx.Money, account: Account, at_us: int) -> list[Part]:
+        series = self._names.series[goods.asset]
+        if verb.rate is not None:
+            raise VerbError("rate", f"{series.id} bears no interest; remove rate")
+        body = tx.CommodityMint(series=series.id, account=account.id, amount=goods.amount)
+        mint = Part(self._sender(verb, series), body, (self._names.with_role("sbp"),))
+        if series.id in self._surroundings.attested:  # Another would replace the scenario's own.
+            return [*self._fixing(verb, series, at_us), mint]
+        vault = self._names.with_role("vault")
+        fixing = self._fixing(verb, series, at_us)
+        self._deposits[series.id].append((at_us, goods.amount))
+        # Redemptions are not deducted: if one fails, its tokens must still be covered.
+        weight = sum(units for since_us, units in self._deposits[series.id] if since_us <= at_us)
+        attestation = tx.VaultAttest(series=series.id, bars=(tx.Bar(series.id, weight),))
+        return [Part(vault, attestation), *fixing, mint]
+
+    def _fixing(self, verb: Verb, series: Series, at_us: int) -> list[Part]:
+        """The fixing by which the programme cap values a commodity, if the verb must send one."""
+        if verb.price is None:
+            return []
+        price_e4 = _in_e4(verb.price, "price", 0, MAX_COMMODITY_PRICE)
+        day = self._surroundings.today(at_us)
+        key, date = (series.metal, day), self._days.date_of(day)
+        if self._surroundings.fixes_price(series.metal, day):
+            note = f"ignores its `price`, because a workload prices {series.metal} on {date}"
+            self._notes.append((verb, note))
+            return []
+        agent = self._names.with_role("sbp")
+        if (fixed := self._prices.setdefault(key, verb.price)) != verb.price:
+            problem = f"a day has one price, and another issue values {series.metal} at {fixed}"
+            raise VerbError("price", f"{problem} on {date}; give that price, or none")
+        if verb.wait is not False:
+            # Ordered issues of one commodity follow each other, so only the first needs to fix it.
+            if self._fixed_us.get(key, at_us + 1) <= at_us:
+                return []
+            self._fixed_us[key] = at_us
+        return [Part(agent, tx.PriceFixing(date=date, metal=series.metal, price_e4=price_e4))]
+
+    # Debt
+
+    def _can_bid(self, series: Series, account: Account) -> bool:
+        """Whether debt can be issued by an auction, which, unlike an offer, settles at once."""
+        is_bank = self._names.roles[account.owner] == "dealer"
+        return is_bank and not series.sealed and self._surroundings.genesis.rules.settlement_days
+
+    def _auction(
+        self, verb: Verb, id_: str, face: tx.Money, account: Account, at_us: int
+    ) -> list[Part]:
+        names = self._names
+        series, size, agent = names.series[face.asset], face.amount, names.with_role("sbp")
+        if (sender := self._sender(verb, series)) != names.owner(series.issuer_account, ""):
+            agent = sender  # the central bank acts only for the issuer, so the ledger refuses this
+        rules = auction_rules(series)
+        by_rate = rules.by_yield or (rules.sets_coupon and not series.coupon_e4)
+        quote_e4 = _quote_e4(verb, by_rate=by_rate)
+        opening = tx.AuctionOpen(id=id_, series=series.id, target=size, settlement_days=0)
+        bid = tx.Bid(
+            auction=id_,
+            reference=1,
+            amount=size,
+            price_e4=None if by_rate else quote_e4,
+            rate_e4=quote_e4 if by_rate else None,
+            cash_account=names.cash_account(str(verb.to), series.currency, "to").id,
+            securities_account=account.id,
+        )
+        allotment = tx.Allotment(account.owner, bid.reference, size)
+        settlement = tx.AuctionSettle(auction=id_)
+        # An auction can't be cancelled, but it can end without a sale until it is closed.
+        undo = (
+            Part(agent, tx.AuctionClose(auction=id_, cutoff_e4=quote_e4, amount=0)),
+            Part(agent, tx.AuctionAllot(auction=id_, allotments=())),
+            Part(agent, settlement),
+        )
+        need = self._cost(series, bid, self._days.date_of(self._surroundings.today(at_us)))
+        return [
+            Part(agent, opening, undo=undo),
+            Part(account.owner, bid, undo=undo),
+            Part(agent, tx.AuctionClose(auction=id_, cutoff_e4=quote_e4, amount=size)),
+            Part(agent, tx.AuctionAllot(auction=id_, allotments=(allotment,))),
+            Part(agent, settlement, need=need),
+        ]
+
+    def _cost(self, series: Series, bid: tx.Bid, day: datetime.date) -> Need | None:
+        """The cash that a bid pays on ``day``; None if the ledger would refuse it anyway."""
+        price_e4: Fraction | int = bid.price_e4 or PER_100_E4
+        ex = ex_coupons(series, self._days.closed, day)
+        try:
+            if bid.rate_e4 is not None and auction_rules(series).by_yield:
+                price_e4 = bonds.price_at_yield_e4(series, day, bid.rate_e4, ex)
+            price_e4 += bonds.accrued_e4(series, day, ex)
+        except (ValueError, ArithmeticError):
+            return None
+        cash = bonds.cash_value(series, bid.amount, price_e4)
+        return Need(bid.cash_account, series.currency, cash)
+
+    def _offer(
+        self, verb: Verb, id_: str, face: tx.Money, account: Account, at_us: int
+    ) -> list[Part]:
+        names = self._names
+        series, agent = names.series[face.asset], names.with_role("sbp")
+        if not account.custodian and names.roles[account.owner] != "dealer":
+            raise VerbError(
+                "to",
+                f"debt is issued only to banks and to accounts with a custodian; give {account.id} "
+                "a custodian, or issue to a bank that sells it on",
+            )
+        tomorrow = self._days.number_at(at_us) + 1
+        settles_us = self._surroundings.ready_us(tomorrow)
+        if not self._surroundings.opens(tomorrow):
+            raise VerbError(
+                "",
+                f"an issue to {account.owner} settles on the next business day, at "
+                f"{show_duration(settles_us)}, which the scenario never opens; raise "
+                'duration, set a short calendar.day like "20s", or issue to a bank',
+            )
+        offer = tx.OfferOpen(
+            id=id_,
+            amount=face,
+            price_e4=_quote_e4(verb, by_rate=False),
+            settlement_date=self._days.date_of(tomorrow),
+        )
+        order = tx.Subscribe(
+            offer=id_,
+            amount=face,
+            cash_account=names.cash_account(str(verb.to), series.currency, "to").id,
+            securities_account=account.id,
+        )
+        settlement = tx.OfferSettle(offer=id_)
+        # The settlement of a cancelled offer refunds its order.
+        undo = (Part(agent, tx.OfferClose(offer=id_, cancel=True)), Part(agent, settlement))
+        return [
+            Part(self._sender(verb, series), offer, (agent,), undo=undo),
+            Part(account.owner, order, undo=undo),
+            Part(agent, tx.OfferClose(offer=id_), undo=undo),
+            Part(agent, settlement, at_us=settles_us),
+        ]
+
+
+def _quote_e4(verb: Verb, *, by_rate: bool) -> int:
+    """The price or the rate of an issue of debt, in 10^-4."""
+    field, other = ("rate", "price") if by_rate else ("price", "rate")
+    quote = getattr(verb, field)
+    if getattr(verb, other) is not None or (by_rate and quote is None):
+        problem = f"this issue is quoted as a {field}; give `{field}` and no `{other}`"
+        hint = '. Only banks bid in yields, for a series with terms.bids = "yield"'
+        raise VerbError(field, problem if by_rate else problem + hint)
+    if by_rate:
+        return _in_e4(quote, field, -100, 100)
+    return _in_e4(PAR if quote is None else quote, field, 0, 1000)
+
+
+def _in_e4(value: Decimal, field: str, above: int, at_most: int) -> int:
+    try:
+        value_e4 = ten_thousandths(value)
+    except UnitError as error:
+        raise VerbError(field, str(error)) from None
+    if not above < value <= at_most:
+        raise VerbError(field, f"expected a {field} above {above} and at most {at_most:,}")
+    return value_e4

@@ -1,0 +1,202 @@
+"""Gives the transactions of verbs their times, their references and their order.
+
+Verbs keep their order by three rules:
+
+- A verb without ``at``, or with ``wait = true``, is *strict*. It keeps its order with every verb
+  that shares a party, even during an absence. Issues of one commodity always keep theirs.
+- Two verbs with ``at`` follow the plan's order, which goes on past an absent party.
+- A verb with ``wait = false`` waits for no other verb.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable
+from typing import Final, NamedTuple
+
+from msgspec.structs import replace
+
+from nodes.ledger import transactions as tx
+from scenarios.units import show_duration
+from scenarios.verbs import parts
+from scenarios.verbs.issues import Issues
+from scenarios.verbs.names import Names
+from scenarios.verbs.parts import Part
+from scenarios.verbs.spec import PlannedVerb, Verb, VerbError
+from scenarios.verbs.surroundings import Surroundings
+
+_PREPARATIONS: Final = (tx.VaultAttest, tx.PriceFixing)
+_AGREEMENTS: Final = (tx.DvpAccept, tx.Bid, tx.Subscribe)
+
+
+class Expansion(NamedTuple):
+    """A verb, and its transactions in their order."""
+
+    verb: PlannedVerb
+    parts: list[Part]
+
+
+class Planner:
+    """Plans the verbs of one run. A verb depends only on those that were planned before it, so one
+    that is added to a running simulation gets the same transactions as it does in a file."""
+
+    def __init__(self, surroundings: Surroundings) -> None:
+        self.start_us: Final = surroundings.ready_us(0)
+        """When a first verb without a time begins."""
+        self.names: Final = Names(surroundings.genesis, surroundings.series)
+        self.notes: Final[list[tuple[Verb, str]]] = []
+        """The choices that the author of a verb may not expect."""
+        self._issues: Final = Issues(surroundings, self.names, self.notes)
+        self._counts: Final[Counter[str]] = Counter()
+        self._postponed_us = 0
+        """When an issue begins that had to wait for the first day; later verbs stay behind it."""
+        self._taken_us: Final[dict[int, int]] = {}
+        """For each time that an ordered transaction has, a later one that may be free."""
+        self._delivered_us: Final[dict[tuple[str, str], int]] = {}
+        """By account and series: when its first offer without an ``at`` settles."""
+        self._referenced: Final[dict[tuple[str, str], Expansion]] = {}
+        """By owner and reference: the first verb that has used it."""
+
+    def foresee(self, verbs: Iterable[Verb]) -> None:
+        """Take account of verbs that begin earlier than others, but are planned after them."""
+        self._issues.foresee(verbs)
+
+    def plan(self, verb: Verb, default_us: int = 0) -> Expansion:
+        """The transactions of a verb, from its ``at`` or else from ``default_us``.
+        Raises ``VerbError``, and then plans later verbs as if it had not been called."""
+        verb.check_fields()
+        at_us = default_us if verb.at is None else verb.at
+        id_ = f"{verb.kind}-{self._counts[verb.kind] + 1}"
+        planned = PlannedVerb(id_, verb, self._owner(verb), verb.wait)
+        first = self._referenced.get((planned.owner, verb.reference or ""))
+        if first is None or first.verb.spec.kind == verb.kind == "pay":
+            expansion = self._expanded(planned, at_us)  # The ledger itself compares two payments.
+        else:
+            expansion = self._repetition(planned, at_us, first)
+        if verb.reference and first is None:
+            self._referenced[planned.owner, verb.reference] = expansion
+        self._counts[verb.kind] += 1
+        return expansion
+
+    def _expanded(self, planned: PlannedVerb, at_us: int) -> Expansion:
+        verb = planned.spec
+        key = f"{planned.owner}/{verb.reference}"
+        if verb.reference and verb.kind != "pay" and len(key) > tx.MAX_REFERENCE:
+            room = tx.MAX_REFERENCE - len(planned.owner) - 1
+            raise VerbError("reference", f"expected a reference of at most {room} characters")
+        untimed = self._parts(verb, planned.id, at_us)
+        if verb.reference:
+            # The reference goes on the first transaction of the business itself, so that the ledger
+            # refuses a used one before anything is reserved. The ledger keeps references by sender,
+            # so a transaction that the central bank sends for another party names that party.
+            index = next(n for n, it in enumerate(untimed) if type(it.body) not in _PREPARATIONS)
+            is_own = untimed[index].sender == planned.owner
+            untimed[index] = replace(untimed[index], reference=verb.reference if is_own else key)
+        planned = replace(
+            planned,
+            # Without a time, only the order of the list says when the verb is meant.
+            wait=True if verb.at is None and verb.wait is None else verb.wait,
+            length=len(untimed),
+            binding=_binding(untimed),
+            parties=self._parties(verb),
+            commodity=self._commodity(untimed),
+        )
+        return Expansion(planned, self._timed(planned, untimed, at_us))
+
+    def _parts(self, verb: Verb, id_: str, at_us: int) -> list[Part]:
+        match verb.kind:
+            case "pay":
+                return parts.payment(self.names, verb)
+            case "sell":
+                return parts.sale(self.names, verb, id_, at_us)
+            case "issue":
+                return self._issues.parts(verb, id_, at_us)
+            case "redeem":
+                return parts.redemption(self.names, verb)
+        return parts.restraint(self.names, verb)
+
+    # References
+
+    def _owner(self, verb: Verb) -> str:
+        """The party in whose name a verb acts, and to which its reference belongs."""
+        if verb.from_ is not None:
+            return self.names.owner(verb.from_, "from")
+        if verb.kind == "issue":
+            return self._issues.issuer(verb)
+        return parts.authority(self.names, verb)
+
+    def _repetition(self, planned: PlannedVerb, at_us: int, first: Expansion) -> Expansion:
+        """A verb whose reference is taken. Its one step only marks its time, and is never sent."""
+        is_conflict = self._terms(planned.spec) != self._terms(first.verb.spec)
+        if not is_conflict:
+            at_us = max(at_us, first.parts[-1].at_us + 1)
+        planned = replace(planned, wait=False, first=first.verb, is_conflict=is_conflict)
+        return Expansion(planned, [Part(first.parts[0].sender, tx.Noop(), at_us=at_us)])
+
+    def _terms(self, verb: Verb) -> tuple[object, ...]:
+        """The business of a verb, however its amounts and accounts are spelt."""
+        names = self.names
+        if verb.kind in ("freeze", "unfreeze"):
+            names.owner(verb.subject, verb.kind)  # An unknown name is an error, and no conflict.
+            return verb.kind, verb.subject
+        money = names.money(verb.subject, verb.kind)
+        source = verb.from_ and names.account(verb.from_, money.asset, "from").id
+        target = verb.to and names.account(verb.to, money.asset, "to").id
+        cash = verb.for_ and names.money(verb.for_, "for")
+        return verb.kind, money, source, target, cash, verb.price, verb.rate
+
+    # Order and times
+
+    def _parties(self, verb: Verb) -> tuple[str, ...]:
+        named = filter(None, (verb.from_, verb.to, verb.freeze, verb.unfreeze))
+        return tuple(dict.fromkeys(self.names.owner(name, "") for name in named))
+
+    def _commodity(self, expanded: list[Part]) -> str:
+        body = expanded[-1].body
+        return self.names.series[body.series].metal if isinstance(body, tx.CommodityMint) else ""
+
+    def _timed(self, planned: PlannedVerb, untimed: list[Part], at_us: int) -> list[Part]:
+        is_ordered = planned.wait is not False
+        if is_ordered:
+            if untimed[0].at_us > at_us:
+                self._postponed_us = untimed[0].at_us
+            at_us = self._after_delivery_us(planned.spec, max(at_us, self._postponed_us))
+        timed = []
+        for part in untimed:
+            at_us = max(at_us, part.at_us)
+            if is_ordered:
+                at_us = self._take_instant(at_us)
+            timed.append(replace(part, at_us=at_us))
+            at_us += 1
+            if isinstance(order := part.body, tx.Subscribe) and planned.spec.at is None:
+                holding = order.securities_account, order.amount.asset
+                self._delivered_us.setdefault(holding, untimed[-1].at_us)
+        return timed
+
+    def _after_delivery_us(self, verb: Verb, at_us: int) -> int:
+        """When a verb can begin, if it spends what an issue without a time has yet to deliver."""
+        if not (self._delivered_us and verb.from_) or verb.expect_code:
+            return at_us
+        asset = self.names.money(verb.subject, verb.kind).asset
+        due_us = self._delivered_us.get((self.names.account(verb.from_, asset, "").id, asset), 0)
+        if due_us > at_us:
+            note = f"waits until {show_duration(due_us)}, when the issue of {asset} settles"
+            self.notes.append((verb, note))
+        return max(at_us, due_us)
+
+    def _take_instant(self, from_us: int) -> int:
+        """Reserve the first free microsecond, because ordered steps of one instant would race."""
+        at_us = from_us
+        while at_us in self._taken_us:
+            at_us = self._taken_us[at_us]
+        self._taken_us[from_us] = self._taken_us[at_us] = at_us + 1
+        return at_us
+
+
+def _binding(expanded: list[Part]) -> int:
+    """The number of transactions after which a verb is no longer given up: those up to the buyer's
+    agreement, or else all but the last, which can't be recalled once it is sent."""
+    for count, part in enumerate(expanded, 1):
+        if isinstance(part.body, _AGREEMENTS):
+            return count
+    return len(expanded) - 1

@@ -1,0 +1,51 @@
+"""The facts about the rest of a scenario that the planning of its verbs needs."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Sequence
+from typing import Final
+
+import msgspec
+
+from nodes.ledger.genesis import Genesis
+from nodes.ledger.records import Series
+from scenarios.calendar.business_days import Timetable
+from scenarios.calendar.opening_hours import OpeningHours
+
+FIXINGS_US: Final = 1_500_000
+"""The time after a day's opening by which workloads have fixed its rates and prices."""
+
+
+class Surroundings(msgspec.Struct, frozen=True, kw_only=True):
+    """The market of a scenario, and what its other workloads do there. Days count from 0."""
+
+    genesis: Genesis
+    series: Sequence[Series]
+    """All series, including those that workloads define."""
+    days: Timetable
+    hours: OpeningHours | None
+    attested: Collection[object]
+    """The ids of the series for which a workload states what the vault attests."""
+    open_days: int
+    """The number of business days that workloads open."""
+    fixes_price: Callable[[str, int], bool]
+    """Tells whether a workload fixes the price of a commodity on a business day."""
+
+    def opens(self, day: int) -> bool:
+        """Whether a workload opens a business day."""
+        return day < self.open_days
+
+    def today(self, at_us: int) -> int:
+        """The business day that the ledger has at a time, in a run without faults."""
+        return min(self.days.number_at(at_us), self.open_days - 1)
+
+    def ready_us(self, day: int) -> int:
+        """When business can begin on a business day."""
+        start_us, length_us = self.days.span_us(day)
+        opens_us = self.hours.of_day(day)[0] if self.hours else 0
+        return max(start_us + min(FIXINGS_US, length_us // 2), opens_us)
+
+    @property
+    def first_issue_us(self) -> int:
+        """The earliest time for an issue, which needs the first day's opening and fixings."""
+        return min(self.days.openings_us[0] + FIXINGS_US, self.ready_us(0))

@@ -1,0 +1,52 @@
+"""Short faults only delay verbs, and a failed verb leaves nothing that its outcome doesn't name."""
+
+from __future__ import annotations
+
+import warnings
+from collections import Counter
+
+import pytest
+
+from chainsim import vary
+from tests.cases import sized
+from tests.properties.verb_markets import breaches, draw_market, observe
+
+SEEDS = sized(range(1, 13), range(1, 201))
+"""Twelve seeds have each style under each protocol."""
+
+
+def test_generated_markets_end_alike_with_and_without_short_faults():
+    codes, problems = Counter(), {}
+    for seed in SEEDS:
+        outcomes, problems[seed] = breaches(draw_market(seed))
+        codes.update(outcomes)
+    assert {seed: found for seed, found in problems.items() if found} == {}
+    assert {"OK", "E_PAUSED", "E_FUNDS", "E_CAP", "E_FREE_BAL"} <= codes.keys()
+
+
+def harms(money):
+    failed = {impact.asset: impact.value_failed_or_late for impact in money.impacts}
+    return failed, {hold_up.asset: hold_up.value_held_up for hold_up in money.hold_ups}
+
+
+@pytest.mark.parametrize("seed", sized([1], [seed for seed in range(1, 21) if seed % 4 != 3]))
+def test_screened_and_full_stress_tests_agree_unless_verbs_race(seed):
+    outage = {"kind": "isolate", "node": "north", "at": "9s", "for": "2h"}
+    scenario = draw_market(seed).scenario | {"faults": [outage]}
+    targets = {"faults[0].node": ["north", "south", "ida", "cb", "vault"]}
+    with warnings.catch_warnings():
+        warnings.simplefilter("ignore")  # such as that a verb waits for an offer's settlement
+        screened = vary(scenario, targets, screen=True).rows
+        full = vary(scenario, targets, screen=False, rank="value_held_up").rows
+    estimates = {row.point: harms(row.estimate or row.money) for row in screened}
+    assert estimates == {row.point: harms(row.money) for row in full}
+    assert any(any(held_up.values()) for _, held_up in estimates.values())
+
+
+@pytest.mark.acceptance
+def test_the_oracle_notices_a_verb_that_does_not_clean_up(monkeypatch):
+    from chainsim.simulation.dispatch.verb_run import VerbRun
+
+    monkeypatch.setattr(VerbRun, "fail", lambda run, code: setattr(run, "failure", code))
+    monkeypatch.setattr("chainsim.results.expectations.verbs.remark", lambda *_: "")
+    assert any(observe(draw_market(seed).scenario).problems for seed in range(1, 13))
