@@ -53,4 +53,5 @@ class Meanings:
     holder_accounts = Rule(6)  # A holder without an account gets one, whatever others have.
     comma_thousands = Rule(6)  # "50,000 JPY" is fifty thousand, and no question.
     neutral_registrations = Rule(6)  # A registration without a country is not from Pakistan.
+    sales_at_par = Rule(6)  # A sale of debt without `for` or a series' price is at face value.
     rules_v9 = Rule(6)  # A chain starts with rules version 9.

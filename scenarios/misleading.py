@@ -58,6 +58,8 @@ def _priced_tables(
     """Yield each table of a valid document that may have prices per 100: path, table and keys."""
     for index, series in enumerate(tables(document.get("genesis", {}), "series")):
         yield f"genesis.series[{index}].tax", series.get("tax", {}), ["issue_price"]
+        if units.get(str(series.get("id"))) not in COMMODITY_UNITS:
+            yield f"genesis.series[{index}]", series, ["price"]
     for index, workload in enumerate(tables(document, "workload")):
         path = f"workload[{index}]"
         if workload["kind"] == "offer":

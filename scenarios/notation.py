@@ -110,6 +110,8 @@ class Notation:
             if self._prices_commodity(path):
                 raise UnitError("a commodity has no face value; expected the price of one unit")
             return price
+        if unit == "price" and isinstance(value, str) and self._prices_commodity(path):
+            return self._unit_price(value)
         if unit == "percent":
             is_number = isinstance(value, Decimal) and value.is_finite()
             if is_number and value <= LOWEST_YIELD_FRACTION and not path.endswith(".spread"):
@@ -157,15 +159,25 @@ class Notation:
             return _MIDNIGHT
         return str(calendar["hours"]).partition("-")[0].strip()
 
+    def _unit_price(self, text: str) -> Any:
+        """The number in a commodity's price like "4000 USD"; any other text stays as it is."""
+        words, home = self._amounts.plain(text).split(), RawGenesis(self._document).home
+        if len(words) != 2 or not re.fullmatch(r"[0-9]{1,20}(\.[0-9]{1,20})?", words[0]):
+            return text
+        if words[1] != home:
+            raise UnitError(f"expected the price of one unit in the home currency, {home}")
+        return Decimal(words[0])
+
     def _prices_commodity(self, path: str) -> bool:
         """Whether the price at ``path`` is in a table that names a commodity."""
         names = [path.rpartition(".")[2]]  # the keys of ``prices`` are series
         table: Any = self._document
+        naming = ("id",) if path.startswith("genesis.series[") else _NAMING_SERIES
         for key in re.findall(r"[^.\[\]]+", path):
             if isinstance(table, list):
                 table = table[int(key)]
             elif isinstance(table, dict):
-                names += (str(table[field]) for field in _NAMING_SERIES if field in table)
+                names += (str(table[field]) for field in naming if field in table)
                 table = table.get(key)
         return any(self._amounts.is_commodity(name.rpartition(" ")[2]) for name in names)
 
@@ -211,10 +223,11 @@ class Notation:
                     yield ScenarioError(f"{path}.{key}", str(error))
 
     def add_default_times(self) -> None:
-        """With opening hours, add the times that workloads leave out, in place."""
+        """Add the times that workloads leave out, in place."""
         calendar = self._document.get("calendar")
         if isinstance(calendar, dict) and "hours" in calendar and self._timetable is not None:
             default_times.fill_in(self._document, calendar["hours"], self._timetable)
+        default_times.stop_at_end(self._document)
 
     def problems(self, scenario: Scenario) -> Iterator[ScenarioError]:
         """Report the face values that are not in the currency of a known series."""

@@ -26,7 +26,7 @@ from scenarios.schema import Scenario
 from scenarios.workload import Submission
 from scenarios.workload.log import Log
 
-ATTEMPTS: Final = ("script", "log", "transfers", "dvp")
+ATTEMPTS: Final = ("script", "log", "transfers", "dvp", "trades")
 """Workloads whose requests may legitimately be refused, by a freeze, pause or deadline."""
 _ORDERS: Final = ("BID", "BID_COMMIT", "BID_REVEAL", "SUBSCRIBE", "TENDER")
 

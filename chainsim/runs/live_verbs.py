@@ -56,7 +56,9 @@ class LiveVerbs:
         self._simulation: Final = simulation
         context = context_of(simulation.scenario, simulation.genesis, simulation.keys)
         self._planner: Final = planner_after(context, len(context.workloads))
-        self._amounts: Final = amounts_of(self._planner.names)
+        self._amounts: Final = amounts_of(
+            self._planner.names, comma_thousands=context.meanings.comma_thousands
+        )
         self._followed: Final[dict[str, SentVerb]] = {}
         self.referenced: Final[dict[tuple[str, str], SentVerb]] = {}
         """By owner and reference: the first verb that has used it."""

@@ -228,8 +228,10 @@ class Business(Generic[R]):
         terms = {"price": price, "rate": rate, "reference": reference}
         return self._verb(issue=amount, by=self.id, to=to, **terms)
 
-    def sell(self, amount: str, *, to: str, for_: str, reference: str | None = None) -> R:
-        """Delivers an asset against the cash ``for_``; the buyer agrees."""
+    def sell(
+        self, amount: str, *, to: str, for_: str | None = None, reference: str | None = None
+    ) -> R:
+        """Delivers an asset against the cash ``for_``, by default at its series' price."""
         return self._verb(sell=amount, from_=self.id, to=to, for_=for_, reference=reference)
 
     def redeem(self, amount: str, *, reference: str | None = None) -> R:

@@ -41,6 +41,13 @@ def start_at_zero(document: dict[str, Any], is_meant: Callable[[str], bool]) -> 
             table.setdefault("start", "0s")
 
 
+def stop_at_end(document: dict[str, Any]) -> None:
+    """Let ``trades`` go on to the end of the run, also without opening hours."""
+    for table in tables(document, "workload"):
+        if table.get("kind") == "trades" and "duration" in document:
+            table.setdefault("stop", document["duration"])
+
+
 def fill_in(document: dict[str, Any], text: str, days: DayGrid) -> None:
     """Fill in the workloads' omitted times, in place, to suit the opening hours ``text``.
 

@@ -306,6 +306,9 @@ class SeriesSpec(Table, frozen=True, kw_only=True):
     unit: str | None = None
     """For a commodity: the unit of its quantities and prices, such as tonne or barrel. Left out: a
     fine ounce for a precious metal, and otherwise a nameless unit."""
+    price: Price | None = None
+    """The price for ``issue``, ``sell`` and ``trades`` where they state none. For debt it is per
+    100, without accrued interest; for a commodity per unit, like ``"4000 USD"``."""
 
     def all_terms(self) -> TermsSpec | None:
         """The series' ``terms``, including a first coupon date that stands beside them."""

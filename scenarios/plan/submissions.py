@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import heapq
 from collections.abc import Iterator, Sequence
+from decimal import Decimal
 from itertools import groupby
 from operator import attrgetter
 from sys import intern
@@ -18,7 +19,7 @@ from scenarios.faults.client import ClientFault
 from scenarios.faults.membership import RevokeLicence
 from scenarios.keys import Keys
 from scenarios.market.genesis import make_genesis, registration_country
-from scenarios.market.genesis_spec import plain_role
+from scenarios.market.genesis_spec import SeriesSpec, plain_role
 from scenarios.plan.membership import membership_changes
 from scenarios.plan.openings import hours_of, planned_timetable, real_weeks_of
 from scenarios.plan.opposition import as_signed
@@ -99,8 +100,14 @@ def context_of(scenario: Scenario, genesis: Genesis, keys: Keys, index: int = 0)
         run_us=scenario.duration,
         stated_parties=scenario.genesis.parties,
         planned_days=planned_timetable(valid),
+        prices=_prices(scenario),
         country=registration_country(scenario),
     )
+
+
+def _prices(scenario: Scenario) -> dict[str, Decimal]:
+    listed = entries("genesis.series", scenario.genesis.series, SeriesSpec)
+    return {it.id: it.price for _, it in listed if isinstance(it.price, Decimal)}
 
 
 LICENSOR = "pvara"

@@ -37,6 +37,7 @@ from scenarios.schema import Scenario
 from scenarios.syntax.conversion import entries, whole
 from scenarios.table import REGULATORS, means_regulator
 from scenarios.units import UnitError, as_written, parse_amount, ten_thousandths
+from scenarios.verbs.prices import MAX_COMMODITY_PRICE, MAX_DEBT_PRICE
 
 MAX_CROWD_ID: Final = 56
 """The maximum length of a crowd's id, so that its investors' ids fit 64 characters."""
@@ -108,6 +109,8 @@ def _number_problems(spec: GenesisSpec) -> Iterator[ScenarioError]:
         numbers.append((f"{path}.coupon", series.coupon))
         numbers.append((f"{path}.pkr_per_usd", series.pkr_per_usd))
         numbers.append((f"{path}.per_usd", series.per_usd))
+        highest = MAX_COMMODITY_PRICE if series.metal else MAX_DEBT_PRICE
+        yield from _outside({f"{path}.price": series.price}, "a price", Decimal("0.0001"), highest)
         if isinstance(series.terms, TermsSpec):
             yield from _rate_problems(f"{path}.terms", series.terms)
             if isinstance(series.terms.tax, TaxSpec):

@@ -62,7 +62,7 @@ def rate_warnings(scenario: Scenario) -> Iterator[str]:
         elif series.metal and fixed.get(series.metal, date.min) < oldest:
             lacking, remedy = (
                 f"price of {series.metal}",
-                "a `price` on the verb, or a commodity workload",
+                "a `price` on the series or the verb, or a commodity workload",
             )
         else:
             continue

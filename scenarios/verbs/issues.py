@@ -10,6 +10,7 @@ from decimal import Decimal
 from fractions import Fraction
 from typing import Final
 
+from msgspec import UNSET
 from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
@@ -21,12 +22,9 @@ from nodes.ledger.records import Account, Series
 from scenarios.units import UnitError, show_duration, ten_thousandths
 from scenarios.verbs.names import Names
 from scenarios.verbs.parts import Part, authority
+from scenarios.verbs.prices import MAX_COMMODITY_PRICE, MAX_DEBT_PRICE, PAR
 from scenarios.verbs.spec import Need, Verb, VerbError
 from scenarios.verbs.surroundings import Surroundings
-
-PAR: Final = Decimal(100)
-MAX_COMMODITY_PRICE: Final = 10**9
-"""The highest price that the ledger fixes, in the home currency."""
 
 
 class Issues:
@@ -81,11 +79,12 @@ class Issues:
         at_us = max(at_us, self._surroundings.first_issue_us)
         if series.metal:
             first, *rest = self._mint(verb, money, account, at_us)
-        elif self._can_bid(series, account):
+        elif self._is_auctioned(verb, series, account):
             first, *rest = self._auction(verb, id_, money, account, at_us)
         else:
             first, *rest = self._offer(verb, id_, money, account, at_us)
-        if series.instrument == "bill" and (verb.price, verb.rate) == (None, None):
+        has_price = verb.price is not None or series.id in self._surroundings.prices
+        if series.instrument == "bill" and verb.rate is None and not has_price:
             note = "sells the bill at face value; give a `price` below 100 for a discount"
             self._notes.append((verb, note))
         return [replace(first, at_us=at_us), *rest]
@@ -116,17 +115,21 @@ class Issues:
 
     def _fixing(self, verb: Verb, series: Series, at_us: int) -> list[Part]:
         """The fixing by which the programme cap values a commodity, if the verb must send one."""
-        if verb.price is None:
-            return []
-        price_e4 = _in_e4(verb.price, "price", 0, MAX_COMMODITY_PRICE)
         day = self._surroundings.today(at_us)
         key, date = (series.metal, day), self._days.date_of(day)
+        price = verb.price
+        if price is None and series.id in self._surroundings.prices:
+            price = self._prices.get(key, self._surroundings.prices[series.id])
+        if price is None:
+            return []
+        price_e4 = _in_e4(price, "price", 0, MAX_COMMODITY_PRICE)
         if self._surroundings.fixes_price(series.metal, day):
-            note = f"ignores its `price`, because a workload prices {series.metal} on {date}"
-            self._notes.append((verb, note))
+            if verb.price is not None:
+                note = f"ignores its `price`, because a workload prices {series.metal} on {date}"
+                self._notes.append((verb, note))
             return []
         agent = self._names.with_role("sbp")
-        if (fixed := self._prices.setdefault(key, verb.price)) != verb.price:
+        if (fixed := self._prices.setdefault(key, price)) != price:
             problem = f"a day has one price, and another issue values {series.metal} at {fixed}"
             raise VerbError("price", f"{problem} on {date}; give that price, or none")
         if verb.wait is not False:
@@ -138,10 +141,15 @@ class Issues:
 
     # Debt
 
-    def _can_bid(self, series: Series, account: Account) -> bool:
-        """Whether debt can be issued by an auction, which, unlike an offer, settles at once."""
+    def _is_auctioned(self, verb: Verb, series: Series, account: Account) -> bool:
+        """Whether debt is issued by an auction. That takes a rate, and settles at once even under
+        rules without direct offers, but only a bank can bid in it."""
+        rules = self._surroundings.genesis.rules
         is_bank = self._names.roles[account.owner] == "dealer"
-        return is_bank and not series.sealed and self._surroundings.genesis.rules.settlement_days
+        if not (is_bank and rules.settlement_days) or series.sealed:
+            return False
+        needs_rate = auction_rules(series).sets_coupon and not series.coupon_e4
+        return not rules.direct_offers or verb.rate is not None or needs_rate
 
     def _auction(
         self, verb: Verb, id_: str, face: tx.Money, account: Account, at_us: int
@@ -152,7 +160,7 @@ class Issues:
             agent = sender  # the central bank acts only for the issuer, so the ledger refuses this
         rules = auction_rules(series)
         by_rate = rules.by_yield or (rules.sets_coupon and not series.coupon_e4)
-        quote_e4 = _quote_e4(verb, by_rate=by_rate)
+        quote_e4 = self._quote_e4(verb, series, by_rate=by_rate)
         opening = tx.AuctionOpen(id=id_, series=series.id, target=size, settlement_days=0)
         bid = tx.Bid(
             auction=id_,
@@ -171,7 +179,7 @@ class Issues:
             Part(agent, tx.AuctionAllot(auction=id_, allotments=())),
             Part(agent, settlement),
         )
-        need = self._cost(series, bid, self._days.date_of(self._surroundings.today(at_us)))
+        need = self._cost(series, bid, self._surroundings.date_at(at_us))
         return [
             Part(agent, opening, undo=undo),
             Part(account.owner, bid, undo=undo),
@@ -183,41 +191,38 @@ class Issues:
     def _cost(self, series: Series, bid: tx.Bid, day: datetime.date) -> Need | None:
         """The cash that a bid pays on ``day``; None if the ledger would refuse it anyway."""
         price_e4: Fraction | int = bid.price_e4 or PER_100_E4
-        ex = ex_coupons(series, self._days.closed, day)
-        try:
-            if bid.rate_e4 is not None and auction_rules(series).by_yield:
+        if bid.rate_e4 is not None and auction_rules(series).by_yield:
+            ex = ex_coupons(series, self._days.closed, day)
+            try:
                 price_e4 = bonds.price_at_yield_e4(series, day, bid.rate_e4, ex)
-            price_e4 += bonds.accrued_e4(series, day, ex)
-        except (ValueError, ArithmeticError):
-            return None
-        cash = bonds.cash_value(series, bid.amount, price_e4)
-        return Need(bid.cash_account, series.currency, cash)
+            except (ValueError, ArithmeticError):
+                return None
+        cash = self._surroundings.cost(series, bid.amount, price_e4, day)
+        return Need(bid.cash_account, cash.asset, cash.amount)
 
     def _offer(
         self, verb: Verb, id_: str, face: tx.Money, account: Account, at_us: int
     ) -> list[Part]:
         names = self._names
         series, agent = names.series[face.asset], names.with_role("sbp")
-        if not account.custodian and names.roles[account.owner] != "dealer":
+        rules = self._surroundings.genesis.rules
+        subscribers = ("dealer", "vasp") if rules.exchanges_subscribe else ("dealer",)
+        if not account.custodian and names.roles[account.owner] not in subscribers:
             raise VerbError(
                 "to",
                 f"debt is issued only to banks and to accounts with a custodian; give {account.id} "
                 "a custodian, or issue to a bank that sells it on",
             )
-        tomorrow = self._days.number_at(at_us) + 1
-        settles_us = self._surroundings.ready_us(tomorrow)
-        if not self._surroundings.opens(tomorrow):
-            raise VerbError(
-                "",
-                f"an issue to {account.owner} settles on the next business day, at "
-                f"{show_duration(settles_us)}, which the scenario never opens; raise "
-                'duration, set a short calendar.day like "20s", or issue to a bank',
-            )
+        if rules.direct_offers:
+            settles_us, date = at_us, self._surroundings.date_at(at_us)
+        else:
+            settles_us, date = self._next_day(account, at_us)
         offer = tx.OfferOpen(
             id=id_,
             amount=face,
-            price_e4=_quote_e4(verb, by_rate=False),
-            settlement_date=self._days.date_of(tomorrow),
+            price_e4=self._quote_e4(verb, series, by_rate=False),
+            settlement_date=date,
+            direct=rules.direct_offers or UNSET,
         )
         order = tx.Subscribe(
             offer=id_,
@@ -225,28 +230,43 @@ class Issues:
             cash_account=names.cash_account(str(verb.to), series.currency, "to").id,
             securities_account=account.id,
         )
+        cash = self._surroundings.cost(series, face.amount, offer.price_e4, date)
+        need = Need(order.cash_account, cash.asset, cash.amount)
         settlement = tx.OfferSettle(offer=id_)
         # The settlement of a cancelled offer refunds its order.
         undo = (Part(agent, tx.OfferClose(offer=id_, cancel=True)), Part(agent, settlement))
         return [
             Part(self._sender(verb, series), offer, (agent,), undo=undo),
-            Part(account.owner, order, undo=undo),
+            Part(account.owner, order, undo=undo, need=need),
             Part(agent, tx.OfferClose(offer=id_), undo=undo),
             Part(agent, settlement, at_us=settles_us),
         ]
 
+    def _next_day(self, account: Account, at_us: int) -> tuple[int, datetime.date]:
+        """When an offer settles under rules that have no direct offers."""
+        tomorrow = self._days.number_at(at_us) + 1
+        settles_us = self._surroundings.ready_us(tomorrow)
+        if not self._surroundings.opens(tomorrow):
+            raise VerbError(
+                "",
+                f"an issue to {account.owner} settles on the next business day, at "
+                f"{show_duration(settles_us)}, which the scenario never opens; raise duration, or "
+                "use schema = 6 and its rules version 9, under which it settles at once",
+            )
+        return settles_us, self._days.date_of(tomorrow)
 
-def _quote_e4(verb: Verb, *, by_rate: bool) -> int:
-    """The price or the rate of an issue of debt, in 10^-4."""
-    field, other = ("rate", "price") if by_rate else ("price", "rate")
-    quote = getattr(verb, field)
-    if getattr(verb, other) is not None or (by_rate and quote is None):
-        problem = f"this issue is quoted as a {field}; give `{field}` and no `{other}`"
-        hint = '. Only banks bid in yields, for a series with terms.bids = "yield"'
-        raise VerbError(field, problem if by_rate else problem + hint)
-    if by_rate:
-        return _in_e4(quote, field, -100, 100)
-    return _in_e4(PAR if quote is None else quote, field, 0, 1000)
+    def _quote_e4(self, verb: Verb, series: Series, *, by_rate: bool) -> int:
+        """The price or the rate of an issue of debt, in 10^-4."""
+        field, other = ("rate", "price") if by_rate else ("price", "rate")
+        quote = getattr(verb, field)
+        if getattr(verb, other) is not None or (by_rate and quote is None):
+            problem = f"this issue is quoted as a {field}; give `{field}` and no `{other}`"
+            hint = '. Only banks bid in yields, for a series with terms.bids = "yield"'
+            raise VerbError(field, problem if by_rate else problem + hint)
+        if by_rate:
+            return _in_e4(quote, field, -100, 100)
+        usual = self._surroundings.prices.get(series.id, PAR)
+        return _in_e4(usual if quote is None else quote, field, 0, MAX_DEBT_PRICE)
 
 
 def _in_e4(value: Decimal, field: str, above: int, at_most: int) -> int:

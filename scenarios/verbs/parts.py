@@ -7,8 +7,12 @@ from typing import Final
 import msgspec
 
 from nodes.ledger import transactions as tx
+from nodes.ledger.records import MAX_AMOUNT, Series
+from scenarios.units import ten_thousandths
 from scenarios.verbs.names import Names
+from scenarios.verbs.prices import PAR
 from scenarios.verbs.spec import DEADLINE_US, Need, Verb, VerbError
+from scenarios.verbs.surroundings import Surroundings
 
 FREEZE_ORDER: Final = "freeze"
 """The order reference of every freeze, by which ``unfreeze`` finds it."""
@@ -34,9 +38,13 @@ def payment(names: Names, verb: Verb) -> list[Part]:
     return [Part(*names.transfer(verb.subject, str(verb.from_), str(verb.to)))]
 
 
-def sale(names: Names, verb: Verb, id_: str, at_us: int) -> list[Part]:
+def sale(surroundings: Surroundings, names: Names, verb: Verb, id_: str, at_us: int) -> list[Part]:
     """The proposal, the acceptance and the settlement of a trade."""
-    goods, cash = names.money(verb.subject, "sell"), names.money(str(verb.for_), "for")
+    goods = names.money(verb.subject, "sell")
+    if verb.for_ is None:
+        cash = _at_usual_price(surroundings, names.series.get(goods.asset), goods.amount, at_us)
+    else:
+        cash = names.money(verb.for_, "for")
     if cash.asset in names.series or cash.asset == goods.asset:
         raise VerbError("for", "expected cash, and in another currency if cash is sold")
     source = names.account(str(verb.from_), goods.asset, "from")
@@ -59,6 +67,23 @@ def sale(names: Names, verb: Verb, id_: str, at_us: int) -> list[Part]:
         Part(buyer, tx.DvpAccept(id=id_), undo=undo),
         Part(seller, tx.DvpSettle(id=id_)),
     ]
+
+
+def _at_usual_price(
+    surroundings: Surroundings, series: Series | None, quantity: int, at_us: int
+) -> tx.Money:
+    """The cash for a sale that states none."""
+    problem = "`for` is missing; expected the cash that the buyer pays"
+    if series is None:
+        raise VerbError("for", problem)
+    is_at_par = surroundings.sells_at_par and not series.metal
+    price = surroundings.prices.get(series.id, PAR if is_at_par else None)
+    if price is None:
+        raise VerbError("for", f"{problem}, or a `price` on the series {series.id}")
+    cash = surroundings.cost(series, quantity, ten_thousandths(price), surroundings.date_at(at_us))
+    if not 0 < cash.amount <= MAX_AMOUNT:
+        raise VerbError("for", f"{problem}, since the series' price gives no valid amount")
+    return cash
 
 
 def redemption(names: Names, verb: Verb) -> list[Part]:

@@ -41,6 +41,7 @@ class Planner:
     that is added to a running simulation gets the same transactions as it does in a file."""
 
     def __init__(self, surroundings: Surroundings) -> None:
+        self._surroundings: Final = surroundings
         self.start_us: Final = surroundings.ready_us(0)
         """When a first verb without a time begins."""
         self.names: Final = Names(surroundings.genesis, surroundings.series)
@@ -108,7 +109,7 @@ class Planner:
             case "pay":
                 return parts.payment(self.names, verb)
             case "sell":
-                return parts.sale(self.names, verb, id_, at_us)
+                return parts.sale(self._surroundings, self.names, verb, id_, at_us)
             case "issue":
                 return self._issues.parts(verb, id_, at_us)
             case "redeem":

@@ -20,7 +20,7 @@ grow."""
 FIELDS: Final[dict[str, tuple[tuple[str, ...], tuple[str, ...]]]] = {
     "issue": (("to",), ("by", "price", "rate", "reference")),
     "pay": (("from_", "to"), ("reference",)),
-    "sell": (("from_", "to", "for_"), ("reference",)),
+    "sell": (("from_", "to"), ("for_", "reference")),
     "redeem": (("from_",), ("by", "reference")),
     "freeze": ((), ("by", "reference")),
     "unfreeze": ((), ("by", "reference")),
@@ -58,10 +58,12 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
     to: str | None = None
     """The party or account that gets the amount."""
     for_: str | None = None
-    """The cash that the buyer of a sale pays in all."""
+    """The cash that the buyer of a sale pays in all. Left out: the series' price, or from schema 6
+    the face value of debt, with accrued interest."""
     price: Price | None = None
-    """The clean price per 100 at which debt is issued; left out, its face value. For a commodity,
-    the value of one unit in the home currency, which counts towards the cap; nothing is paid."""
+    """The clean price per 100 at which debt is issued. For a commodity, the value of one unit in
+    the home currency, which counts towards the cap; nothing is paid. Left out: the series' price,
+    or else the face value of debt."""
     rate: Percent | None = None
     """In place of ``price``, for a series that is bid in yields or coupon rates."""
     by: str | None = None
@@ -94,8 +96,7 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
         for name in ("from_", "to", "for_", "price", "rate", "by", "reference"):
             key, is_given = name.rstrip("_"), getattr(self, name) is not None
             if name in required and not is_given:
-                wanted = "the cash that the buyer pays" if key == "for" else "a party or account"
-                raise VerbError(key, f"`{key}` is missing; expected {wanted}")
+                raise VerbError(key, f"`{key}` is missing; expected a party or account")
             if is_given and name not in required + optional:
                 known = ", ".join(field.rstrip("_") for field in required + optional)
                 problem = f"{self.kind} takes no `{key}`, only {known}"

@@ -2,15 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Sequence
+import datetime
+from collections.abc import Callable, Collection, Mapping, Sequence
+from decimal import Decimal
+from fractions import Fraction
 from typing import Final
 
 import msgspec
 
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.records import Series
+from nodes.ledger.transactions import Money
 from scenarios.calendar.business_days import Timetable
 from scenarios.calendar.opening_hours import OpeningHours
+from scenarios.verbs.prices import cost
 
 FIXINGS_US: Final = 1_500_000
 """The time after a day's opening by which workloads have fixed its rates and prices."""
@@ -30,6 +35,20 @@ class Surroundings(msgspec.Struct, frozen=True, kw_only=True):
     """The number of business days that workloads open."""
     fixes_price: Callable[[str, int], bool]
     """Tells whether a workload fixes the price of a commodity on a business day."""
+    prices: Mapping[str, Decimal]
+    """The ``price`` of each series that states one."""
+    sells_at_par: bool
+    """Whether debt without a price may be sold at face value."""
+
+    def cost(
+        self, series: Series, quantity: int, price_e4: Fraction | int, day: datetime.date
+    ) -> Money:
+        """The cash for a quantity of a series that is delivered on ``day``."""
+        return cost(self.genesis, self.days.closed, series, quantity, price_e4, day)
+
+    def date_at(self, at_us: int) -> datetime.date:
+        """The date of ``today``; the first day's if no day is open."""
+        return self.days.date_of(max(0, self.today(at_us)))
 
     def opens(self, day: int) -> bool:
         """Whether a workload opens a business day."""

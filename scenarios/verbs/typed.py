@@ -9,6 +9,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from nodes.ledger.currencies import OUNCES, commodity_unit
 from scenarios.errors import quoted
 from scenarios.files.quantities.quotes import price_doubt
 from scenarios.files.quantities.typed import TypedAmounts
@@ -26,9 +27,16 @@ AMOUNT_KEYS: Final = {
 """The keys of a verb that are amounts, each with its attribute."""
 
 
-def amounts_of(names: Names) -> TypedAmounts:
-    """The reader of the amounts of a market."""
-    return TypedAmounts(names.currencies, names.tokens, names.units)
+def amounts_of(names: Names, *, comma_thousands: bool = False) -> TypedAmounts:
+    """The reader of the amounts of a market. ``comma_thousands`` is its schema's meaning."""
+    precious = [id_ for id_, it in names.series.items() if commodity_unit(it.metal, None) == OUNCES]
+    return TypedAmounts(
+        names.currencies,
+        names.tokens,
+        names.units,
+        comma_thousands=comma_thousands,
+        precious=precious,
+    )
 
 
 def plain_amount(amounts: TypedAmounts, typed: str, field: str) -> str:

@@ -22,6 +22,7 @@ from scenarios.workload.offer import Offer
 from scenarios.workload.onboarding import Onboarding
 from scenarios.workload.requests import Requests
 from scenarios.workload.script import Script
+from scenarios.workload.trades import Trades
 from scenarios.workload.transfers import Transfers
 from scenarios.workload.verbs import Verbs
 
@@ -37,6 +38,7 @@ WORKLOADS: Final[dict[str, type[Workload]]] = {
     "offer": Offer,
     "coupons": Coupons,
     "dvp": Dvp,
+    "trades": Trades,
     "intraday-credit": IntradayCredit,
     "commodity": Commodity,
     "onboarding": Onboarding,

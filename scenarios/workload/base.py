@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import datetime
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from decimal import Decimal
 from typing import Final, Literal
 
 import msgspec
@@ -66,6 +67,8 @@ class Context(msgspec.Struct, frozen=True):
     """The business days that the workloads open."""
     country: str = ""
     """The country of a registration that states none; empty for the ledger's default."""
+    prices: Mapping[str, Decimal] = {}
+    """The ``price`` of each series that states one."""
 
     @property
     def end_us(self) -> int:

@@ -130,6 +130,8 @@ def _surroundings(context: Context) -> Surroundings:
         attested=[id_ for workload in context.workloads for id_ in workload.attested()],
         open_days=open_days,
         fixes_price=partial(_fixes_price, context),
+        prices=context.prices,
+        sells_at_par=context.meanings.sales_at_par,
     )
 
 

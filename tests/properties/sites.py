@@ -69,6 +69,8 @@ def site_market(
         market["genesis"]["rules_version"] = 8 if seed % 16 < 4 else 9
     if seed % 8 == 5:
         market["workload"].append(_admission(Stream(seed, "sites/admission")))
+    if seed % 10 == 6 and not has_verbs:  # The holdings of verbs are compared with the verbs alone.
+        market["workload"].append({"kind": "trades", "rate": "6/h"})
     if has_verbs:
         _add_verbs(Stream(seed, "sites/verbs"), market)
         if market["genesis"].get("rules_version") == 9:

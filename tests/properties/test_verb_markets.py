@@ -11,14 +11,12 @@ from chainsim import vary
 from tests.cases import sized
 from tests.properties.verb_markets import breaches, draw_market, observe
 
-SEEDS = sized(range(1, 13), range(1, 201))
-"""Twelve seeds have each style under each protocol."""
 
-
-def test_generated_markets_end_alike_with_and_without_short_faults():
+@pytest.mark.parametrize("schema", [5, 6])
+def test_generated_markets_end_alike_with_and_without_short_faults(schema):
     codes, problems = Counter(), {}
-    for seed in SEEDS:
-        outcomes, problems[seed] = breaches(draw_market(seed))
+    for seed in sized(range(1, 13), range(1, 201)):  # Twelve have each style under each protocol.
+        outcomes, problems[seed] = breaches(draw_market(seed, schema))
         codes.update(outcomes)
     assert {seed: found for seed, found in problems.items() if found} == {}
     assert {"OK", "E_PAUSED", "E_FUNDS", "E_CAP", "E_FREE_BAL"} <= codes.keys()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import datetime
 import re
 import tomllib
 from collections import Counter
@@ -384,3 +385,42 @@ def test_shrinking_drops_verbs_only_as_a_whole():
     steps = [Counter(it.verb for it in plan_of(each) if it.verb) for each in candidates]
     assert all(count == verb.length for counts in steps for verb, count in counts.items())
     assert {len(counts) for counts in steps} == {0, 1, 2}
+
+
+# Direct offers
+
+
+def savers(count: int) -> dict:
+    document = market('schema = 6\nduration = "60s"')
+    saver = {"role": "investor", "custodian": "bourse", "balance": ["2000 USD"]}
+    document["genesis"]["parties"] += [{"id": f"saver-{n}"} | saver for n in range(count)]
+    document["genesis"]["series"][0] |= {"coupon": "5%", "issue_date": datetime.date(2026, 9, 1)}
+    document["genesis"]["series"][0] |= {"maturity_date": datetime.date(2030, 6, 1)}
+    document["steps"] = [{"issue": "1000 USD BOND", "to": f"saver-{n}"} for n in range(count)]
+    return document
+
+
+def test_issues_to_many_investors_settle_within_a_minute_at_equal_prices():
+    count = sized(20, 100)
+    run = chainsim.run(chainsim.load(savers(count)))
+    assert codes(run) == ["OK"] * count
+    rows = zip(*map(run.balances.get, ("account", "asset", "amount_minor")), strict=True)
+    (cash,) = {amount for account, asset, amount in rows if "saver" in account and asset == "USD"}
+    assert 0 < cash < 1000_00  # They have paid accrued interest.
+
+
+@pytest.mark.parametrize("buyer", ["south", "ida", "bourse"])
+def test_direct_issue_costs_the_same_if_its_buyer_is_away_over_midnight(buyer):
+    issue = f'steps = [{{ at = "86390s", issue = "100 USD BOND", to = "{buyer}" }}]'
+    documents = [market(f"schema = 6\n{fault}{issue}") for fault in ("", away(buyer, "23h", "9h"))]
+    for document in documents:
+        document["genesis"]["series"][0]["coupon"] = "5%"
+        document["genesis"]["parties"][-2]["balance"] = ["100 USD"]
+    calm, disturbed = (chainsim.run(chainsim.load(document)) for document in documents)
+    assert codes(calm) == codes(disturbed) == ["OK"]
+    assert calm.balances["amount_minor"] == disturbed.balances["amount_minor"]
+
+
+def test_direct_issue_over_the_cap_is_refunded():
+    run = ran('schema = 6\nsteps = [{ issue = "2000 USD BOND", to = "south" }]', cap="1000 USD")
+    assert (codes(run), reserved(run), "stay" in outcomes(run)[0]) == (["E_CAP"], 0, False)

@@ -178,10 +178,8 @@ def test_series_that_is_bid_in_yields_needs_a_rate():
     assert all(line.ok for line in expectations(text, "steps[0].rate=4", 'duration="9s"'))
 
 
-def test_commodity_without_a_metal_is_not_asked_for_a_maturity():
-    with pytest.raises(ScenarioErrors) as caught:
-        load_text(MARKET.replace(', metal = "gold"', ""))
-    assert [error.path for error in caught.value.errors] == ["genesis.series[1].metal"]
+def test_commodity_without_a_metal_is_named_by_its_id_and_needs_no_maturity():
+    assert load_text(MARKET.replace(', metal = "gold"', "")).genesis.series[1].metal == "gold"
 
 
 def test_a_refusal_for_a_role_names_only_those_who_can_help():

@@ -214,6 +214,11 @@ def _trades(n: int, **fields: object) -> str:
     return steady("dvp", n, 20, series=BOND, between=_TRADERS, units=1, step="500ms", **fields)
 
 
+def market_trades(n: int) -> Files:
+    """a trade of the workload that chooses its own series and parties"""
+    return scenario(n / 20, _OPEN, steady("trades", n, 20))
+
+
 def trades(n: int) -> Files:
     """a trade that is proposed, accepted, and settled or cancelled"""
     return scenario(n / 20, _OPEN, _trades(n, cancel_one_in=5))
@@ -423,6 +428,7 @@ _SIZES: Final[dict[Callable[[int], Files], int]] = {
     coupons: 60,
     series: 120,
     trades: 50,
+    market_trades: 50,
     commodity: 16,
     onboarding: 30,
     evidence: 150,

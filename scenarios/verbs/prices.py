@@ -1,0 +1,45 @@
+"""Works out the cash that a quantity of a series costs, as the ledger does in a sale."""
+
+from __future__ import annotations
+
+import datetime
+from decimal import Decimal
+from fractions import Fraction
+from typing import Final
+
+from nodes.ledger.closed_days import ClosedDays
+from nodes.ledger.genesis import Genesis
+from nodes.ledger.instruments import bonds
+from nodes.ledger.instruments.metals import UNITS_PER_OUNCE
+from nodes.ledger.instruments.pricing import UNIT_E4, round_half_up
+from nodes.ledger.instruments.schedule import ex_coupons
+from nodes.ledger.records import Series
+from nodes.ledger.transactions import Money
+
+PAR: Final = Decimal(100)
+"""The price of debt that states none."""
+MAX_DEBT_PRICE: Final = 1000
+MAX_COMMODITY_PRICE: Final = 10**9
+"""The highest price that the ledger fixes, in the home currency."""
+
+
+def cost(
+    genesis: Genesis,
+    closed: ClosedDays,
+    series: Series,
+    quantity: int,
+    price_e4: Fraction | int,
+    day: datetime.date,
+) -> Money:
+    """The cash for ``quantity`` minor units of a series that are delivered on ``day``.
+
+    The price of debt is per 100 of face value, and its accrued interest is added. That of a
+    commodity is per unit, in the home currency. Both are in 10^-4.
+    """
+    if series.metal:
+        minor = genesis.minor_per_unit(genesis.currency)
+        cash = round_half_up(Fraction(quantity * price_e4 * minor, UNITS_PER_OUNCE * UNIT_E4))
+        return Money(genesis.currency, cash)
+    if series.issue_date <= day < series.maturity_date:  # No interest accrues on other days.
+        price_e4 += bonds.accrued_e4(series, day, ex_coupons(series, closed, day))
+    return Money(series.currency, bonds.cash_value(series, quantity, price_e4))

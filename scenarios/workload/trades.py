@@ -1,0 +1,258 @@
+"""``trades``: the holders of a market trade all its series, at about their prices."""
+
+from __future__ import annotations
+
+import datetime
+from collections import Counter, defaultdict
+from collections.abc import Iterator
+from heapq import heappop, heappush
+from typing import Final
+
+from msgspec.structs import replace
+
+from nodes.ledger import transactions as tx
+from nodes.ledger.codes import OK
+from nodes.ledger.instruments.schedule import redemption_day
+from nodes.ledger.records import Series
+from scenarios.errors import ScenarioError
+from scenarios.syntax.conversion import whole
+from scenarios.units import Duration, ten_thousandths
+from scenarios.verbs.names import Names
+from scenarios.verbs.prices import PAR, cost
+from scenarios.verbs.spec import VerbError
+from scenarios.workload.base import Context, Ordering, Submission
+from scenarios.workload.script import Script
+from scenarios.workload.steady import Steady
+from scenarios.workload.verbs import Verbs
+
+MAX_PERCENT: Final = 5
+"""A trade takes at most this share of the seller's holding, or of the buyer's cash."""
+SPREAD: Final = 200
+"""A price differs from that of its series by at most one part in this many: 0.5 %."""
+DEADLINE_US: Final = 60_000_000
+"""The time from the last step of a trade to its expiry."""
+DRAWS: Final = 20
+"""The number of times that an arrival looks for a buyer who can pay, before it is left out."""
+
+Holding = tuple[str, str]
+"""(account, asset)."""
+
+
+class Trades(Steady, frozen=True, kw_only=True, tag="trades"):
+    """Random trades in all series, at a steady rate: a short form of ``dvp``.
+
+    Banks, licensed exchanges and their investors trade up to 5 % of a holding, within 0.5 % of the
+    series' `price`, plus accrued interest. Debt without a price trades near 100, and a commodity
+    without one doesn't trade. Traders spend only what the genesis, verbs and earlier trades give
+    them, and keep what verbs and scripts will take. Other workloads are not counted. `stop`
+    defaults to the end of the run.
+    """
+
+    step: Duration = 500_000
+    """The time from proposal to acceptance, and from there to settlement."""
+
+    @property
+    def each(self) -> int:
+        return 3
+
+    @property
+    def lasts_us(self) -> int:
+        return 2 * self.step
+
+    def submissions(self, context: Context) -> Iterator[Submission]:
+        return iter(sorted(self._steps(context), key=lambda step: step.at_us))
+
+    def _steps(self, context: Context) -> Iterator[Submission]:
+        market = _Market(context)
+        for count, at_us in enumerate(self.arrival_times(context), 1):
+            settles_us = at_us + self.lasts_us
+            # A trade that the end of the run cuts short would look like a failure.
+            if settles_us + self.step > context.duration_us:
+                return
+            if (deal := market.draw(at_us, settles_us)) is None:
+                continue
+            delivery, payment = deal
+            seller, buyer = market.owner(delivery.source), market.owner(payment.source)
+            id_ = f"{delivery.amount.asset}/{context.index}/{count}"
+            proposal = tx.DvpPropose(
+                id=id_,
+                counterparty=buyer,
+                delivery=delivery,
+                payment=payment,
+                deadline_us=settles_us + DEADLINE_US,
+            )
+            yield Submission.of(at_us, seller, proposal)
+            yield Submission.of(at_us + self.step, buyer, tx.DvpAccept(id=id_))
+            yield Submission.of(settles_us, buyer, tx.DvpSettle(id=id_))
+
+    def ordering(self, context: Context) -> Ordering:
+        return "overlapping"
+
+    def problems(self, context: Context) -> Iterator[ScenarioError]:
+        yield from self.period_problems(context)
+        if sum(isinstance(workload, Trades) for workload in context.workloads) > 1:
+            problem = "two `trades` workloads would sell the same holdings"
+            yield ScenarioError("", f"{problem}; keep one, and use `dvp` for further trades")
+        if len(_traders(context)) < 2:
+            who = "banks, licensed exchanges or their investors"
+            yield ScenarioError("", f"trades need at least two {who}, each with an account")
+        if not _prices_e4(context):
+            yield ScenarioError("", "trades need a bond, a bill, or a commodity with a `price`")
+
+
+class _Market:
+    """The holdings that the traders may spend, as the planned time passes."""
+
+    def __init__(self, context: Context) -> None:
+        self._genesis: Final = context.genesis
+        self._stream: Final = context.stream("trades")
+        self._days: Final = context.planned_days or context.timetable(0)
+        self._names: Final = Names(context.genesis)
+        self._traders: Final = _traders(context)
+        self._prices_e4: Final = _prices_e4(context)
+        self._free: Final[Counter[Holding]] = Counter()
+        self._holders: Final[dict[str, list[str]]] = defaultdict(list)
+        """By series: the traders' accounts that have held it."""
+        self._known: Final[set[Holding]] = set()
+        traders = set(self._traders)
+        self._accounts: Final = {it.id for it in context.genesis.accounts if it.owner in traders}
+        self._credits: Final[list[tuple[int, Holding, int]]] = []
+        """A heap of the amounts that are still to arrive, by time."""
+        for balance in context.genesis.balances:
+            if balance.partition == "free":
+                self._credit((balance.account, balance.asset), balance.amount)
+        for at_us, holding, change in _planned_changes(context):
+            if change < 0:  # It is set aside from the start, so that no trade makes its step fail.
+                self._free[holding] += change
+            else:
+                heappush(self._credits, (at_us, holding, change))
+
+    def owner(self, account: str) -> str:
+        return self._names.owner(account, "")
+
+    def _credit(self, holding: Holding, amount: int) -> None:
+        self._free[holding] += amount
+        account, asset = holding
+        if asset in self._prices_e4 and account in self._accounts and holding not in self._known:
+            self._known.add(holding)
+            self._holders[asset].append(account)
+
+    def draw(self, at_us: int, settles_us: int) -> tuple[tx.Leg, tx.Leg] | None:
+        """The delivery and the payment of a trade that both sides can afford, if one is found."""
+        while self._credits and self._credits[0][0] < at_us:
+            self._credit(*heappop(self._credits)[1:])
+        day = self._days.date_at(settles_us)
+        held = [self._names.series[id_] for id_ in self._prices_e4 if self._holders[id_]]
+        choices = [series for series in held if self._is_alive(series, day)]
+        for _ in range(DRAWS if choices else 0):
+            if deal := self._try(self._stream.pick(choices), day):
+                for leg in deal:
+                    asset, amount = leg.amount.asset, leg.amount.amount
+                    self._free[leg.source, asset] -= amount
+                    heappush(self._credits, (settles_us, (leg.target, asset), amount))
+                return deal
+        return None
+
+    def _is_alive(self, series: Series, day: datetime.date) -> bool:
+        if series.metal:
+            return True
+        return day < min(series.maturity_date, redemption_day(series, self._days.closed))
+
+    def _try(self, series: Series, day: datetime.date) -> tuple[tx.Leg, tx.Leg] | None:
+        stream, names = self._stream, self._names
+        source, buyer = stream.pick(self._holders[series.id]), stream.pick(self._traders)
+        usual_e4 = self._prices_e4[series.id]
+        price_e4 = stream.between(usual_e4 - usual_e4 // SPREAD, usual_e4 + usual_e4 // SPREAD)
+        percent = stream.between(1, MAX_PERCENT)
+        if buyer == self.owner(source):
+            return None
+
+        def cost_of(units: int) -> tx.Money:
+            quantity = units * series.denomination
+            return cost(self._genesis, self._days.closed, series, quantity, price_e4, day)
+
+        owned = self._free[source, series.id] // series.denomination
+        units = max(1, owned * percent // 100)
+        cash = cost_of(units)
+        try:
+            target = names.account(buyer, series.id, "").id
+            payer = names.cash_account(buyer, cash.asset, "").id
+            payee = names.cash_account(source, cash.asset, "").id
+        except VerbError:  # A party has several accounts, and none of them is the usual one.
+            return None
+        funds = self._free[payer, cash.asset]
+        if cash.amount > (budget := max(0, funds) * percent // 100):
+            units = max(1, units * budget // cash.amount)
+            cash = cost_of(units)
+        if units > owned or not 0 < cash.amount <= funds:
+            return None
+        goods = tx.Money(series.id, units * series.denomination)
+        return tx.Leg(source, target, goods), tx.Leg(payer, payee, cash)
+
+
+def _traders(context: Context) -> list[str]:
+    """The parties that have an account, and that the ledger lets trade from the start."""
+    genesis = context.genesis
+    parties = {party.id: party for party in genesis.parties}
+    owners = {account.owner for account in genesis.accounts} - context.attackers
+    traders = []
+    for party in genesis.parties:
+        firm = parties.get(party.custodian, party) if party.role == "investor" else party
+        may_trade = firm.role == "dealer" or (firm.role == "vasp" and firm.licence == "LICENSED")
+        if may_trade and party.verified and party.id in owners:
+            traders.append(party.id)
+    return traders
+
+
+def _prices_e4(context: Context) -> dict[str, int]:
+    """The price of each series of the genesis that can be traded."""
+    prices = {}
+    for series in context.genesis.series:
+        if price := context.prices.get(series.id, None if series.metal else PAR):
+            prices[series.id] = ten_thousandths(price)
+    return prices
+
+
+def _planned_changes(context: Context) -> Iterator[tuple[int, Holding, int]]:
+    """Yield (time, holding, change) for the debits of verbs and scripts, and the credits of verbs.
+    A verb's credit counts from its last step, and only if the verb must succeed."""
+    for index, workload in enumerate(context.workloads):
+        if not isinstance(workload, Verbs | Script) or not whole(workload):
+            continue
+        steps = list(workload.submissions(replace(context, index=index)))
+        ends_us = {step.verb: step.at_us for step in steps}
+        series_of: dict[str, str] = {}
+        for step in steps:
+            transaction = tx.decode(step.operation)
+            if transaction is None or step.expect_code not in ("", OK):
+                continue
+            is_certain = step.verb is not None and step.verb.spec.expect_code in (None, OK)
+            if step.need:
+                yield step.at_us, (step.need.account, step.need.asset), -step.need.amount
+            for holding, change in _changes(transaction.body, series_of):
+                if change < 0 or is_certain:
+                    yield ends_us[step.verb], holding, change
+
+
+def _changes(body: tx.Body, series_of: dict[str, str]) -> Iterator[tuple[Holding, int]]:
+    """The changes of holdings that a body states. ``series_of`` collects each auction's series."""
+    match body:
+        case tx.Transfer() | tx.PaymentQueue():
+            yield (body.source, body.amount.asset), -body.amount.amount
+            yield (body.target, body.amount.asset), body.amount.amount
+        case tx.DvpPropose():
+            for leg in (body.delivery, body.payment):
+                yield (leg.source, leg.amount.asset), -leg.amount.amount
+                yield (leg.target, leg.amount.asset), leg.amount.amount
+        case tx.CashMint():
+            yield (body.account, body.amount.asset), body.amount.amount
+        case tx.CashBurn():
+            yield (body.account, body.amount.asset), -body.amount.amount
+        case tx.CommodityMint():
+            yield (body.account, body.series), body.amount
+        case tx.AuctionOpen():
+            series_of[body.id] = body.series
+        case tx.Bid() if body.auction in series_of:
+            yield (body.securities_account, series_of[body.auction]), body.amount
+        case tx.Subscribe():
+            yield (body.securities_account, body.amount.asset), body.amount.amount
