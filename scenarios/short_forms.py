@@ -275,6 +275,8 @@ def _traders(workload: Auction | Dvp, scenario: Scenario) -> list[str]:
     """The parties that may get securities from a workload."""
     if isinstance(workload, Dvp):
         return list(workload.between)
+    if workload.dealers:
+        return list(workload.dealers)
     parties = merged(scenario).parties
     return [party.id for party in parties if PARTY_ROLES.get(party.role or "") == "dealer"]
 

@@ -120,3 +120,17 @@ def test_a_completed_day_mentions_what_a_freeze_blocked_on_that_day(run, at, rem
 def test_the_sum_of_a_minting_and_a_transfer_is_called_turnover(run, issued, paid, total):
     text = market(f'{{ issue = "{issued}", to = "ash" }}', pay("5s", paid), faults="")
     assert f"settled on time: a turnover of {total}." in story(run(text).summary)
+
+
+def test_under_schema_6_a_run_that_stops_early_ends_at_its_duration(run):
+    text = market(pay("20s", "1.00 USD"))
+    summary = run(text, "schema=6", "calendar.day=200s").summary
+    assert summary.virtual_time_us == summary.figures["virtual_time"] == 100_000_000
+    assert figure_rows(summary, ", ")["service"].startswith("up 95.00 %, down 5 s")
+
+
+def test_an_outage_that_outlasts_the_run_does_not_meet_the_recovery_objective(run):
+    outage = OUTAGE.replace('for = "5s"', 'for = "5m"')
+    summary = run(market(pay("20s", "1.00 USD"), faults=outage)).summary
+    assert story_of(summary).recovery.resumed_in_time is None
+    assert "Service stopped for at least 96 s" in story(summary)
