@@ -306,6 +306,8 @@ def completion_is_true(trial: Trial) -> Iterator[str]:
         return {(row.kind, row.plan.at_us) for row in rows if row.outcome in outcomes}
 
     harmed = planned(trial.tables, BREACHES) & planned(trial.tables.baseline, ["on-time"])
+    # An auction has several rows of one time, some of which may fail even without the faults.
+    harmed -= planned(trial.tables.baseline, BREACHES)
     if harmed and trial.recovery.objectives:
         yield _unless(not trial.recovery.completed, f"completed, although faults harmed {harmed}")
 
