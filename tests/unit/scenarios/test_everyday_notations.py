@@ -66,7 +66,7 @@ def test_a_date_is_the_markets_opening_but_a_business_day_begins_at_midnight():
 
 def test_a_step_at_a_date_follows_the_opening_of_its_day():
     plan = plan_of(fortnight(steps('{ at = 2027-03-02, issue = "1000 USD BOND", to = "ash" }')))
-    assert [step.type for step in plan[:3]] == ["DAY_OPEN", "DAY_OPEN", "AUCTION_OPEN"]
+    assert [step.type for step in plan[:3]] == ["DAY_OPEN", "DAY_OPEN", "OFFER_OPEN"]
 
 
 @pytest.mark.parametrize("at", ['"13:00 PM"', '"0:30 AM"', '"25:00"', '"10:30 PMT"'])
