@@ -161,7 +161,7 @@ def verb_result(stepper: Stepper, sent: SentVerb) -> Result:
     assert run is not None
     step = run.steps[outcome.position]
     intent = _intent(stepper, step.plan.operation)
-    if run.stop:
+    if run.stop and not outcome.ok:
         reason = stop_reason(outcome, run.verb, step.plan)
         result = Result(code=outcome.code, detail=reason)
         if not run.verb.first:

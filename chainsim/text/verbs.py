@@ -12,7 +12,10 @@ from scenarios.workload.base import Submission
 _REMAINDERS: Final = {
     Remainder.PROPOSED_TRADE: "the trade stays proposed until its deadline",
     Remainder.RESERVED_TRADE: "both sides of the trade stay reserved until its deadline",
-    Remainder.UNSETTLED_AUCTION: "the auction stays unsettled, and reserves nothing",
+    Remainder.UNSETTLED_AUCTION: (
+        "the auction stays unsettled; it reserves nothing, but the central bank could still "
+        "complete it"
+    ),
     Remainder.OPEN_OFFER: "the offer stays open",
     Remainder.RESERVED_ORDER: "the offer stays unsettled, and the buyer's cash stays reserved",
 }

@@ -26,7 +26,6 @@ from scenarios.verbs.spec import PlannedVerb, Verb, VerbError
 from scenarios.verbs.surroundings import Surroundings
 
 _PREPARATIONS: Final = (tx.VaultAttest, tx.PriceFixing)
-_AGREEMENTS: Final = (tx.DvpAccept, tx.Bid, tx.Subscribe)
 
 
 class Expansion(NamedTuple):
@@ -195,9 +194,10 @@ class Planner:
 
 
 def _binding(expanded: list[Part]) -> int:
-    """The number of transactions after which a verb is no longer given up: those up to the buyer's
-    agreement, or else all but the last, which can't be recalled once it is sent."""
+    """The number of transactions after which a verb is no longer given up. An issue of debt is
+    binding with the buyer's order, and a trade never, since the ledger ends it at its deadline.
+    The last transaction of any other verb can't be recalled once it is sent."""
     for count, part in enumerate(expanded, 1):
-        if isinstance(part.body, _AGREEMENTS):
+        if isinstance(part.body, tx.Bid | tx.Subscribe | tx.DvpSettle):
             return count
     return len(expanded) - 1

@@ -106,6 +106,41 @@ def test_verb_is_given_up_after_24_hours_and_leaves_nothing(verb, absent, ending
     assert len(run.failures) == 1
 
 
+def test_sale_ends_at_its_deadline_with_its_true_outcome_whenever_the_seller_leaves():
+    reached = set()
+    for delay_ms in range(40, 280, 30):
+        net = started(f"steps = [{GOLD}]")
+        north, south = net.party("north", timeout="25h"), net.party("south")
+        south.submit("NOOP", {})
+        sale = north.send.sell("1 oz GOLD", to="south", for_="100 USD")
+        net.run_for(f"{delay_ms}ms")
+        net.isolate("north", for_="30h")
+        at_deadline = north.wait(sale)[0]
+        is_paid = south.balance().free("USD") == 1900_00
+        assert is_paid or south.balance().free("USD") == 2000_00
+        final = north.wait(sale)[0]
+        assert (final.code, "24 hours" in final.detail) == (
+            ("OK", False) if is_paid else ("E_DEADLINE", True)
+        )
+        reached.add((at_deadline.type, at_deadline.code, is_paid))
+    assert {("DVP_SETTLE", "E_DEADLINE", False), ("DVP_SETTLE", None, True)} <= reached
+
+
+@pytest.mark.parametrize("buyer", ["south", "ida"])
+def test_comparison_blames_only_the_absent_buyer_of_a_failed_issue(buyer):
+    issue = f'steps = [{{ at = "10h", issue = "500 USD BOND", to = "{buyer}" }}]'
+    run = ran(away(buyer, "9h", "20h") + 'expect.beside = "undisturbed"\n' + issue)
+    causes = {(it.cause.kind, it.cause.party) for it in run.summary.changes.receipts}
+    assert causes == {("absent", buyer)}
+
+
+def test_verb_that_is_given_up_counts_as_expired_and_not_as_refused():
+    run = ran(
+        away("vault", "50s", "30h") + 'steps = [{ at = "60s", issue = "1 oz GOLD", to = "west" }]'
+    )
+    assert [(it.ground, it.code) for it in run.summary.money.setbacks] == [("expired", "")]
+
+
 def test_lone_payment_has_no_deadline_but_others_stop_waiting_for_it():
     steps = """steps = [
       { at = "60s", wait = true, pay = "1 USD", from = "west", to = "north" },
@@ -230,6 +265,7 @@ def test_clean_up_goes_on_after_a_pause_and_before_later_steps():
     assert "stays" not in outcomes(run)[0]
     assert executed(run)[-4:] == ["UNPAUSE", "OFFER_CLOSE", "OFFER_SETTLE", "TRANSFER"]
     assert [setback.code for setback in run.summary.money.setbacks] == ["E_PAUSED"]
+    assert "refund" not in run.settlements["kind"]
 
 
 def test_outcome_names_the_cash_that_a_pause_keeps_reserved():
@@ -241,7 +277,7 @@ def test_outcome_names_the_cash_that_a_pause_keeps_reserved():
 def test_outcome_names_the_auction_that_the_cap_leaves_unsettled():
     result = started(cap="1000 USD").party("ministry").issue("2000 USD BOND", to="south")
     assert result.code == "E_CAP"
-    assert result.detail.endswith("the auction stays unsettled, and reserves nothing")
+    assert result.detail.endswith("but the central bank could still complete it")
 
 
 # References

@@ -79,6 +79,8 @@ class Causes:
                 self._note_missed(pair, cause)
             moved = relations.funds(pair.disturbed.postings, pair.undisturbed.postings)
             self._note((*relations.affected(pair), *moved), cause)
+            if pair.step.verb:  # Its later steps depend on this one, whoever sends them.
+                self._note([pair.deal], cause)
             for account, part in parts.items():
                 self._delays.parts[pair.key, account] = part
                 lost = (it for it in pair.undisturbed.postings if it.account == account)

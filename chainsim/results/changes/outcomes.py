@@ -74,6 +74,8 @@ class Outcomes:
         self._position = 0
         self._time = LedgerTime()
         rows = {row.digest: row for row in requests.rows if row.plan and row.plan.fault is None}
+        self._clean_up: Final = {row.digest for row in requests.rows if row.cleans_up is not None}
+        """The requests that follow from a verb's failure, and so cause no difference themselves."""
         for block in chain:
             self._read(block, rows)
 
@@ -102,7 +104,7 @@ class Outcomes:
             request = None if receipt.index == receipts.SYSTEM_INDEX else requests[receipt.index]
             if receipt.code == OK and receipt.type in FATES:
                 self._end_deals(receipt, request, outcome)
-            if request is None:
+            if request is None or request.digest in self._clean_up:
                 continue
             if request.digest in rows:
                 self._note_step(request, receipt, outcome)

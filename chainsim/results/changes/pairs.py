@@ -39,8 +39,10 @@ class Pair(NamedTuple):
 
     @property
     def deal(self) -> Key:
-        """The key of the step's trade, payment or sealed bid, or else one of the step's own."""
+        """The key of the step's trade, payment, sealed bid or verb, or else one of its own."""
         name = self.place and self.place.subjects and self.place.subjects.deal
+        if not name and self.step.verb:
+            name = f"verb {self.step.verb.id}"
         return ("deal", name) if name else ("step", str(self.row and self.row.step))
 
     @property

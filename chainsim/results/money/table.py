@@ -222,7 +222,7 @@ class SettlementLog:
             # In a run with a plan, only an attacker sends requests that have no origin.
             if digest not in known and (origin.plan is None if origin else not clock.timed):
                 rows.append(linked(row, origin))
-        rows = list(map(CleanedDeals(requests).explained, rows))
+        rows = list(CleanedDeals(requests).explained(rows))
         trades, attempts = Trades(rows, steps, intentions), Attempts(steps, requests.rows)
         blocking = self.register.blocking
         return SettlementTable(

@@ -16,7 +16,7 @@ from typing import Final
 from chainsim.simulation.dispatch.steps import Step
 from chainsim.trace import records
 from consensus.types import NodeId
-from nodes.ledger.codes import E_PAUSED, OK
+from nodes.ledger.codes import E_PAUSED, E_STATE, OK
 from scenarios.verbs.outcome import Stop, is_harmless, shows_trade_ended
 from scenarios.verbs.spec import PlannedVerb
 from scenarios.workload.base import Submission
@@ -52,8 +52,15 @@ class VerbRun:
     def has_outcome(self) -> bool:
         """Whether the verb has succeeded, or has failed and released all that it can for now."""
         if self.failure:
-            return self.cleaning is None
+            return self.cleaning is None and not self._may_have_settled()
         return self.succeeded == self.verb.length
+
+    def _may_have_settled(self) -> bool:
+        """Whether a sale was given up at its last step, but the ledger had closed the trade. That
+        step may have succeeded, which only its own result can tell."""
+        if not (self.stop and self.clean_up and self.clean_up[-1].code == E_STATE):
+            return False
+        return self.succeeded == self.verb.length - 1 and self.steps[-1].state == "sent"
 
     @property
     def current(self) -> Step | None:
@@ -89,6 +96,10 @@ class VerbRun:
         """Stop the verb at its current step, which has not been refused."""
         self.stop = Stop(self.succeeded, code)
         self.fail(code)
+        # Either side can cancel a trade, so that doesn't wait for the absent one.
+        absent = self.steps[self.succeeded].plan.party
+        if others := [plan for plan in self.undo if plan.party != absent]:
+            self.undo = others
 
     def on_cleaned(self, step: Step) -> None:
         """Take the result of a transaction of the clean-up."""

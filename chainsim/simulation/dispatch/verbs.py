@@ -224,7 +224,7 @@ class Verbs:
                 self._on_failed(now_us, run)
             elif run.failure and run.undo and not run.clean_up:
                 self._clean_up(now_us, run)
-            elif run.succeeded == run.verb.length:
+            elif run.succeeded == run.verb.length or (run.stop and not run.cleaning):
                 self._conclude(now_us, run)
         self._forget_if_over(run)
 
@@ -234,7 +234,7 @@ class Verbs:
 
     def _conclude(self, now_us: int, run: VerbRun) -> None:
         self._effects.append(run)
-        if run.verb.spec.reference:
+        if run.verb.spec.reference and run.has_outcome:
             self._concluded.add(run.verb.id)
             self._review(now_us, self._repetitions.pop(run.verb.id, ()))
 
@@ -284,6 +284,8 @@ class Verbs:
                     self._effects.append(Alarm(deadline_us, "deadline"))
                     return
                 run.is_overdue = True
+                if self._lacks_absent_party(run):
+                    self._give_up(now_us, run)
                 self._review(now_us, run.steps)
             self._deadlines.popleft()
 
@@ -292,6 +294,8 @@ class Verbs:
         if run.failure or step is None or run.succeeded >= run.verb.binding:
             return False
         if step.place is None:  # Nothing tells an absence from an outage here.
+            return True
+        if step.plan.type == "DVP_SETTLE":  # The trade expires now, whatever has delayed it.
             return True
         return step.state == "parked" or self._senders[step.client].is_absent
 

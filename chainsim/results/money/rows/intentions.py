@@ -8,7 +8,7 @@ from typing import Final
 from chainsim.results.money.ending import Ending, refusal
 from chainsim.results.transactions.request_log import RequestRow
 from chainsim.results.transactions.requests import Requests
-from nodes.ledger.codes import OK
+from nodes.ledger.codes import E_DEADLINE, OK
 from nodes.ledger.references import REPEAT, content_of
 from nodes.ledger.transactions import decode
 from scenarios.plan.remedies import TOO_LATE
@@ -23,6 +23,8 @@ def refusal_of(step: RequestRow) -> Ending | None:
     """The refusal of a step that will never take effect, by the ledger or by its own client."""
     if step.succeeded or step.code == OK or not (code := step.code or step.reason):
         return None
+    if step.reason == E_DEADLINE:  # Its verb was given up, so the ledger never saw it.
+        return Ending("expired", at_us=step.refused_us)
     return refusal(code, step.executed_us or step.refused_us)
 
 

@@ -5,6 +5,7 @@ On the ledger, such a deal looks like one that its parties chose to cancel, whic
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Iterator
 from typing import Final
 
 from msgspec.structs import replace
@@ -23,19 +24,31 @@ class CleanedDeals:
 
     def __init__(self, requests: Requests) -> None:
         self._endings: Final[dict[str, Ending]] = {}
+        self._offers: Final = {
+            step.plan.verb.id
+            for step in requests.planned
+            if step.type == "OFFER_OPEN" and step.succeeded and step.plan and step.plan.verb
+        }
+        """The offers of verbs. Each has one order, so it refunds only if that fails."""
         positions = {row.cleans_up for row in requests.rows if row.cleans_up is not None}
         for step in requests.planned if positions else ():
             if step.step not in positions or step.plan is None or step.plan.verb is None:
                 continue
-            if step.plan.expect_code in ("", OK):
-                ending = refusal(requests.stops.get(step.step) or step.code or step.reason)
-            else:
+            if step.plan.expect_code not in ("", OK):
                 ending = Ending("planned-refusal", step.plan.expect_code)
+            elif step.step in requests.stops:
+                ending = Ending("expired")
+            else:
+                ending = refusal(step.code or step.reason)
             self._endings[step.plan.verb.id] = ending
 
-    def explained(self, row: Movement) -> Movement:
-        """A cleaned-up deal with its verb's failure as its ending; any other row unchanged."""
-        failure = self._endings.get(row.reference)
-        if failure and row.kind in _DEALS and row.ending and row.ending.kind in _CLEANED:
-            return replace(row, ending=replace(row.ending, kind=failure.kind, code=failure.code))
-        return row
+    def explained(self, rows: Iterable[Movement]) -> Iterator[Movement]:
+        """Yield the rows, each cleaned-up deal with its verb's failure as its ending."""
+        for row in rows:
+            failure, ending = self._endings.get(row.reference), row.ending
+            if row.kind == "refund" and row.reference in self._offers:
+                continue  # It only releases a failed order's cash, and is no business of its own.
+            if failure and ending and row.kind in _DEALS and ending.kind in _CLEANED:
+                yield replace(row, ending=replace(ending, kind=failure.kind, code=failure.code))
+            else:
+                yield row
