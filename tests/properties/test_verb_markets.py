@@ -31,7 +31,7 @@ def harms(money):
 def test_screened_and_full_stress_tests_agree_unless_verbs_race(seed):
     outage = {"kind": "isolate", "node": "north", "at": "9s", "for": "2h"}
     scenario = draw_market(seed).scenario | {"faults": [outage]}
-    targets = {"faults[0].node": ["north", "south", "ida", "cb", "vault"]}
+    targets = {"faults[0].node": ["every:party"]}
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")  # such as that a verb waits for an offer's settlement
         screened = vary(scenario, targets, screen=True).rows

@@ -80,7 +80,22 @@ def test_uptime_ends_when_the_user_leaves_the_dashboard():
 
 
 def test_the_list_of_blocks_explains_a_count_that_differs_from_the_summary(run):
-    result = run(market('{ issue = "1000.00 USD BOND", to = "ash" }', faults=""))
+    # The close is due before the bid has its result, so the central bank sends a probe.
+    auction = """[[workload]]
+    kind = "days"
+    [[workload]]
+    kind = "auction"
+    id = "first"
+    series = "BOND"
+    target = "1000.00 USD"
+    bids = [{ dealer = "ash", amount = "1000.00 USD", price = 99 }]
+    opens = "2s"
+    first_bid = "3s"
+    closes = "3020ms"
+    allots = "9s"
+    settles = "86410s"
+    """
+    result = run(market(pay("1s", "1.00 USD"), faults=auction).replace('"100s"', '"25h"'))
     final = result.summary.transactions.final
     text = " ".join(repr(result.chain.find("")).split())
     assert f"blocks, {final + 1} transactions" in text
