@@ -27,7 +27,7 @@ REFUSALS: Final = {
     codes.E_FREE_BAL: "the available balance was too low",
     codes.E_FROZEN: "the holdings were frozen",
     codes.E_FUNDS: "the payer had too little cash",
-    codes.E_FX_STALE: "there was no current exchange rate",
+    codes.E_FX_STALE: "there was no current exchange rate or commodity price",
     codes.E_ISSUER: "the sender was not trusted with that credential",
     codes.E_KEY: "the new key was not acceptable",
     codes.E_LATE: "the request came after the close",

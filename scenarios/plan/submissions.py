@@ -107,7 +107,7 @@ def context_of(scenario: Scenario, genesis: Genesis, keys: Keys, index: int = 0)
 
 def _prices(scenario: Scenario) -> dict[str, Decimal]:
     listed = entries("genesis.series", scenario.genesis.series, SeriesSpec)
-    return {it.id: it.price for _, it in listed if isinstance(it.price, Decimal)}
+    return {it.id: Decimal(it.price) for _, it in listed if isinstance(it.price, int | Decimal)}
 
 
 LICENSOR = "pvara"

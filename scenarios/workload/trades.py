@@ -19,7 +19,7 @@ from scenarios.syntax.conversion import whole
 from scenarios.units import Duration, ten_thousandths
 from scenarios.verbs.names import Names
 from scenarios.verbs.prices import PAR, cost
-from scenarios.verbs.spec import VerbError
+from scenarios.verbs.spec import DEADLINE_US, VerbError
 from scenarios.workload.base import Context, Ordering, Submission
 from scenarios.workload.script import Script
 from scenarios.workload.steady import Steady
@@ -29,8 +29,6 @@ MAX_PERCENT: Final = 5
 """A trade takes at most this share of the seller's holding, or of the buyer's cash."""
 SPREAD: Final = 200
 """A price differs from that of its series by at most one part in this many: 0.5 %."""
-DEADLINE_US: Final = 60_000_000
-"""The time from the last step of a trade to its expiry."""
 DRAWS: Final = 20
 """The number of times that an arrival looks for a buyer who can pay, before it is left out."""
 
@@ -44,8 +42,9 @@ class Trades(Steady, frozen=True, kw_only=True, tag="trades"):
     Banks, licensed exchanges and their investors trade up to 5 % of a holding, within 0.5 % of the
     series' `price`, plus accrued interest. Debt without a price trades near 100, and a commodity
     without one doesn't trade. Traders spend only what the genesis, verbs and earlier trades give
-    them, and keep what verbs and scripts will take. Other workloads are not counted. `stop`
-    defaults to the end of the run.
+    them, and keep what verbs and scripts will take. Other workloads are not counted, and a trade
+    that fails can make a later one fail. A trade expires after 24 hours. `stop` defaults to the end
+    of the run.
     """
 
     step: Duration = 500_000
@@ -79,7 +78,7 @@ class Trades(Steady, frozen=True, kw_only=True, tag="trades"):
                 counterparty=buyer,
                 delivery=delivery,
                 payment=payment,
-                deadline_us=settles_us + DEADLINE_US,
+                deadline_us=at_us + DEADLINE_US,
             )
             yield Submission.of(at_us, seller, proposal)
             yield Submission.of(at_us + self.step, buyer, tx.DvpAccept(id=id_))

@@ -91,6 +91,20 @@ def test_price_of_a_series_is_the_default_of_its_verbs():
     assert [sale.payment.amount.amount for sale in sales] == [1_000_000_00, 99_750_000_00]
 
 
+@pytest.mark.parametrize("price", ["98", "98.0", '"98%"'])
+def test_price_of_a_series_counts_however_it_is_written(price):
+    (offer,) = bodies(PROGRAMME.replace("98.8", price), tx.OfferOpen, of_verbs=True)
+    assert offer.price_e4 == 98_0000
+
+
+def test_outage_only_delays_trades():
+    outage = 'faults=[{ kind = "crash", nodes = ["ministry", "regulator"], at = "9s", for = "5m" }]'
+    settings = [outage, 'duration="20m"', 'workload[0].stop="15s"']
+    run = chainsim.run(load_text(PROGRAMME, overrides=settings))
+    assert run.failures == ()
+    assert set(run.transactions["code"]) == {"OK", "E_LICENCE", "E_CAP"}
+
+
 def test_sale_at_the_usual_price_includes_accrued_interest():
     text = PROGRAMME.replace('coupon = "7%"', 'coupon = "7%", issue_date = 2026-12-01')
     text = text.replace("2030-03-01", "2030-06-01")
