@@ -18,6 +18,7 @@ from nodes.ledger.genesis import Genesis
 from nodes.ledger.instruments.validation import explained_problems
 from nodes.ledger.issuance.series import from_body
 from nodes.ledger.later_rules import advice
+from nodes.ledger.references import first_result
 from nodes.ledger.role_refusals import (
     NoCosigner,
     NoSecondAuthority,
@@ -40,6 +41,8 @@ from scenarios.workload import Submission
 def readable(detail: str, units: Units, subject: str = "") -> str:
     """A receipt's detail with amounts in major units, or marked if their unit is unknown.
     ``subject`` is the asset that the transaction is about."""
+    if (repeated := first_result(detail)) and repeated.detail:  # It quotes the first refusal.
+        return detail.removesuffix(repeated.detail) + readable(repeated.detail, units, subject)
     parsed = details.parse(detail)
     if parsed is None:
         return detail

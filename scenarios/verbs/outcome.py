@@ -68,8 +68,10 @@ class VerbOutcome(msgspec.Struct, frozen=True):
 
     @property
     def detail(self) -> str:
-        """The ledger's detail of a refusal."""
-        return self.receipt.detail if self.receipt else ""
+        """The ledger's detail of a refusal; for a repetition, that of the first."""
+        if self.receipt is None:
+            return ""
+        return (first_result(self.receipt.detail) or self.receipt).detail
 
 
 def judge(

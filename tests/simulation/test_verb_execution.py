@@ -13,6 +13,8 @@ import pytest
 import chainsim
 from chainsim.attack_testing.market import AttackedMarket
 from chainsim.explore.shrink.passes import drop_workload, spelt_out
+from chainsim.text.amounts import scenario_units
+from chainsim.text.receipts import readable
 from nodes.ledger.kinds import DVP
 from scenarios.plan.submissions import plan_of
 from tests.cases import sized
@@ -315,6 +317,23 @@ def test_repetition_of_every_verb_gets_the_first_outcome_and_does_nothing():
     found = north.receipt("a"), north.receipt("b"), ministry.receipt("b"), ministry.receipt("d")
     assert [lookup.receipt.code for lookup in found] == ["OK", "E_FUNDS", "OK", "E_FUNDS"]
     assert net.reproduces()
+
+
+def test_repetition_never_overtakes_a_payment_that_waits_for_its_money():
+    payment = 'pay = "3500 USD", from = "north", to = "south", reference = "r"'
+    steps = f"""steps = [
+      {{ at = "60s", pay = "900 USD", from = "west", to = "north" }},
+      {{ at = "70s", {payment} }}, {{ at = "90s", wait = false, {payment} }}]"""
+    assert codes(ran(away("west", "50s", "1h") + steps)) == ["OK"] * 3
+
+
+def test_repeated_refusal_gives_the_first_reason_in_major_units():
+    payment = '{ pay = "3500 USD", from = "north", to = "south", reference = "r" }'
+    run = ran(f"steps = [{payment}, {payment}]")
+    first, second = outcomes(run)
+    assert (second, "3,000.00 USD free" in first) == (first, True)
+    repetition = [detail for detail in run.transactions["detail"] if "repeats" in detail]
+    assert readable(repetition[0], scenario_units(run.scenario)).endswith("3,000.00 USD free")
 
 
 def test_retry_of_a_verb_that_is_under_way_waits_for_it():

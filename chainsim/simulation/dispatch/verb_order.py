@@ -24,6 +24,8 @@ class VerbOrder:
         """By commodity: its last ordered issue."""
         self._attestations: Final[dict[str, dict[VerbRun, Step]]] = defaultdict(dict)
         """By commodity: the last attestation of any verb."""
+        self._payments: Final[dict[tuple[str, str], tuple[VerbRun, Step]]] = {}
+        """By owner and reference: the first payment, unless it is over."""
 
     def enter(self, run: VerbRun, step: Step) -> list[tuple[VerbRun, Step]]:
         """Note that a step is due, and return the steps of other verbs that it follows.
@@ -37,6 +39,13 @@ class VerbOrder:
             # verbs that otherwise wait for none. A client's requests may overtake each other.
             earlier |= self._attestations[verb.commodity]
             self._attestations[verb.commodity] = {run: step}
+        if verb.spec.pay and verb.spec.reference:
+            # A repetition that overtook a payment which waits for its money would be refused, and
+            # the ledger would keep that result for both.
+            key = verb.owner, verb.spec.reference
+            first, payment = self._payments.setdefault(key, (run, step))
+            if first is not run and payment.state == "held":
+                earlier[first] = payment
         if step.place is None:
             return list(earlier.items())
         for party in verb.parties:
@@ -57,5 +66,8 @@ class VerbOrder:
 
     def leave(self, run: VerbRun) -> None:
         """Forget a verb that is over."""
+        key = run.verb.owner, run.verb.spec.reference or ""
+        if key in self._payments and self._payments[key][0] is run:
+            del self._payments[key]
         for party in run.verb.parties:
             self._timed[party].pop(run, None)
