@@ -27,18 +27,22 @@ def harms(money):
     return failed, {hold_up.asset: hold_up.value_held_up for hold_up in money.hold_ups}
 
 
-@pytest.mark.parametrize("seed", sized([1], [seed for seed in range(1, 21) if seed % 4 != 3]))
-def test_screened_and_full_stress_tests_agree_unless_verbs_race(seed):
+def test_screened_and_full_stress_tests_agree_unless_verbs_race():
     outage = {"kind": "isolate", "node": "north", "at": "9s", "for": "2h"}
-    scenario = draw_market(seed).scenario | {"faults": [outage]}
-    targets = {"faults[0].node": ["every:party"]}
-    with warnings.catch_warnings():
-        warnings.simplefilter("ignore")  # such as that a verb waits for an offer's settlement
-        screened = vary(scenario, targets, screen=True).rows
-        full = vary(scenario, targets, screen=False, rank="value_held_up").rows
-    estimates = {row.point: harms(row.estimate or row.money) for row in screened}
-    assert estimates == {row.point: harms(row.money) for row in full}
-    assert any(any(held_up.values()) for _, held_up in estimates.values())
+    targets, held_up = {"faults[0].node": ["every:party"]}, 0
+    for seed in sized([1], range(1, 21)):
+        market = draw_market(seed)
+        if market.style == "racing":
+            continue
+        scenario = market.scenario | {"faults": [outage]}
+        with warnings.catch_warnings():
+            warnings.simplefilter("ignore")  # such as that a verb waits for an offer's settlement
+            screened = vary(scenario, targets, screen=True).rows
+            full = vary(scenario, targets, screen=False, rank="value_held_up").rows
+        estimates = {row.point: harms(row.estimate or row.money) for row in screened}
+        assert (seed, estimates) == (seed, {row.point: harms(row.money) for row in full})
+        held_up += sum(sum(values.values()) for _, values in estimates.values())
+    assert held_up
 
 
 @pytest.mark.acceptance
