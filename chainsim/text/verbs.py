@@ -29,7 +29,7 @@ def stop_reason(outcome: VerbOutcome, verb: PlannedVerb, step: Submission) -> st
 
 
 def remark(outcome: VerbOutcome, verb: PlannedVerb) -> str:
-    """What a user could not tell from a verb's code; empty if there is nothing."""
+    """A clause on the deal that a failed verb leaves, or on an unpaid `price`; else empty."""
     if outcome.remainder:
         until = " until the pause ends" if outcome.awaits_unpause else ""
         return _REMAINDERS[outcome.remainder] + until

@@ -38,7 +38,7 @@ _LEAVES: Final[dict[str, Remainder | None]] = {
     "SUBSCRIBE": Remainder.RESERVED_ORDER,
     "OFFER_SETTLE": None,
 }
-"""What is on the ledger after each of these transactions has succeeded; None for nothing."""
+"""By transaction type: the remainder once it has succeeded; None if it ends the deal."""
 
 
 class Stop(msgspec.Struct, frozen=True):

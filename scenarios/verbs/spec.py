@@ -14,7 +14,7 @@ ANY_CODE: Final = "any"
 """The ``expect_code`` that accepts every outcome."""
 
 DEADLINE_US: Final = 24 * 3_600_000_000
-"""How long a verb waits for an absent party. It can't depend on the run's duration, which may
+"""The maximum wait of a verb for an absent party. It is fixed, because the duration of a run may
 grow."""
 
 FIELDS: Final[dict[str, tuple[tuple[str, ...], tuple[str, ...]]]] = {

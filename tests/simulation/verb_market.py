@@ -63,7 +63,7 @@ def ran(text: str, cap: str = ""):
 
 
 def outcomes(run) -> list[str]:
-    """What became of each verb, in the order of their planned times."""
+    """The outcome of each verb, in the order of their planned times."""
     return [line.got for line in run.summary.expectations if line.subject == "verb"]
 
 

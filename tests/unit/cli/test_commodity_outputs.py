@@ -1,4 +1,4 @@
-"""What the outputs of a run say about wheat and gold."""
+"""The outputs of a run describe wheat and gold in their own units."""
 
 import re
 from pathlib import Path
