@@ -19,6 +19,14 @@ from nodes.ledger.codes import ENVELOPE, OK
 
 FAILED: Final = ("refused", "expired", "cancelled", "lapsed")
 UNSETTLED: Final = (*FAILED, "waiting", "unfilled", "unordered", "unknown")
+TYPE_LISTS: Final[dict[str, tuple[str, ...]]] = {
+    **{name.lower(): (name,) for name in tx.BODIES},
+    **dict.fromkeys(("payments", "transfers"), ("TRANSFER", "PAYMENT_QUEUE")),
+    "queued": ("PAYMENT_QUEUE", "DVP_MATCH"),
+    "trades": ("DVP_PROPOSE",),
+    "bids": ("BID", "BID_COMMIT"),
+}
+"""The types of transaction in each list that has a name."""
 _REASONS: Final[dict[Outcome, str]] = {
     "expired": "it had not settled by its deadline",
     "unfilled": "it was allotted nothing",

@@ -13,7 +13,8 @@ from typing import Any, Final
 
 import msgspec
 
-from chainsim.browse.entries import Entries, id_of
+from chainsim.browse.entries import Entries
+from chainsim.browse.statements import Statements
 from chainsim.browse.values import (
     Account,
     Amount,
@@ -21,14 +22,11 @@ from chainsim.browse.values import (
     Balances,
     Holding,
     Statement,
-    StatementLine,
 )
 from chainsim.chain import lookup
 from chainsim.chain.lookup import ReceiptRow
-from chainsim.text.prose import first_few
 from nodes.ledger import transactions as tx
 from nodes.ledger.instruments.presets import conventions
-from nodes.ledger.receipts import NETTING
 from nodes.ledger.records import Series
 from nodes.ledger.succession import opening_balances
 
@@ -41,6 +39,7 @@ class Holdings:
     def __init__(self, entries: Entries) -> None:
         self._entries: Final = entries
         self._source: Final = entries.source
+        self._statements: Final = Statements(entries)
 
     @cached_property
     def _opening(self) -> dict[str, Counter[str]]:
@@ -66,7 +65,8 @@ class Holdings:
             owner, sent = name, self._entries.sent_by(name)
         statements: list[Statement] = []
         for account in sorted(accounts):
-            statements += self._statements(account)
+            stored = self._holdings(lookup.balances(source.database, account=account))
+            statements += self._statements.of(account, self._opening[account], stored)
         notes = source.notes
         for statement in statements:
             end = statement.lines[-1].balance if statement.lines else statement.opening
@@ -104,47 +104,6 @@ class Holdings:
             party, account = getattr(order.body, "party", ""), getattr(order.body, "account", "")
             if party == owner or account in accounts:
                 yield f"In force since block {order.height:,}: {self._entries.line(order)}."
-
-    def _statements(self, account: str) -> Iterator[Statement]:
-        database, amount = self._source.database, self._source.amount
-        changes: dict[tuple[str, int, int], Counter[str]] = defaultdict(Counter)
-        for row in lookup.postings(database, account=account):
-            changes[row.asset, row.height, row.position][row.partition] += row.delta
-        receipts = lookup.in_blocks_of(database, account)
-        stored = self._holdings(lookup.balances(database, account=account))
-        closing = {holding.balance.asset: holding for holding in stored}
-        for asset in sorted({*self._opening[account], *closing, *(key[0] for key in changes)}):
-            opening = balance = self._opening[account][asset]
-            lines = []
-            for index, receipt in enumerate(receipts):
-                if parts := changes.get((asset, receipt.height, receipt.position)):
-                    balance += parts.total()
-                    name, text = self._cause(receipts, index, account, asset)
-                    totals = amount(parts.total(), asset), amount(balance, asset)
-                    place = receipt.height, receipt.time_us
-                    lines.append(
-                        StatementLine(*place, name, text, *totals, self._parts(parts, asset))
-                    )
-            end = closing.get(asset, Holding(account, None, amount(0, asset), {}))
-            first = amount(opening, asset)
-            yield Statement(account, asset, first, tuple(lines), end.balance, end.partitions)
-
-    def _cause(
-        self, receipts: list[ReceiptRow], index: int, account: str, asset: str
-    ) -> tuple[str, str]:
-        """The name and the line of a receipt. A netting is told by the account's own payments."""
-        receipt, entries = receipts[index], self._entries
-        if receipt.type != NETTING:
-            return id_of(receipt), entries.line(receipt)
-        own = []
-        for payment in receipts[index + 1 : index + 1 + int(receipt.data["payments"])]:
-            data = payment.data
-            if data["asset"] == asset and account in (data["source"], data["target"]):
-                own.append(payment)
-        names = [id_of(entries.outcomes.opener(payment)) for payment in own]
-        if len(own) == 1:
-            return names[0], entries.line(own[0])
-        return id_of(receipt), f"the net amount of {', '.join(first_few(names))}"
 
     def asset(self, name: str) -> Asset:
         source = self._source

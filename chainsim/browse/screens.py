@@ -12,6 +12,7 @@ from chainsim.browse.layout import Cell, Link, Screen, Section, TableRow
 from chainsim.browse.life import WAITS
 from chainsim.browse.overview import overview
 from chainsim.browse.source import Source
+from chainsim.browse.statement_screen import statement_sections
 from chainsim.browse.wording import (
     Dates,
     cut,
@@ -162,30 +163,9 @@ def _account(value: values.Account, source: Source, limit: int | None) -> Screen
     title = f"Party {owner}" if value.id == value.owner else f"Account {value.id} of {owner}"
     if limit and value.transactions:  # a party's screen has several tables
         limit = max(1, limit // 2)
-    sections = [_statement(statement, source, limit) for statement in value.statements]
+    sections = statement_sections(value.statements, source, limit)
     sections = sections or [Section("", [("It has never had a balance.",)])]
     return Screen(title, [*sections, entry_table("Sent", value.transactions, limit)])
-
-
-def _statement(statement: values.Statement, source: Source, limit: int | None) -> Section:
-    """The latest lines of a statement."""
-    lines = statement.lines[-limit:] if limit else statement.lines
-    omitted = len(statement.lines) - len(lines)
-    rows: list[TableRow] = [("", "", "opening", "", f"{statement.opening.major:,f}", "")]
-    if omitted:
-        forward = statement.lines[omitted - 1].balance.major
-        change = f"{forward - statement.opening.major:+,f}"
-        rows.append(("", "", f"{omitted:,} earlier", change, f"{forward:,f}", ""))
-    dates = Dates(source, rows)
-    for line in lines:
-        place = link(line.height, "block"), dates.time(line.time_us), link(line.transaction)
-        parts = restricted(line.partitions, "+,f")
-        text = f"{line.line} ({parts})" if parts else line.line
-        rows.append((*place, f"{line.change.major:+,f}", f"{line.balance.major:,f}", text))
-    title = f"{statement.account} holds {money(source, statement.closing)}"
-    if parts := restricted(statement.partitions):
-        title += f", of which {parts}"
-    return Section(title, rows, (">block", ">time", "id", ">change", ">balance", ""), omitted)
 
 
 def _asset(asset: values.Asset, source: Source, limit: int | None) -> Screen:

@@ -14,7 +14,7 @@ from typing import Final, get_args
 from msgspec.structs import replace
 
 from chainsim.browse.blocks import BlockReader
-from chainsim.browse.entries import FAILED, UNSETTLED, Entries, id_of, references_of
+from chainsim.browse.entries import FAILED, TYPE_LISTS, UNSETTLED, Entries, id_of, references_of
 from chainsim.browse.holdings import Holdings
 from chainsim.browse.values import Entry, Match, Matches, Outcome, Shown, Transactions
 from chainsim.chain import lookup
@@ -22,7 +22,6 @@ from chainsim.exit_codes import Refused
 from chainsim.output_files import valid_unicode
 from chainsim.text.foreign import one_line
 from chainsim.text.quantities import plural
-from nodes.ledger.transactions import BODIES
 
 _KINDS: Final = {
     **dict.fromkeys(("block", "blocks", "height"), "block"),
@@ -39,13 +38,6 @@ _OUTCOMES: Final[dict[str, tuple[str, ...]]] = {
     **dict.fromkeys(("open", "pending"), ("waiting", "unordered")),
     "failed": FAILED,
     "unsettled": UNSETTLED,
-}
-_TYPES: Final[dict[str, tuple[str, ...]]] = {
-    **{name.lower(): (name,) for name in BODIES},
-    **dict.fromkeys(("payments", "transfers"), ("TRANSFER", "PAYMENT_QUEUE")),
-    "queued": ("PAYMENT_QUEUE", "DVP_MATCH"),
-    "trades": ("DVP_PROPOSE",),
-    "bids": ("BID", "BID_COMMIT"),
 }
 _LISTS: Final = ("transactions", "payments", "refused", "slowest", "accounts", "parties", "assets")
 MAX_SLOWEST: Final = 1_000
@@ -216,8 +208,8 @@ class Search:
             word, selected = "slowest", entries.slowest()
         elif word in _OUTCOMES:
             selected = [entry for entry in entries.all if entry.outcome in _OUTCOMES[word]]
-        elif word in _TYPES:
-            selected = [entry for entry in entries.all if entry.type in _TYPES[word]]
+        elif word in TYPE_LISTS:
+            selected = [entry for entry in entries.all if entry.type in TYPE_LISTS[word]]
         elif word.startswith("e_"):
             selected = [entry for entry in entries.all if entry.code.lower() == word]
         else:
@@ -263,7 +255,7 @@ class Search:
 
 def _narrowed(found: Found, noun: str) -> Found:
     """Restricts a list to one kind of business, for a name such as ``slowest payments``."""
-    types = _TYPES.get(noun.removesuffix("s") + "s")
+    types = TYPE_LISTS.get(noun.removesuffix("s") + "s")
     if types and isinstance(found, Transactions) and found.name in ("slowest", *_OUTCOMES):
         own = (entry for entry in found.transactions if entry.type in types)
         return replace(found, transactions=tuple(own))

@@ -3,15 +3,18 @@
 Hashes are hexadecimal, and times are microseconds from the start. None means unknown.
 """
 
+# The values of statements are imported from here too.
+# mypy: implicit-reexport
+
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from decimal import Decimal
 from typing import Any, Final, Literal
 
 import msgspec
 
 from chainsim.browse.layout import Screen, notebook_html, text_lines
+from chainsim.browse.statement_values import Amount, Statement
 
 ROWS: Final = 20
 """The number of rows to which a screen cuts a long list."""
@@ -55,14 +58,6 @@ class Shown(msgspec.Struct, frozen=True, dict=True, tag_field="kind", tag=str.lo
 
     def _repr_html_(self) -> str:
         return notebook_html(self.screen(), _REMEDY)
-
-
-class Amount(msgspec.Struct, frozen=True):
-    """An exact amount of an asset, in minor units and in major ones."""
-
-    minor: int
-    major: Decimal
-    asset: str
 
 
 class Entry(msgspec.Struct, frozen=True, kw_only=True):
@@ -207,31 +202,6 @@ class Holding(msgspec.Struct, frozen=True):
     owner: str | None
     balance: Amount
     partitions: dict[str, Amount]
-
-
-class StatementLine(msgspec.Struct, frozen=True):
-    """The effect of one receipt on a balance. Reserving or freezing changes only ``partitions``."""
-
-    height: int
-    time_us: int
-    transaction: str
-    line: str
-    change: Amount
-    balance: Amount
-    partitions: dict[str, Amount]
-    """The change of each partition."""
-
-
-class Statement(msgspec.Struct, frozen=True):
-    """The history of one asset in one account."""
-
-    account: str
-    asset: str
-    opening: Amount
-    lines: tuple[StatementLine, ...]
-    closing: Amount
-    partitions: dict[str, Amount]
-    """The parts of the closing balance."""
 
 
 class Account(Shown, frozen=True, kw_only=True):
