@@ -20,6 +20,7 @@ from chainsim.chain.database import Database, opened
 from chainsim.chain.lookup import HeaderRow, ReceiptRow, RequestRow
 from chainsim.chain.origin import Origin, read_origin
 from chainsim.chain.schema import NO_LEDGER
+from chainsim.chain.state import LedgerState, NoState, read_state
 from chainsim.results import run_folder
 from chainsim.results.fork.wording import headline, scope_with_holders
 from chainsim.results.summary import RunSummary
@@ -30,6 +31,7 @@ from chainsim.trace.records import Final as FinalRecord
 from chainsim.trace.records import Submitted
 from consensus.declaration import Declaration
 from consensus.protocol import PROTOCOLS, declaration_of
+from nodes.ledger import kinds
 from nodes.ledger import transactions as tx
 from nodes.ledger.currencies import places_of
 from nodes.ledger.genesis import Genesis
@@ -95,6 +97,31 @@ class Source:
     @cached_property
     def genesis(self) -> Genesis:
         return self.origin.genesis if self.origin else self._old_genesis()
+
+    @cached_property
+    def _state(self) -> LedgerState | NoState:
+        try:
+            return read_state(self.database, self.origin)
+        except NoState as reason:
+            return reason
+
+    @property
+    def state(self) -> LedgerState | None:
+        """The state after the last block. It may take executing the chain, so lists avoid it."""
+        return None if isinstance(self._state, NoState) else self._state
+
+    @property
+    def state_notes(self) -> tuple[str, ...]:
+        """The notes of a page that reads ``state``, which say if there is none."""
+        if self.state:
+            return self.notes
+        lack = f"The ledger's state is unknown, because {self._state}."
+        return (*self.notes, f"{lack} Licences and later changes of terms are not shown.")
+
+    def custodian(self, party: str) -> str | None:
+        """The firm that keeps an investor's accounts; None if there is none, or it is unknown."""
+        record = self.state.get(kinds.PARTY, party) if self.state else None
+        return record.custodian if record and record.custodian else None
 
     @cached_property
     def protocol(self) -> Declaration | None:

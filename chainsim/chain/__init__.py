@@ -3,6 +3,7 @@
 =========  =====================================================================================
 format     ``schema`` has the tables, ``rows`` the rows of a block, ``packing`` the signed
            batches and checkpoints, and ``origin`` the genesis and the signature scheme.
+           ``state`` packs, reads and checks the ledger's final state.
 writing    ``writer``
 reading    ``database`` opens the file; ``entries`` and ``queries`` read it for other packages.
 verifying  ``walk`` checks a ``source`` of blocks and gives a ``verdict``. ``run_source`` is the

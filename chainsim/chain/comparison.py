@@ -96,7 +96,7 @@ def database_difference(
         if last_height is None:
             tables.append("balances")
         if last_height is None and is_same_release:
-            tables += ["checkpoints", "meta", "obligations", *RUN_TABLES]
+            tables += ["checkpoints", "state", "meta", "obligations", *RUN_TABLES]
         for table in tables:
             columns = other.columns(table)
             if own.columns(table) != columns:

@@ -20,6 +20,7 @@ from chainsim.chain.packing import CheckpointPacker, unpack_batch
 from chainsim.chain.rows import balance_rows, block_rows, may_lack_results
 from chainsim.chain.schema import BLOCK_TABLES, BalanceKey, Row
 from chainsim.chain.source import Damage, Slot
+from chainsim.chain.state import check_state
 from consensus.messages import Batch, Certificate, CertifiedState, Commit, CommitCertificate
 from consensus.protocol import declaration_of
 from consensus.types import Digest
@@ -90,6 +91,12 @@ class RunSource:
             right = [row for row in right if row[-1] != 0]
         if difference := row_difference("balances", columns_of("balances"), stored, right):
             raise Damage(None, f"after the last block, {difference}")
+
+    def compare_state(self, root: Digest | None) -> None:
+        try:
+            check_state(self._database, root)
+        except (ValueError, RecursionError) as error:
+            raise Damage(None, f"the table state is wrong: {error}") from None
 
 
 class _Cursor:

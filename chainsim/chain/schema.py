@@ -53,8 +53,9 @@ CREATE TABLE origin (
     checksum TEXT NOT NULL);
 CREATE TABLE batches (height INTEGER PRIMARY KEY, batch BLOB NOT NULL);
 CREATE TABLE checkpoints (height INTEGER PRIMARY KEY, checkpoint BLOB NOT NULL);
+CREATE TABLE state (kind TEXT PRIMARY KEY, entries BLOB NOT NULL);
 """
-"""The tables that verification needs, from release 0.12.0 on. Exports leave them out."""
+"""The binary tables, which exports leave out. Release 0.12.0 has all but ``state``."""
 
 BLOCK_TABLES: Final = {
     "transactions": "height, position",

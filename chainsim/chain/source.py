@@ -80,3 +80,7 @@ class BlockSource(Protocol):
     ) -> None:
         """Checks the stored balances against the verified ones."""
         ...
+
+    def compare_state(self, root: Digest | None) -> None:
+        """Checks the stored final state against the last block's root, if there is a block."""
+        ...

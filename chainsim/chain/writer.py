@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sqlite3
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import closing
 from pathlib import Path
 
@@ -19,8 +19,10 @@ from chainsim.chain.schema import (
     BalanceKey,
     Row,
 )
+from chainsim.chain.state import CHECKSUM, state_checksum, state_rows
 from consensus.messages import CertifiedState
 from nodes.block import Block
+from nodes.ledger.execution import Ledger
 
 
 def write_chain(
@@ -29,9 +31,11 @@ def write_chain(
     blocks: Iterable[tuple[Block, CertifiedState | None]],
     opening: Mapping[BalanceKey, int],
     meta: Mapping[str, str],
+    final_ledger: Callable[[], Ledger | None] = lambda: None,
 ) -> None:
     """Writes a new file with the blocks, each with its stable checkpoint if it has one.
-    ``opening`` are the balances at genesis."""
+    ``opening`` are the balances at genesis. ``final_ledger`` is called after the last block, and
+    gives the ledger whose state is stored."""
     chain, balances = origin.genesis.hash, dict(opening)
     packer = CheckpointPacker(chain, origin.genesis.committee.members)
     meta = {**meta, "chain": chain.hex()}
@@ -50,6 +54,10 @@ def write_chain(
                 _insert(connection, "checkpoints", [(height, packer.pack(checkpoint))])
             apply_postings(balances, all_receipts(block))
         _insert(connection, "balances", balance_rows(opening, balances))
+        if count and (ledger := final_ledger()):
+            rows = state_rows(ledger.trees[0])
+            _insert(connection, "state", rows)
+            meta[CHECKSUM] = state_checksum(rows)
         _insert(connection, "meta", sorted(meta.items()))
         extent = Extent(count, height, checkpoints)
         _insert(connection, "origin", [origin_row(origin, extent, meta)])

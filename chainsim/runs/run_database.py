@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from pathlib import Path
 
 import msgspec
@@ -19,6 +20,8 @@ from chainsim.results.stored_tables import (
     settlement_rows,
 )
 from chainsim.runs.build import Simulation
+from nodes.ledger.execution import Ledger
+from nodes.validator import Validator
 from scenarios.market.genesis_merge import merged
 from scenarios.market.party_names import obscured_names
 from scenarios.schema import Scenario
@@ -47,8 +50,18 @@ def write_database(
     checkpoints = simulation.measurement.checkpoints
     checkpoints.add_votes_in_flight(simulation.context.node_of)
     blocks = ((block, checkpoints.of(block)) for block in result.chain)
-    write_chain(path, origin, blocks, simulation.context.opening, meta)
+    ledger = partial(_final_ledger, simulation, result)
+    write_chain(path, origin, blocks, simulation.context.opening, meta, ledger)
     _write_derived_tables(path, scenario, result)
+
+
+def _final_ledger(simulation: Simulation, result: RunResult) -> Ledger | None:
+    """A ledger with the last block's state; None if all that had it are down or are processes."""
+    root = result.chain[-1].header.state_root
+    for node in map(simulation.context.node_of, sorted(simulation.context.honest)):
+        if isinstance(node, Validator) and node.ledger.state_root == root:
+            return node.ledger
+    return None
 
 
 def _write_derived_tables(path: Path, scenario: Scenario, result: RunResult) -> None:

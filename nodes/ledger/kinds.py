@@ -153,3 +153,9 @@ def entry_of(key: bytes, value: bytes | None) -> tuple[Key, object]:
     if value is None:
         return found, None
     return found, _DECODERS.get(found[0], _STRINGS).decode(value)
+
+
+def entries_of(kind: str, pairs: bytes) -> dict[Key, object]:
+    """Decode an array of (key, value) pairs of one kind. Raises ``msgspec.DecodeError``."""
+    value = _DECODERS[kind].type
+    return dict(msgspec.msgpack.decode(pairs, type=list[tuple[Key, value]]))  # type: ignore[valid-type]

@@ -16,11 +16,11 @@ GAP_REMEDY: Final = "Use another validator's folder, or run this one until it ha
 
 
 def write_database(stored: StoredChain, path: Path) -> str:
-    """Verifies and writes all blocks, and the balances after the last one. Returns a description of
+    """Verifies and writes all blocks, and the state after the last one. Returns a description of
     the missing blocks, if there are any. Raises ``Damage`` and ``Refused``."""
     stored.require_data()
-    walk = Walk(stored)
-    write_chain(path, stored.origin, walk.blocks(), walk.opening, {"version": __version__})
+    walk, meta = Walk(stored), {"version": __version__}
+    write_chain(path, stored.origin, walk.blocks(), walk.opening, meta, lambda: walk.ledger)
     if not walk.gaps:
         return ""
     gap = f"{stored.folder.path} has a gap: {walk.gap_message()}. {GAP_REMEDY}"

@@ -103,6 +103,9 @@ class StoredChain:
     ) -> None:
         """A validator stores balances only in its snapshot, which ``slots`` binds to a block."""
 
+    def compare_state(self, root: Digest | None) -> None:
+        """A validator's only stored state is that snapshot."""
+
     def damaged_files(self) -> Iterator[Problem]:
         """Yields the damage to files, which ``slots`` bridges if another file has the blocks."""
         for expected, height in enumerate(self._archive.heights, start=1):

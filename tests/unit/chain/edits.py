@@ -88,7 +88,7 @@ def rewrite(folder: Path, change, **origin_changes) -> None:
     for name in ("chain.sqlite", "summary.json"):
         (folder / name).unlink()
     origin = replace(source.origin, **origin_changes)
-    write_chain(folder / "chain.sqlite", origin, pairs, walk.opening, meta)
+    write_chain(folder / "chain.sqlite", origin, pairs, walk.opening, meta, lambda: walk.ledger)
 
 
 def overpaid(block: Block) -> Block:

@@ -15,6 +15,8 @@ from msgspec.structs import replace
 from chainsim import run
 from chainsim.api.chains import block_source, verify_folder
 from chainsim.chain.comparison import database_difference
+from chainsim.chain.state import state_rows
+from nodes.ledger.execution import Ledger
 from scenarios.keys import Keys
 from tests.cases import sized
 from tests.unit.chain.edits import (
@@ -124,6 +126,8 @@ def test_each_edit_of_a_derived_table_differs_from_a_replay(copy_of, recorded):
         ("DELETE FROM votes WHERE height = 3", "block 3 is wrong: its certificate must have 3"),
         ("DELETE FROM checkpoints WHERE height = 2", "were stored"),
         ("DROP TABLE origin", "the table origin is missing"),
+        ("DROP TABLE state", "the table state is wrong: it was changed or removed"),
+        ("DELETE FROM state", "the table state is wrong: it was changed or removed"),
     ],
 )
 def test_both_commands_report_an_edit_with_their_exit_codes(copy_of, chainsim, statement, message):
@@ -154,6 +158,26 @@ def test_an_edited_block_fails_although_all_hashes_were_renewed(copy_of):
 
     rewrite(folder := copy_of(), forge)
     assert problem_of(folder).startswith("block 5 is wrong: postings.delta")
+
+
+@pytest.mark.parametrize(
+    ("forge", "message"),
+    [
+        (lambda _, opening: opening, "doesn't match the state root of the last block"),
+        (lambda rows, _: rows[1:], "doesn't match the state root of the last block"),
+        (lambda rows, _: [("hidden", rows[0][1]), *rows[1:]], "an entry under another kind"),
+        (lambda rows, _: [("junk", b"junk"), *rows], "the table state is wrong"),
+    ],
+)
+def test_a_forged_state_fails_although_its_checksum_was_renewed(
+    copy_of, monkeypatch, forge, message
+):
+    folder = copy_of()
+    opening = state_rows(Ledger(genesis_of(folder)).trees[0])
+    forged = forge(execute(folder, "SELECT * FROM state"), opening)
+    monkeypatch.setattr("chainsim.chain.writer.state_rows", lambda _: forged)
+    rewrite(folder, lambda _: None)
+    assert message in problem_of(folder)
 
 
 def test_a_certificate_with_one_signer_twice_fails(copy_of):

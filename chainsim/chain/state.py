@@ -1,0 +1,137 @@
+"""The ledger's state after a chain's last block.
+
+The table ``state`` has one compressed row for each kind of entry, so a reader decodes only the
+kinds that it needs. A row lists keys and values in the encoding that the state root covers. Hashing
+them is slow, so only verification does that; other readers rely on a checksum in ``meta``.
+"""
+
+from __future__ import annotations
+
+import zlib
+from collections import defaultdict
+from collections.abc import Callable, Mapping
+from functools import cache
+from typing import Any, Final
+
+import msgspec
+from msgspec import Raw
+
+from chainsim.chain.database import Database
+from chainsim.chain.origin import Origin
+from chainsim.chain.packing import decompressed, unpack_batch
+from chainsim.chain.schema import Row
+from consensus.encoding import digest_of, encode
+from consensus.protocol import declaration_of
+from consensus.types import Digest
+from nodes.ledger.execution import Ledger
+from nodes.ledger.genesis import Genesis
+from nodes.ledger.kinds import Key, Kind, Parts, ReadKey, Value, entries_of
+from nodes.ledger.versions import LATEST_RULES
+from nodes.state_tree import StateTree
+
+CHECKSUM: Final = "state_checksum"
+"""The key in ``meta`` that a database has if it was written with a state."""
+_KEY: Final = msgspec.msgpack.Decoder(Key)
+_ENCODED: Final = msgspec.msgpack.Decoder(list[tuple[Raw, Raw]])
+
+
+class NoState(Exception):
+    """A chain's state is neither stored nor computable. The message gives the reason."""
+
+
+class LedgerState:
+    """The entries of a live or a stored ledger after the block at ``height``."""
+
+    def __init__(
+        self, genesis: Genesis, height: int, read_kind: Callable[[str], Mapping[Key, Any]]
+    ) -> None:
+        self.genesis: Final = genesis
+        self.height: Final = height
+        self._read_kind: Final = cache(read_kind)
+
+    @classmethod
+    def of(cls, ledger: Ledger) -> LedgerState:
+        """A copy of a ledger's current state. Scans all entries."""
+        by_kind: dict[str, dict[Key, object]] = defaultdict(dict)
+        for key, value in ledger.entries().items():
+            by_kind[key[0]][key] = value
+        return cls(ledger.genesis, ledger.height, by_kind.__getitem__)
+
+    def get(self, *key: *ReadKey[Value, *Parts]) -> Value | None:
+        """One value, as ``get(kinds.PARTY, "sbp")``; None if it is absent."""
+        entries: Mapping[Any, Value] = self._read_kind(key[0])
+        return entries.get(key)
+
+    def entries(self, kind: Kind[Value, *Parts]) -> Mapping[Key, Value]:
+        """All entries of one kind, in no particular order."""
+        return self._read_kind(kind)
+
+
+def state_rows(tree: StateTree) -> list[Row]:
+    """The rows of the table ``state``."""
+    by_kind: dict[str, list[tuple[Raw, Raw]]] = defaultdict(list)
+    for key, value in tree.items():
+        by_kind[_KEY.decode(key)[0]].append((Raw(key), Raw(value)))
+    return [(kind, zlib.compress(encode(by_kind[kind]), level=1)) for kind in sorted(by_kind)]
+
+
+def state_checksum(rows: list[Row]) -> str:
+    """A hash of the table ``state``. It shows damage, but not forgery."""
+    return digest_of("state", rows).hex()
+
+
+def _stored_rows(database: Database) -> dict[str, bytes]:
+    """The packed entries by kind; empty if no state was stored. Raises ``ValueError``."""
+    rows = list(database.rows("state")) if database.columns("state") else []
+    checksum = state_checksum(rows) if rows else None
+    if checksum != dict(database.rows("meta")).get(CHECKSUM):
+        raise ValueError("it was changed or removed after it was written")
+    return msgspec.convert(dict(rows), dict[str, bytes])
+
+
+def check_state(database: Database, root: Digest | None) -> None:
+    """Raises ``ValueError`` if a state is stored, and doesn't hash to the last block's ``root``."""
+    rows, entries = _stored_rows(database), {}
+    for kind, packed in rows.items():
+        for key, value in _ENCODED.decode(decompressed(packed)):
+            # In another row, the entry would count for the root, but no reader would find it.
+            if _KEY.decode(key)[:1] != (kind,):
+                raise ValueError("it lists an entry under another kind")
+            entries[bytes(key)] = bytes(value)
+    if rows and StateTree().update(entries.items()).root != root:
+        raise ValueError("it doesn't match the state root of the last block")
+
+
+def read_state(database: Database, origin: Origin | None) -> LedgerState:
+    """The stored state, or else the result of executing the blocks. Raises ``NoState``."""
+    if origin is None:
+        raise NoState("this run stored neither it nor the signed transactions")
+    if origin.genesis.rules_version > LATEST_RULES:
+        raise NoState("its rules need a later chainsim")
+    try:
+        rows = _stored_rows(database)
+    except ValueError:  # the blocks may still be intact, and verification reports the damage
+        rows = {}
+    if not rows:
+        return LedgerState.of(_executed(database, origin))
+
+    def read_kind(kind: str) -> Mapping[Key, object]:
+        return entries_of(kind, decompressed(rows[kind])) if kind in rows else {}
+
+    [(height,)] = database.select("SELECT max(height) FROM blocks")
+    return LedgerState(origin.genesis, height, read_kind)
+
+
+def _executed(database: Database, origin: Origin) -> Ledger:
+    """Executes the stored batches. Unlike verification, it checks only their state roots."""
+    protocol = declaration_of(origin.evidence_rules) if origin.evidence_rules else None
+    ledger, time_us = Ledger(origin.genesis, None, origin.verifier(), protocol), 0
+    query = "SELECT height, state_root, batch FROM blocks LEFT JOIN batches USING (height)"
+    for height, root, packed in database.select(f"{query} ORDER BY height"):
+        if height != ledger.height + 1 or packed is None:
+            raise NoState(f"this copy lacks block {ledger.height + 1:,}")
+        _, batch = unpack_batch(origin.genesis.hash, packed)
+        time_us = ledger.execute_block(height, time_us, batch).time_us
+        if ledger.state_root.hex() != root:
+            raise NoState(f"executing block {height:,} doesn't give its stored state root")
+    return ledger
