@@ -34,6 +34,8 @@ class Cluster(Environment[Host], Protocol):
 
     validators: list[Host]
     seats: int
+    latecomers: dict[str, NodeId]
+    joined: set[NodeId]
     fault_bound: FaultBound
     closed: bool
     reseeded: str

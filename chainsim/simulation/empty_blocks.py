@@ -125,7 +125,7 @@ class EmptyBlocks:
         world, members = self._world, {}
         if world.closed or not self._faults.is_dormant():
             return {}
-        if any(host.timers.ids for host in world.hosts[len(world.validators) + 1 :]):
+        if any(host.timers.ids for host in world.hosts[1:] if host.kind != "validator"):
             return {}
         for host in world.validators:
             node = host.node

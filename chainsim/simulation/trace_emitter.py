@@ -93,8 +93,9 @@ class TraceEmitter:
             host.occurrences.stable(sequence)
             if sequence > self._stable:
                 self._stable = sequence
-                for other in self._world.hosts[len(self._world.validators) + 1 :]:
-                    other.occurrences.stable(sequence)
+                for other in self._world.hosts[self._world.seats + 1 :]:
+                    if other.kind != "validator":
+                        other.occurrences.stable(sequence)
         elif event == "new-view-entered":
             host.occurrences.entered(view)
         elif event == LEADER_ELECTED and view >= self._term:

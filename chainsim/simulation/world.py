@@ -66,7 +66,8 @@ STOP_CHECK_US: Final = 50_000
 class World:
     """One simulated network. Build it, ``run`` it (in one go or in steps), read it.
 
-    Nodes are added validators first, in proposer order. All boot at time 0.
+    Nodes are added validators first, in proposer order. All boot at time 0, except those that
+    ``join`` later.
     """
 
     KIND: ClassVar[WorldKind] = "simulated"
@@ -97,6 +98,10 @@ class World:
         """Ledger nodes: the first committee in proposer order, then non-members."""
         self.seats = 0
         """Size of the first committee."""
+        self.latecomers: dict[str, NodeId] = {}
+        """The names that faults may use before their nodes ``join``, each with the node's id."""
+        self.joined: set[NodeId] = set()
+        """The nodes that have joined during the run."""
         self.adversary: Adversary | None = None
         """Builds the wrappers of Byzantine validators."""
         self.intruder: Intruder | None = None
@@ -135,14 +140,15 @@ class World:
 
     def add_node(self, spec: NodeSpec) -> None:
         """Add a node. Raises ``SimulationError`` for a duplicate name, an unknown city, too many
-        nodes, or a validator added after other kinds."""
+        nodes, or a first validator added after other kinds."""
         id_, kind, party, city = spec.id, spec.kind, spec.party, spec.city
-        assert not self._started, "nodes are added before the run"
-        if id_ in self.network.hosts:
+        assert not self._started or id_ in self.joined, "a node must join a running world"
+        namesake = self.network.hosts.get(id_)
+        if namesake is not None and namesake.id == id_:
             raise SimulationError(f'two nodes are called "{id_}"')
         if len(self.hosts) >= INSTANCES:
             raise SimulationError(f"a simulation can have at most {INSTANCES - 1} nodes")
-        if kind == "validator" and len(self.validators) < len(self.hosts) - 1:
+        if kind == "validator" and spec.seat and len(self.validators) < len(self.hosts) - 1:
             raise SimulationError(f'validator "{id_}" must be added before other kinds of node')
         host = self._host(spec)
         if not self.settings.latency.knows(city):
@@ -152,6 +158,8 @@ class World:
             self.faults.standbys.hosts.append(host)
         self.network.has_downlinks |= host.downlink is not None
         self.network.hosts[id_] = host
+        if namesake is not None:  # a party's new node takes over the name from its client
+            self.network.operator_clients[id_] = namesake.id
         if party in self.network.hosts and party != id_:
             self.network.operator_clients[party] = id_
         elif party:
@@ -159,6 +167,16 @@ class World:
         if kind == "validator":
             self.validators.append(host)
             self.seats += spec.seat
+
+    def join(self, now_us: int, spec: NodeSpec) -> None:
+        """Add a node to the running world, and boot it unless an active fault keeps it down. It
+        gets the next instance number, so the random draws of the others don't change."""
+        self.joined.add(spec.id)
+        self.add_node(spec)
+        host = self.hosts[-1]
+        self.network.relocated()  # senders have cached whom each name stands for
+        self.faults.on_joined(now_us, host)
+        self._boot(now_us, 0, host)
 
     def _host(self, spec: NodeSpec) -> Host:
         return Host(self, spec)

@@ -35,6 +35,10 @@ class KeyRing:
         self.generations = (*kept, held[-1] + 1)
         self._unstored = True
 
+    def is_next(self, public_key: bytes | None) -> bool:
+        """Whether this is the key that ``rotate`` would add."""
+        return public_key == self._make(self.generations[-1] + 1).public_key
+
     def stored(self) -> None:
         """Note that the newest key is on the disk, now that a process has started."""
         self._unstored = False

@@ -77,6 +77,8 @@ class DispatchDriver:
         self._block_limit: Callable[[Batch], str] = lambda _batch: ""
         self._on_withheld: Callable[[int, NodeId], None] = lambda _now_us, _client: None
         self._planned = self._height = 0
+        self.on_due: Callable[[int, Step], None] = lambda _now_us, _step: None
+        """Called before the dispatcher sees a step, to start the nodes that the step needs."""
         self.on_verb: Callable[[VerbRun], None] = lambda _run: None
         """Called when a verb has begun or ended, or its clean-up has."""
 
@@ -144,6 +146,8 @@ class DispatchDriver:
     def _on_due(self, now_us: int, event_id: int, step: Step) -> None:
         self._world.scheduler.bring_near(event_id)
         self._planned -= 1
+        if not self._world.closed:
+            self.on_due(now_us, step)
         self.handle(Due(now_us, step), event_id)
 
     def _on_alarm(self, now_us: int, event_id: int, alarm: Alarm) -> None:

@@ -94,6 +94,13 @@ class Interpreter:
         host.set_clock(now_us, self._clock(host))
         self._emit_impairments(now_us)
 
+    def joined(self, now_us: int, host: Host) -> None:
+        """Apply the active faults to a new host, before it boots."""
+        self.moved(now_us, host)
+        for window in self._active:
+            if host in window.hosts:
+                self._update_wrapper(now_us, window, host)
+
     def _wait_for(self, now_us: int, window: Window) -> None:
         """Delay the recorded end of a slow-down until its hosts finish the work begun during it."""
         for host in window.hosts:

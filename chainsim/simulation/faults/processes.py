@@ -47,7 +47,7 @@ class ProcessFaults:
                 self._lose_spare_disks(window)
         for new_key in window.of(NewKey):
             for host in window.hit(new_key.nodes):
-                self._rotate_key(now_us, host)
+                self.rotate_key(now_us, host)
         if any(window.of(RecoverNext)):
             window.touched.why = self._recover_next(now_us, window)
         for rot in window.of(Rot):
@@ -91,7 +91,7 @@ class ProcessFaults:
         else:
             host.disk.crash(survival)
 
-    def _rotate_key(self, now_us: int, host: Host) -> None:
+    def rotate_key(self, now_us: int, host: Host) -> None:
         """Rotate the node's key and restart its process, unless a fault keeps it down."""
         assert host.keys is not None, f"{host.id} signs no votes"
         committee = self._world.committee()
@@ -124,7 +124,7 @@ class ProcessFaults:
         assert host.keys is not None
         self._recovered = members.index(host) + 1
         window.stops(host)
-        self._rotate_key(now_us, host)
+        self.rotate_key(now_us, host)
         client, operation, cosigners = world.council(
             host.id, host.keys.newest.public_key, committee
         )

@@ -195,6 +195,16 @@ class FaultScheduler:
             for host in self._world.validators:
                 host.promised.may_crash = host in targets or host.standby is not None
 
+    def on_joined(self, now_us: int, host: Host) -> None:
+        """Let a host that has just joined meet the active faults."""
+        self._announce(now_us)  # the current period is no sample of idle time
+        for window in self.active:
+            window.include(host)
+            if any(window.of(Miscalculate)) and host in window.hosts and host.kind == "validator":
+                self.miscalculations.begin([host.id], window.touched)
+        if self.active:
+            self.interpreter.joined(now_us, host)
+
     def is_hostile(self, host: Host) -> bool:
         """Whether an active fault makes the node Byzantine."""
         return any(window.disguises_host(host) for window in self.active)
@@ -390,9 +400,8 @@ class FaultScheduler:
     def _record(self, now_us: int, window: Window, active: bool) -> None:
         self._announce(now_us)
         planned = window.planned
-        nodes = tuple(host.id for host in window.hosts)
         self._world.recorder.record(
-            FaultChanged(now_us, "", planned.index, planned.kind, active, nodes)
+            FaultChanged(now_us, "", planned.index, planned.kind, active, window.nodes)
         )
 
     def _emit(self, now_us: int, window: Window) -> None:

@@ -39,6 +39,17 @@ class Selection:
             self._known[selector] = self._resolve(selector)
         return self._known[selector]
 
+    def include(self, host: Host, *, by_place: bool) -> list[str]:
+        """Add a host that has just joined to the selectors that awaited it by name, and return the
+        changed ones. With ``by_place``, so do the selectors of its city and of all nodes."""
+        changed = []
+        for selector, hosts in self._known.items():
+            is_named = self._world.latecomers.get(selector) == host.id
+            if is_named or (by_place and selector in (EVERYBODY, f"city:{host.city}")):
+                self._known[selector] = (*hosts, host)
+                changed.append(selector)
+        return changed
+
     def spare_sites(self, selector: str) -> tuple[Host, ...]:
         """The hosts whose unused site is in the city that a selector names, if it names one."""
         kind, _, city = selector.partition(":")
@@ -55,7 +66,8 @@ class Selection:
         items: list[object] = []
         for item in value:
             if isinstance(item, str) and item.startswith(("city:", "role:")):
-                items += (host.id for host in self.one(item))
+                # A saved scenario adds its faults before any node has joined.
+                items += (host.id for host in self.one(item) if host.id not in self._world.joined)
             else:
                 items.append(self.spelled_out(item))
         return tuple(items)
@@ -76,6 +88,8 @@ class Selection:
             return tuple(host for host in world.validators if host.role == value)
         if kind == "city" and value:
             return tuple(host for host in world.hosts[1:] if host.city == value)
+        if selector in world.latecomers and world.latecomers[selector] not in world.joined:
+            return ()
         host = world.network.hosts.get(selector)
         if host is None:
             raise SimulationError(f'no node is called "{selector}"')

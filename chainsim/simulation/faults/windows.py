@@ -89,8 +89,11 @@ class Window:
         self.touched: Final = Touched()
         self.order: Final = (planned.index, planned.windows)
         self.selection: Final = Selection(world, f"{planned.name}/{planned.windows}")
-        self.hosts: Final = self.selection.hosts(planned.fault.selectors())
+        self.hosts = self.selection.hosts(planned.fault.selectors())
         self._selectors: Final = planned.fault.selectors()
+        absent = [world.latecomers.get(it) for it in self._selectors if not self.selection.one(it)]
+        self.nodes: Final = (*(host.id for host in self.hosts), *filter(None, absent))
+        """The selected nodes, with those that the fault names before they have joined."""
         self._sites: Final[dict[str, frozenset[tuple[Host, str]]]] = {}
         for selector in self._selectors:
             self._sites_of(selector)  # resolve it now, before any host moves
@@ -100,9 +103,10 @@ class Window:
         self._incarnations: Final = {host: host.incarnation for host in self.hosts}
         self._ran: Final = {host for host in self.hosts if host.up and not host.paused}
         if any(self.of(Hostile)):
-            validators = {host.id: host for host in self.hosts if host.kind == "validator"}
+            validators = [host.id for host in self.hosts if host.kind == "validator"]
+            hosts = world.network.hosts
             self.touched.nodes.update((id_, Deeds(id_)) for id_ in validators)
-            self.touched.virtual_us = lambda id_, local_us: _virtual_us(validators[id_], local_us)
+            self.touched.virtual_us = lambda id_, local_us: _virtual_us(hosts[id_], local_us)
         self.held_down = {host.instance for down in self.of(Down) for host in self.hit(down.nodes)}
         """The indexes of the hosts that the fault keeps down, or did before they moved."""
         self.rules: Final = tuple(
@@ -184,6 +188,22 @@ class Window:
         if not any(self.of(Gate)):  # a stage schedules nodes wherever they are, and owns its links
             self.links = None
 
+    def include(self, host: Host) -> None:
+        """Extend the fault to a host that has just joined, if the fault names it. Like a standby,
+        the host also meets the outages and link faults of its city."""
+        fault = self.planned.fault
+        by_place = bool(self.rules or fault.is_outage()) and not fault.makes_hostile()
+        for selector in self.selection.include(host, by_place=by_place):
+            self._sites[selector] = self._sites_of(selector) | {(host, host.city)}
+        self.hosts = self.selection.hosts(self._selectors)
+        self._incarnations[host] = host.incarnation
+        if any(host in self.hit(down.nodes) for down in self.of(Down)):
+            self.held_down.add(host.instance)
+        if any(self.of(Hostile)) and host in self.hosts and host.kind == "validator":
+            self.touched.nodes[host.id] = Deeds(host.id)
+        if not any(self.of(Gate)):
+            self.links = None
+
     def _sites_of(self, selector: str) -> frozenset[tuple[Host, str]]:
         """The sites that a selector matches, each as its host and city."""
         if selector in self._sites:
@@ -207,7 +227,7 @@ class Window:
         is_spare = city != self._first_cities.get(host, city)
         if host.kind != "validator":
             house = self._world.network.hosts.get(host.house)
-            if house is None:
+            if house is None or house is host:  # its party has no node, or none yet
                 return None
             if not is_spare:  # an unlisted client joins its validator
                 return self.side(partition, house, house.city)

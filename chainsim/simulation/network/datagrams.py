@@ -291,7 +291,7 @@ class Network:
         """Called when a link fault has begun or ended."""
 
     def relocated(self) -> None:
-        """Called when a host has moved to another city, while its process is down."""
+        """Called when a host has joined or moved to another city, while its process is down."""
         for host in self.hosts.values():
             host.forget_latencies()
 
