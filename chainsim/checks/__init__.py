@@ -169,6 +169,7 @@ class CheckSuite:
         self._connect_to_chain()
         self._behind: Final = LeftBehind(context.honest, context.parameters, self._forget)
         self._backlog = Backlog()
+        context.roster.before_turn.append(lambda _at_us: self.catch_up())
 
     def _connect_to_chain(self) -> None:
         context = self.cluster.context

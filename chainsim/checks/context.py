@@ -8,6 +8,7 @@ from typing import Any
 
 import msgspec
 
+from chainsim.checks.roster import Roster
 from chainsim.text.moments import Clock
 from chainsim.trace.availability import Availability
 from consensus.conduct import Conduct
@@ -40,20 +41,21 @@ class Watching(msgspec.Struct, frozen=True):
 
 
 class CheckContext(msgspec.Struct, frozen=True, kw_only=True, dict=True):
-    """The configuration that checks know before the run; times in microseconds.
+    """The configuration of the run that checks judge; times in microseconds.
 
     ``honest`` excludes validators that are Byzantine, lose acknowledged writes or exceed the clock
-    drift bound, but not those that crash (docs/reference/adversary.md).
+    drift bound, but not those that crash (docs/reference/adversary.md). It changes during the run,
+    as do ``clients`` and ``entry_nodes``: see ``roster``.
     """
 
     committee: Committee
     """The committee of epoch 0, with its public keys."""
     chain: bytes
     """Genesis hash: every message's chain id."""
-    honest: frozenset[NodeId]
+    honest: set[NodeId]
     verifier: Verifier
     parameters: Parameters
-    clients: Mapping[NodeId, str] = msgspec.field(default_factory=dict)
+    clients: dict[NodeId, str] = {}
     """Honest client nodes, with the party that each speaks for (Submitted and Final name nodes)."""
     opening: Mapping[BalanceKey, int] = msgspec.field(default_factory=dict)
     """Balances at genesis, minor units; what isn't there is zero."""
@@ -109,8 +111,13 @@ class CheckContext(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The scenario path of each node's own hardware value, by node and general setting."""
     submissions: Collection[tuple[int, NodeId, Batch]] = ()
     """The batches given to an external protocol so far, each with its local time and node."""
-    entry_nodes: Mapping[NodeId, tuple[NodeId, ...]] = {}
+    entry_nodes: dict[NodeId, tuple[NodeId, ...]] = {}
     """The entry nodes of each honest client that sends through any."""
+
+    @lazy
+    def roster(self) -> Roster:
+        """Adds participants, marks validators as Byzantine, and announces these changes."""
+        return Roster(self.honest, self.clients, self.entry_nodes)
 
     @lazy
     def conduct(self) -> Conduct:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection
 from typing import Final
 
 from chainsim.trace.records import Executed, Installed
@@ -19,12 +19,13 @@ class LeftBehind:
 
     def __init__(
         self,
-        honest: Iterable[NodeId],
+        honest: Collection[NodeId],
         parameters: Parameters,
         forget: Callable[[Sequence], None],
         every: int = EVERY,
     ) -> None:
-        self._at: Final = dict.fromkeys(honest, 0)
+        self._honest: Final = honest
+        self._at: Final[dict[NodeId, Sequence]] = {}
         # A restarted validator, even with an empty disk, fetches no block below this margin.
         self._margin: Final = 2 * parameters.retained_blocks
         self._forget: Final = forget
@@ -32,11 +33,11 @@ class LeftBehind:
         self._due = every
 
     def on_record(self, record: Executed | Installed) -> None:
-        if record.node not in self._at:
+        if record.node not in self._honest:
             return
         self._at[record.node] = record.sequence
         if record.sequence >= self._due:
             self._due = record.sequence + self._every
-            last = min(self._at.values()) - self._margin
+            last = min(self._at.get(node, 0) for node in self._honest) - self._margin
             if last > 0:
                 self._forget(last)

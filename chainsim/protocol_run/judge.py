@@ -63,7 +63,7 @@ class Judge:
         context = CheckContext(
             committee=self.committee,
             chain=b"",
-            honest=frozenset(self.committee.ids).difference(byzantine),
+            honest=set(self.committee.ids).difference(byzantine),
             verifier=FastScheme().verifier(),
             parameters=Parameters(),
             protocol=protocol,

@@ -23,7 +23,7 @@ _DECODER: Final = msgspec.msgpack.Decoder(CertifiedState)
 class StableCheckpoints:
     """The first proof of each checkpoint that became stable at an honest node."""
 
-    def __init__(self, honest: frozenset[NodeId]) -> None:
+    def __init__(self, honest: set[NodeId]) -> None:
         self._honest: Final = honest
         self._encoded: Final[dict[Digest, bytes]] = {}
         """By block hash, since a fork has several blocks at one height. Bytes save memory."""

@@ -99,7 +99,8 @@ class Simulation(Setup):
             if any(getattr(fault, "behaviour", "") == ALTER for fault in scenario.faults):
                 self.session.altering = hostile
         self._schedule_plan()
-        self.context: Final = check_context(self, hostile, self.honest_clients())
+        self.context: Final = check_context(self, self.honest_clients())
+        self.context.roster.turn(0, hostile)
         names_digests = self.session is None and scenario.consensus.protocol not in PROTOCOLS
         if names_digests and scenario.expect.safety != "ignore":
             DigestGuard(self.context).listen(self.world.recorder)

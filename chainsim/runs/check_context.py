@@ -22,7 +22,7 @@ from nodes.ledger.succession import first_state, opening_balances
 from nodes.mempool import block_room
 from scenarios.calendar.timetable import CLOCK_DAY_US
 from scenarios.plan.watching import watch_list
-from scenarios.schema import Scenario, ledger_nodes, light_observers, own_values
+from scenarios.schema import Scenario, light_observers, own_values
 from scenarios.validation.fault_budget import total_clock_error_us
 
 REAL_FSYNC_US: Final = 100_000
@@ -59,10 +59,8 @@ def _own_settings(scenario: Scenario) -> dict[tuple[NodeId, str], str]:
     return found
 
 
-def check_context(
-    setup: Setup, hostile: frozenset[str], clients: Mapping[NodeId, str]
-) -> CheckContext:
-    """Builds the checks' context, given the Byzantine validators and the honest clients."""
+def check_context(setup: Setup, clients: Mapping[NodeId, str]) -> CheckContext:
+    """Builds the checks' context, given the honest clients."""
     scenario = setup.scenario
     committee = setup.genesis.committee
     is_simulated = setup.world.KIND == "simulated"
@@ -76,11 +74,11 @@ def check_context(
     return CheckContext(
         committee=committee,
         chain=setup.genesis.hash,
-        honest=frozenset(node.id for node in ledger_nodes(scenario)) - hostile,
+        honest={host.id for host in setup.world.validators},
         verifier=setup.verifier,
         parameters=setup.parameters,
         protocol=declaration_of(scenario.consensus.protocol),
-        clients=clients,
+        clients=dict(clients),
         opening=opening_balances(setup.genesis),
         inherited=first_state(setup.genesis).values if setup.genesis.predecessor else {},
         client_retry_us=max_retry_us(setup.parameters),

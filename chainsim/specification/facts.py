@@ -6,7 +6,7 @@ Even the quorum arithmetic is independent of ``consensus/``, so that the two sha
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection, Iterable
 from typing import Final, NamedTuple
 
 import msgspec
@@ -177,7 +177,7 @@ class Facts:
     def __init__(
         self,
         members: Iterable[str],
-        honest: Iterable[str],
+        honest: Collection[str],
         interval: int,
         window: int,
         null: bytes,
@@ -195,9 +195,7 @@ class Facts:
         self.justified: Final[dict[str, set[Statement]]] = {name: set() for name in self.validators}
         """Honest signer -> the statements that its steps so far justify."""
         self.eras: Final = [Era(0, 1, tuple(members))]
-        byzantine = sum(name not in self.validators for name in self.eras[0].members)
-        self.beyond_f: Final = byzantine >= self.eras[0].weak_quorum
-        """Whether more than f validators are Byzantine, so that chains may fork (rule 34)."""
+        self._honest: Final = honest
         self.scheduled: int | None = None
         """The current epoch's last sequence B, once a reconfiguration is ordered (rule 27)."""
         self.results: Final[dict[tuple[bytes, bytes], tuple[bytes, bytes, bytes]]] = {}
@@ -215,6 +213,21 @@ class Facts:
         self.submitted: Final[set[bytes]] = set()
         self.replies: Final[defaultdict[tuple[str, int, bytes], set[str]]] = defaultdict(set)
         """(client node, request number, result) -> the validators that replied with that result."""
+
+    @property
+    def beyond_f(self) -> bool:
+        """Whether more than f validators are Byzantine, so that chains may fork (rule 34)."""
+        return any(len(era.names.difference(self._honest)) >= era.weak_quorum for era in self.eras)
+
+    def add(self, name: str) -> Validator:
+        """Begin to follow an honest node that joins during the run."""
+        self.justified[name] = set()
+        return self.validators.setdefault(name, Validator(name))
+
+    def drop(self, name: str) -> None:
+        """Stop following a validator; from now on, any statement that it signs counts."""
+        self.validators.pop(name, None)
+        self.justified.pop(name, None)
 
     def era_at(self, sequence: int) -> Era:
         """The epoch whose members decide ``sequence`` (rule 27)."""

@@ -65,7 +65,6 @@ class Availability:
         it fails, as in PBFT and Raft. ``Voting`` explains the arguments that it is given.
         ``entry_nodes`` has the nodes of each client that sends through any."""
         self._entry_nodes: Final = entry_nodes
-        self._used: Final = sorted({node for nodes in entry_nodes.values() for node in nodes})
         self._access = Access()
         """The access through entry nodes while a quorum works."""
         self.voting: Final = Voting(
@@ -101,6 +100,11 @@ class Availability:
             recorder.subscribe(kind, subscriber)
         recorder.subscribe(KeyReplaced, subscriber)
         recorder.subscribe(Reached, subscriber, _EVENTS)
+
+    @property
+    def _used(self) -> list[NodeId]:
+        """The nodes through which any client sends; a client may join during the run."""
+        return sorted({node for nodes in self._entry_nodes.values() for node in nodes})
 
     @property
     def blocks_all(self) -> bool:

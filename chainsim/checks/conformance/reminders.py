@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from typing import Any, Final
 
 from chainsim.checks.conformance.translation import Translation
@@ -28,7 +29,7 @@ class Reminders:
         """Messages as sent, by ``_key``; None for a request number that was used twice."""
         self._statuses: Final[dict[str, Status]] = {}
         """Each validator's latest STATUS, except those that peers may drop as replays."""
-        self._clocks_us: Final = dict.fromkeys(facts.validators, 0)
+        self._clocks_us: Final[dict[str, int]] = defaultdict(int)
         """Each validator's highest clock reading: a step back must not count as elapsed time."""
         self._keys: Final = {p.id: p.public_key for p in genesis.parties} if genesis else {}
         """Parties' keys that every validator accepts: in the genesis, and never replaced."""

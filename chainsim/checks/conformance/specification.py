@@ -99,14 +99,22 @@ class FollowsSpecification(Check):
             name: _Tracked(node, ArrivalOrder()) for name, node in self._validators.items()
         }
         """The validators being checked; emptied at the first forbidden step."""
-        self._clients: Final = set(context.clients)
-        """The clients being checked; emptied at the first forbidden step."""
-        self._parties: Final = frozenset(context.clients.values())
+        self._parties: Final = context.roster.parties
         self._steps = 0
         self._translated: Final = Translation()
         self._reminders: Final = Reminders(self._facts, context.genesis, self._translated)
         self._rejected = False
         """Whether a safety rule is broken; that finding is always the last one."""
+        context.roster.on_join.append(self._joined)
+        context.roster.on_turn.append(self._release)
+
+    def _joined(self, name: str) -> None:
+        if not self._rejected:
+            self._tracked[name] = _Tracked(self._facts.add(name), ArrivalOrder())
+
+    def _release(self, name: str) -> None:
+        self._tracked.pop(name, None)
+        self._facts.drop(name)
 
     def listen(self, recorder: Recorder) -> None:
         readers: dict[type[Record], Callable[[Any], None]] = {
@@ -135,7 +143,6 @@ class FollowsSpecification(Check):
     def _reject(self, at_us: int, node: str, sequence: int, fault: str) -> None:
         self._rejected = True
         self._tracked.clear()
-        self._clients.clear()
         self.fail(at_us, node, sequence, fault, _rule(fault))
 
     def result(self) -> CheckResult:
@@ -167,7 +174,7 @@ class FollowsSpecification(Check):
     def _arrived(self, record: Arrived) -> None:
         tracked = self._tracked.get(record.node)
         if tracked is None:
-            if record.node in self._clients and record.message.TYPE == "reply":
+            if self._is_checked_client(record.node) and record.message.TYPE == "reply":
                 reply: Any = record.message
                 self._facts.replies[record.node, reply.number, reply.result].add(reply.sender)
         elif tracked.order.waiting:
@@ -232,9 +239,7 @@ class FollowsSpecification(Check):
 
     def _diverged(self, record: Diverged) -> None:
         """Stop judging a validator with a wrong state; the specification assumes determinism."""
-        self._tracked.pop(record.node, None)
-        self._validators.pop(record.node, None)
-        self._facts.justified.pop(record.node, None)
+        self._release(record.node)
 
     def _changed(self, record: NodeChanged) -> None:
         tracked = self._tracked.get(record.node)
@@ -262,12 +267,15 @@ class FollowsSpecification(Check):
 
     # Clients
 
+    def _is_checked_client(self, node: str) -> bool:
+        return node in self.context.clients and not self._rejected
+
     def _submitted(self, record: Submitted) -> None:
         self._facts.submitted.add(record.digest)
 
     def _confirmed(self, record: Confirmed) -> None:
         # A client with an entry node trusts it, so it doesn't follow rule 31.
-        if record.node in self._clients and record.node not in self.context.entry_nodes:
+        if self._is_checked_client(record.node) and record.node not in self.context.entry_nodes:
             fault = self._specification.confirms(record.node, record.number, record.result)
             self._judge(record, 0, fault)
 

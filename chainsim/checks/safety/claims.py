@@ -52,8 +52,8 @@ class Claims(Check):
         """The first claim of each key's present value, by node (empty for the cluster) and key."""
         self._votes: Final = ClaimedVotes(MAX_KEYS)
         self._epochs: Final = Epochs(context.committee)
-        self._observed: Final = set(context.honest)
-        """The nodes whose votes are all in the trace."""
+        self._killed: Final[set[NodeId]] = set()
+        """The nodes whose last votes may be missing from the trace."""
         self._postponed: Final[list[Claimed]] = []
         """Claims without a quorum so far, whose votes or committee the trace may show late."""
         self._rules: Final[Counter[str]] = Counter()
@@ -78,7 +78,7 @@ class Claims(Check):
         elif type(record) is VotesLost:
             self._release(record.node)
         elif type(record) is NodeChanged and record.state == "down" and not self.context.lossless:
-            self._observed.discard(record.node)  # a killed process may lose its last records
+            self._killed.add(record.node)
 
     def has_failed_for_good(self) -> bool:
         return bool(self.findings) and not self._postponed  # these may give an earlier finding
@@ -117,9 +117,10 @@ class Claims(Check):
             is_equal = is_same(vote.claim.value, record.claim.value)
             return is_equal or not self._contradicts(vote, record)
 
+        observed = self.context.honest - self._killed
         backers: list[NodeId] = []
         for committee in self._epochs.all():
-            backers = self._votes.backers(record.claim, committee, self._observed, matches)
+            backers = self._votes.backers(record.claim, committee, observed, matches)
             if len(backers) >= committee.safe_quorum:
                 return
         if is_final:

@@ -57,7 +57,7 @@ class ClientHistory(BlockProperty):
 
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)
-        self._parties = frozenset(context.clients.values())
+        self._parties = context.roster.parties
         self._receipts: dict[_Place, dict[Digest, Receipt]] = {}
         """Receipts that honest clients have not confirmed yet, by (height, index) and by the hash
         of their block. Only a fork puts several into one place."""

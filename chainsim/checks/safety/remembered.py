@@ -11,6 +11,7 @@ validators accept or send, and each ROUND-CHANGE that they send.
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Callable
 from typing import Final, cast
 
@@ -43,7 +44,7 @@ class RememberedCommits(Check):
         self._vote: Final = protocol.votes[-1].TYPE
         self._change: Final = protocol.changes[0].TYPE if protocol.changes else ""
         self.names = (self._vote,)
-        self._sent: dict[NodeId, dict[Sequence, _EpochView]] = {id_: {} for id_ in context.honest}
+        self._sent: dict[NodeId, dict[Sequence, _EpochView]] = defaultdict(dict)
         """Honest validator -> sequence -> (epoch, view) of its last COMMIT."""
         self._shown: dict[tuple[NodeId, int, Sequence, View], None] = {}
         """View changes already checked: (node, epoch, height if views are rounds, view)."""
@@ -60,10 +61,12 @@ class RememberedCommits(Check):
             self._proposals.listen(recorder)
 
     def on_record(self, record: Record) -> None:
+        if record.node not in self.context.honest:
+            return
         if type(record) is Signed:
-            sent = self._sent.get(record.node)
+            sent = self._sent[record.node]
             where = (record.epoch, record.view)
-            if sent is not None and where >= sent.get(record.sequence, where):
+            if where >= sent.get(record.sequence, where):
                 sent[record.sequence] = where
         elif type(record) is CertificatesShown:
             self._on_view_change(record)
@@ -74,11 +77,11 @@ class RememberedCommits(Check):
             self._before_start[record.node] = dict(self._sent.get(record.node, ()))
 
     def _on_view_change(self, record: CertificatesShown) -> None:
-        sent = self._sent.get(record.node)
+        sent = self._sent[record.node]
         height = record.stable if self._rounds else 0
         key = (record.node, record.epoch, height, record.view)
-        if sent is None or key in self._shown:
-            return  # Byzantine, or a resend that may follow COMMITs in that view
+        if key in self._shown:
+            return  # a resend may follow COMMITs in that view
         self._shown[key] = None
         for sequence in [known for known in sent if known <= record.stable]:
             del sent[sequence]

@@ -40,7 +40,7 @@ class Validity(BlockProperty):
         """The submission times of the requests that have not taken effect yet."""
         self._effective: defaultdict[str, Numbers] = defaultdict(Numbers)
         """Client -> the numbers of its requests that took effect."""
-        self._honest_parties = frozenset(context.clients.values())
+        self._honest_parties = context.roster.parties
         self._requests = 0
         self._has_rules = profile_of(context).vets_requests
 

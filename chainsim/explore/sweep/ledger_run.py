@@ -144,7 +144,7 @@ class _Run:
         context = CheckContext(
             committee=genesis.committee,
             chain=genesis.hash,
-            honest=frozenset(genesis.committee.ids),
+            honest=set(genesis.committee.ids),
             verifier=verifier,
             parameters=Parameters(),
             protocol=protocol,

@@ -29,7 +29,7 @@ Hashes = dict[Sequence, Digest]
 class BlockTree:
     """All blocks that honest nodes executed. Those of the followed branch are in ``chain``."""
 
-    def __init__(self, honest: frozenset[NodeId], chain: AgreedChain | None = None) -> None:
+    def __init__(self, honest: set[NodeId], chain: AgreedChain | None = None) -> None:
         self.honest: Final = honest
         self.chain: Final = AgreedChain() if chain is None else chain
         self.followed: Final = FollowedBranch()

@@ -22,7 +22,7 @@ from nodes.ledger.records import Balance
 from nodes.validator import Validator
 
 
-def read(world: World, honest: frozenset[NodeId], left_out: Container[NodeId] = ()) -> RunEnd:
+def read(world: World, honest: set[NodeId], left_out: Container[NodeId] = ()) -> RunEnd:
     """Collects the final state of nodes, ledgers and clients for the checks. The ledgers are
     without the errors that the fault ``diverge`` explains. The nodes in ``left_out`` are on
     another branch than the run's chain."""
