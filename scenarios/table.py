@@ -16,6 +16,8 @@ Name = Annotated[
         description="lower-case letters, digits and single hyphens (at most 64)",
     ),
 ]
+SELECTOR_WORDS: Final = ("primary", "random", "role", "city")
+"""The words with which faults select nodes, and which no node may have as its id."""
 Count = Annotated[int, msgspec.Meta(ge=0, le=10**9)]
 
 Role = Literal["ministry", "central-bank", "licensor", "registrar", "exchange", "bank", "other"]

@@ -166,6 +166,14 @@ def default_city(scenario: Scenario) -> str:
     return known.get(DEFAULT_CITY, scenario.validators[0].city) if known else DEFAULT_CITY
 
 
+def latency_cities(scenario: Scenario) -> tuple[str, ...]:
+    """The cities of the scenario's latency matrix; empty if it has none."""
+    latency = scenario.network.latency
+    if isinstance(latency, str) and latency in matrix_names():
+        return city_matrix(latency).cities
+    return tuple(_known_cities(scenario).values())
+
+
 def _known_cities(scenario: Scenario) -> dict[str, str]:
     """The cities of the scenario's custom latency matrix, if any, by normalised name."""
     latency = scenario.network.latency

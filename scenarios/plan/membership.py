@@ -12,65 +12,48 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 
 from consensus.types import Committee, NodeId, quorum_size
-from nodes.ledger.genesis import Genesis
 from nodes.ledger.transactions import Transaction, ValidatorUpdate
 from scenarios.faults.client import ClientFault
-from scenarios.faults.membership import MembershipFault, ProactiveRecovery
+from scenarios.faults.membership import ProactiveRecovery
 from scenarios.keys import Keys
 from scenarios.plan.opposition import as_signed
+from scenarios.plan.seats import register_for_faults
 from scenarios.schema import Scenario, seats
-from scenarios.syntax.conversion import entries
 from scenarios.workload.base import Submission
 
 
-def membership_changes(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[Submission]:
+def membership_changes(scenario: Scenario, keys: Keys) -> Iterator[Submission]:
     """Yield the planned VALIDATOR_UPDATEs in time order, assuming that each succeeds unless a
     coalition leaves it too few signatures."""
-    members = list(genesis.committee.ids)
-    served = set(members)
-    newest: dict[str, int] = {}
-    for index, fault in _in_order(scenario):
-        about = fault.about
-        public_key = None
-        if fault.CHANGE != "remove":
-            if fault.CHANGE == "rotate" or about in served:  # a key is never reused
-                newest[about] = newest.get(about, 0) + 1
-            public_key = keys.validator(about, newest.get(about, 0)).public_key
-        if fault.CHANGE == "add":
-            served.add(about)
-        proposer = fault.proposer or next((m for m in members if m != about), about)
-        body = ValidatorUpdate(change=fault.CHANGE, validator=about, public_key=public_key)
-        cosigners = (m for m in members if m not in (proposer, about))
-        intended = Submission.of(fault.at or 0, proposer, body, *cosigners).for_fault(index)
-        signed = as_signed(scenario, intended, members)
-        yield signed
-        if signed.opposition and 1 + len(signed.cosigners) < quorum_size(len(members)):
-            continue  # the member stays, and is asked to sign later changes
-        if fault.CHANGE == "add" and about not in members:
-            members.append(about)
-        elif fault.CHANGE == "remove" and about in members:
-            members.remove(about)
+    register, changes = register_for_faults(scenario)
+    for change in changes:
+        if isinstance(change.body, ValidatorUpdate) and change.fault is not None:
+            about, members = change.body.validator, register.members
+            body = register.seat_change(change.body.change, about, keys)
+            proposer = change.sender or register.proposer(about)
+            cosigners = (member for member in members if member not in (proposer, about))
+            intended = Submission.of(change.at_us, proposer, body, *cosigners)
+            signed = as_signed(scenario, intended.for_fault(change.fault), members)
+            yield signed
+            if signed.opposition and 1 + len(signed.cosigners) < quorum_size(len(members)):
+                continue  # the member stays, and is asked to sign later changes
+        register.enter(change.body)
 
 
 def later_terms(scenario: Scenario) -> Counter[NodeId]:
-    """Count how often each validator rejoins the validator set; each return needs a new key."""
-    served = {seat.id for seat in scenario.validators}
+    """Count each node's returns to the validator set, up to the last that a fault orders. The node
+    starts with a spare key for each. For a later return, ``admit`` supplies the key."""
+    register, changes = register_for_faults(scenario)
+    returns: Counter[NodeId] = Counter()
     terms: Counter[NodeId] = Counter()
-    for _, fault in _in_order(scenario):
-        if fault.CHANGE == "add":
-            terms[fault.about] += fault.about in served
-            served.add(fault.about)
+    for change in changes:
+        match change.body:
+            case ValidatorUpdate(change="add", validator=node) if register.keys_used[node]:
+                returns[node] += 1
+                if change.fault is not None:
+                    terms[node] = returns[node]
+        register.enter(change.body)
     return terms
-
-
-def _in_order(scenario: Scenario) -> list[tuple[int, MembershipFault]]:
-    """The faults that change the validator set, with their indexes, in time order."""
-    faults = (fault for _, fault in entries("faults", scenario.faults, object))
-    # A change without a node has been reported already.
-    changes = [
-        (n, it) for n, it in enumerate(faults) if isinstance(it, MembershipFault) and it.node
-    ]
-    return sorted(changes, key=lambda change: change[1].at or 0)
 
 
 class Council:

@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from typing import Final
 
 from scenarios.faults.membership import AddValidator
+from scenarios.plan.newcomers import governance_verbs, newcomers
 from scenarios.schema import Scenario, Validator, followers, seats
 from scenarios.syntax.conversion import entries
 
@@ -24,9 +25,11 @@ def named_owners(validators: Iterable[Validator]) -> set[str]:
 
 
 def owners(scenario: Scenario) -> dict[str, list[str]]:
-    """Map each owner to its validators, including the observers that a fault makes validators."""
+    """Map each owner to its validators, including the nodes that a fault or a verb admits."""
     added = {fault.node for _, fault in entries("faults", scenario.faults, AddValidator)}
-    joining = (observer for observer in followers(scenario) if observer.id in added)
+    added |= {verb.admit for verb in governance_verbs(scenario)}
+    others = (*followers(scenario), *newcomers(scenario).nodes.values())
+    joining = (node for node in others if node.id in added)
     ids_of: dict[str, list[str]] = {}
     for validator in (*seats(scenario), *joining):
         ids_of.setdefault(owner_of(validator), []).append(validator.id)

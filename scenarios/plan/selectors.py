@@ -8,8 +8,9 @@ from scenarios.faults import Fault, NodeFault
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.process import Diverge
 from scenarios.plan.attackers import client_parties
+from scenarios.plan.newcomers import all_ledger_nodes, governance_verbs
 from scenarios.plan.owners import ALL_VALIDATORS, OWNER, owner_of, owners
-from scenarios.schema import Scenario, Validator, ledger_nodes, seats
+from scenarios.schema import Scenario, Validator, seats
 
 
 def group_selectors(node: Validator) -> tuple[str, str, str]:
@@ -24,8 +25,14 @@ def selected(scenario: Scenario, selector: str) -> list[str] | None:
         return None
     if selector == ALL_VALIDATORS:
         return [id_ for ids in owners(scenario).values() for id_ in ids]
-    nodes = ledger_nodes(scenario)
+    nodes = all_ledger_nodes(scenario)
     return [node.id for node in nodes if selector in (node.id, *group_selectors(node))]
+
+
+def corruptible(scenario: Scenario) -> set[str]:
+    """The nodes that can be Byzantine: the first validators, and those that ``admit`` names."""
+    admitted = {verb.admit for verb in governance_verbs(scenario) if verb.admit}
+    return admitted.union(seat.id for seat in seats(scenario))
 
 
 def with_owners_resolved(scenario: Scenario) -> Scenario:
@@ -50,9 +57,9 @@ def _hit(scenario: Scenario, fault: Fault, selector: str) -> list[str]:
         return [selector]
     validators = selected(scenario, ALL_VALIDATORS) or ()
     ids = [id_ for id_ in selected(scenario, selector) or () if id_ in validators]
-    if isinstance(fault, ByzantineFault):  # only the first validators can be Byzantine
-        first = {seat.id for seat in seats(scenario)}
-        ids = [id_ for id_ in ids if id_ in first] or ids
+    if isinstance(fault, ByzantineFault):
+        possible = corruptible(scenario)
+        ids = [id_ for id_ in ids if id_ in possible] or ids
     elif selector != ALL_VALIDATORS and not isinstance(fault, Diverge):
         clients = {party: node for node, party in client_parties(scenario).items()}
         ids += [clients[id_] for id_ in ids if id_ in clients]

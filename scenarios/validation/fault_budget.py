@@ -15,15 +15,13 @@ from consensus.types import max_faulty
 from scenarios.errors import ScenarioError
 from scenarios.faults import Fault
 from scenarios.faults.clock import ClockFault
-from scenarios.faults.membership import CommitteeChange
 from scenarios.faults.primitives import Pace, Step
+from scenarios.plan.newcomers import all_ledger_nodes
+from scenarios.plan.seats import planned_committees
 from scenarios.plan.selectors import selected
 from scenarios.rng import PPM
-from scenarios.schema import Scenario, conduct, declared, ledger_nodes, seats
+from scenarios.schema import Scenario, conduct, declared, seats
 from scenarios.syntax.conversion import entries, whole
-
-FEWEST = 4
-"""The ledger refuses to shrink the validator set below this size."""
 
 _CONTROL_RUN = 'if this is intended, set expect.safety = "violated" or "ignore"'
 
@@ -39,6 +37,8 @@ def budget_problems(scenario: Scenario) -> Iterator[ScenarioError]:
                 message = "a validator that misbehaves or forgets synced data is outside the "
                 message += "protocol's fault model, which has only crashes"
                 yield ScenarioError(path, f"{message}; {_CONTROL_RUN}")
+        return
+    if not scenario.faults:
         return
     for members, change in committees(scenario):
         n, f = len(members), max_faulty(len(members), declared(scenario).fault_bound)
@@ -70,20 +70,10 @@ def forgets_votes(scenario: Scenario, fault: Fault) -> bool:
 
 
 def committees(scenario: Scenario) -> Iterator[tuple[tuple[str, ...], str]]:
-    """Yield each planned committee's members with the path of the fault that creates it."""
-    members = [validator.id for validator in seats(scenario)]
-    if not members:
-        return
-    yield tuple(members), ""
-    changes = entries("faults", scenario.faults, CommitteeChange)
-    named = [(path, fault) for path, fault in changes if isinstance(fault.node, str)]
-    for path, fault in sorted(named, key=lambda change: change[1].at or 0):
-        about = fault.about.removesuffix(".desk")
-        if fault.CHANGE == "add" and about not in members:
-            members.append(about)
-        elif fault.CHANGE == "remove" and about in members and len(members) > FEWEST:
-            members.remove(about)
-        yield tuple(members), path
+    """Yield each planned committee's members with the fault or verb that creates it."""
+    if seats(scenario):
+        for members, change in planned_committees(scenario):
+            yield members, change.source if change else ""
 
 
 def hostile_count(scenario: Scenario, members: Collection[str] | None = None) -> tuple[int, str]:
@@ -158,7 +148,7 @@ def clocks_apart(scenario: Scenario) -> tuple[str, ...]:
     ]
     if not faults or not whole(scenario.duration) or declared(scenario).fault_model == "crash":
         return ()
-    nodes = ledger_nodes(scenario)
+    nodes = all_ledger_nodes(scenario)
     spans = [(_begins_us(fault), _ends_us(fault, scenario.duration), fault) for fault in faults]
     moments = {at_us for begins, ends, _ in spans for at_us in (begins, ends)}
     found: dict[str, None] = {}

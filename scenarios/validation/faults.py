@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from consensus.errors import ConfigurationError
 from consensus.protocol import PROTOCOLS, is_withheld
 from nodes.byzantine import is_users
+from nodes.ledger.transactions import ValidatorUpdate
 from scenarios.errors import ScenarioError, did_you_mean, nearest, quoted, unknown
 from scenarios.faults import Fault, When
 from scenarios.faults.base import EVENTS
@@ -17,13 +18,16 @@ from scenarios.faults.process import Diverge
 from scenarios.market.genesis import has_assets
 from scenarios.market.genesis_merge import merged
 from scenarios.plan.attackers import client_parties
-from scenarios.schema import Scenario, declared, followers, ledger_nodes, light_observers, seats
+from scenarios.plan.newcomers import all_ledger_nodes, newcomers
+from scenarios.plan.seats import has_seat_verbs, register_for_faults
+from scenarios.plan.selectors import corruptible
+from scenarios.schema import Scenario, declared, followers, light_observers, seats
 from scenarios.syntax.conversion import entries, whole
 from scenarios.users_classes import find_attack
 from scenarios.validation.fault_budget import budget_problems, selected_count
 
 
-def fault_problems(scenario: Scenario) -> Iterator[ScenarioError]:
+def fault_problems(scenario: Scenario, *, has_genesis: bool = True) -> Iterator[ScenarioError]:
     """Report faults that conflict with the protocol, the participants or the fault budget."""
     yield from _protocol(scenario)
     yield from _opaque(scenario)
@@ -32,8 +36,9 @@ def fault_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     yield from _divergences(scenario)
     yield from _outsiders(scenario)
     yield from _known_clients(scenario)
-    yield from budget_problems(scenario)
-    yield from _membership(scenario)
+    if has_genesis or not has_seat_verbs(scenario):
+        yield from budget_problems(scenario)
+        yield from _membership(scenario)
     yield from _recovery(scenario)
 
 
@@ -76,7 +81,7 @@ def _users_attacks(scenario: Scenario) -> Iterator[ScenarioError]:
 
 
 def _byzantine_targets(scenario: Scenario) -> Iterator[ScenarioError]:
-    ids = [validator.id for validator in seats(scenario)]
+    ids = corruptible(scenario)
     for path, fault in entries("faults", scenario.faults, ByzantineFault):
         if not whole(fault) or not fault.selectors():  # other rules report these
             continue
@@ -105,7 +110,8 @@ def _divergences(scenario: Scenario) -> Iterator[ScenarioError]:
             yield ScenarioError(path, "diverge needs a balance, but there are no assets; remove it")
         # Names of no node at all are reported with those of all other faults.
         others = {*client_parties(scenario), *(node.id for node in light_observers(scenario))}
-        others -= {node.id for node in ledger_nodes(scenario)}
+        others |= set(newcomers(scenario).parties)
+        others -= {node.id for node in all_ledger_nodes(scenario)}
         for selector in fault.selectors():
             if selector in others:
                 message = f'"{selector}" keeps no ledger, so it cannot diverge; name a validator'
@@ -119,13 +125,14 @@ def _outsiders(scenario: Scenario) -> Iterator[ScenarioError]:
             problem = "an outsider can forge only the messages of pbft and qbft"
             yield ScenarioError(path, f"{problem}; choose one of them, or remove the fault")
         if whole(fault) and fault.impersonates is not None:
-            names = ["primary", *(node.id for node in ledger_nodes(scenario))]
+            names = ["primary", *(node.id for node in all_ledger_nodes(scenario))]
             yield from unknown(f"{path}.impersonates", "validator", fault.impersonates, names)
 
 
 def _known_clients(scenario: Scenario) -> Iterator[ScenarioError]:
-    """Report ``clients`` of Byzantine faults that are not genesis parties."""
+    """Report ``clients`` of Byzantine faults that are no parties."""
     parties = [party.id for party in merged(scenario).parties]
+    parties += newcomers(scenario).parties
     for path, fault in entries("faults", scenario.faults, ByzantineFault):
         for place, party in entries(f"{path}.clients", fault.clients, str):
             yield from unknown(place, "party", party, parties)
@@ -135,7 +142,7 @@ def _non_member(
     path: str, name: str | None, members: list[str], removed_by: dict[str, str]
 ) -> Iterator[ScenarioError]:
     """Report a name that is not in ``members``. ``removed_by`` maps each former validator to the
-    path of the fault that removed it."""
+    fault or verb that removed it."""
     if name in removed_by and name not in members:
         problem = f'"{name}" is no longer a validator at this time'
         yield ScenarioError(path, f"{problem}, because {removed_by[name]} removes it")
@@ -145,35 +152,32 @@ def _non_member(
 
 def _membership(scenario: Scenario) -> Iterator[ScenarioError]:
     """Report additions of non-observers, and removals or key rotations of non-members."""
-    members = [validator.id for validator in seats(scenario)]
-    observers = [observer.id for observer in followers(scenario)]
-    light = [observer.id for observer in light_observers(scenario)]
-    changes = [
-        (path, fault)
-        for path, fault in entries("faults", scenario.faults, MembershipFault)
-        if whole(fault) and fault.node is not None  # else reported already
-    ]
+    register, changes = register_for_faults(scenario)
     removed_by: dict[str, str] = {}
-    for path, fault in sorted(changes, key=lambda change: change[1].at or 0):
-        about, proposer = fault.about, fault.proposer
-        yield from _non_member(f"{path}.proposer", proposer, members, removed_by)
-        if fault.CHANGE != "add":
-            if about not in members:
-                yield from _non_member(f"{path}.node", about, members, removed_by)
-            elif fault.CHANGE == "remove":
-                members.remove(about)
-                removed_by[about] = path
-        elif about in members:
-            yield ScenarioError(f"{path}.node", f'"{about}" is already a validator')
-        elif about in light:
-            message = f'"{about}" is a light observer: it has no ledger to vote on'
-            yield ScenarioError(f"{path}.node", message)
-        elif about not in observers:
-            hint = did_you_mean(about, observers)
-            message = f'"{about}" is not in [[observers]], so it cannot be added{hint}'
-            yield ScenarioError(f"{path}.node", message)
-        else:
-            members.append(about)
+    for change in changes:
+        members, path, body = list(register.members), change.source, change.body
+        if change.fault is not None and isinstance(body, ValidatorUpdate):
+            yield from _non_member(f"{path}.proposer", change.sender or None, members, removed_by)
+            if body.change != "add":
+                yield from _non_member(f"{path}.node", body.validator, members, removed_by)
+            elif problem := _addition_problem(scenario, body.validator, members):
+                yield ScenarioError(f"{path}.node", problem)
+                continue
+        register.enter(body)
+        removed_by |= {id_: path for id_ in members if id_ not in register.members}
+
+
+def _addition_problem(scenario: Scenario, node: str, members: list[str]) -> str:
+    """The reason why ``add-validator`` can't add a node; empty if it can."""
+    observers = [observer.id for observer in followers(scenario)]
+    if node in members:
+        return f'"{node}" is already a validator'
+    if any(observer.id == node for observer in light_observers(scenario)):
+        return f'"{node}" is a light observer: it has no ledger to vote on'
+    if node not in observers:
+        hint = did_you_mean(node, observers) or "; the verb `admit` needs no observer"
+        return f'"{node}" is not in [[observers]], so it cannot be added{hint}'
+    return ""
 
 
 def _recovery(scenario: Scenario) -> Iterator[ScenarioError]:

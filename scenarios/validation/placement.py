@@ -8,6 +8,7 @@ from scenarios.errors import ScenarioError, quoted
 from scenarios.places.cities import client_cities, investor_cities, node_cities, party_cities
 from scenarios.plan.attackers import hostile_parties
 from scenarios.plan.clients import fault_selectors, sending_parties
+from scenarios.plan.newcomers import newcomers
 from scenarios.plan.submissions import plan_of
 from scenarios.schema import Scenario, ledger_nodes, seats
 from scenarios.short_lists import listed
@@ -25,7 +26,8 @@ _PARTY_REMEDY = (
 def occupied_cities(scenario: Scenario) -> list[str]:
     """The cities that a fault may name."""
     if scenario.meanings.stated_cities:
-        placed = (*node_cities(scenario).values(), *party_cities(scenario).values())
+        placed = [*node_cities(scenario).values(), *party_cities(scenario).values()]
+        placed += (party.city for party in newcomers(scenario).parties.values())
         return list(dict.fromkeys(filter(None, placed)))
     # If all validators are in one city, the user has probably forgotten to place them.
     cities = dict.fromkeys(node.city for node in seats(scenario))

@@ -37,7 +37,9 @@ from scenarios.places.sites import standby_cities, stated_standbys
 from scenarios.plan.attackers import busy_problems, client_parties, client_problems
 from scenarios.plan.clients import fault_selectors
 from scenarios.plan.membership import council_secretary
+from scenarios.plan.newcomers import all_ledger_nodes, newcomers
 from scenarios.plan.owners import ALL_VALIDATORS, OWNER, owners
+from scenarios.plan.selectors import group_selectors
 from scenarios.plan.submissions import context_of, revocation_problems, submissions
 from scenarios.schema import (
     MatrixLatency,
@@ -52,6 +54,7 @@ from scenarios.schema import (
 from scenarios.syntax.conversion import entries, whole
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY
 from scenarios.syntax.toml_writer import inline
+from scenarios.table import SELECTOR_WORDS
 from scenarios.units import PPM, UnitError, parse_hours, show_duration
 from scenarios.validation.clients import reply_problems, room_problems
 from scenarios.validation.expect import expect_problems
@@ -108,7 +111,7 @@ def problems(scenario: Scenario, invalid: Collection[str] = ()) -> list[Scenario
         *genesis_problems,
         *observer_problems(scenario, genesis),
         *(_fault_nodes(scenario) if is_complete else ()),
-        *fault_problems(scenario),
+        *fault_problems(scenario, has_genesis=genesis is not None),
         *(_workloads(scenario, genesis, keys) if genesis is not None else ()),
         *expect_problems(scenario, genesis),
         *reliability_problems(scenario, matrix.cities if matrix else None, invalid),
@@ -151,7 +154,7 @@ def _validators(scenario: Scenario) -> Iterator[ScenarioError]:
             yield ScenarioError(
                 f"{path}.id", f'duplicate id "{validator.id}"; {seen[validator.id]} also has it'
             )
-        if validator.id in ("primary", "random", "role", "city"):
+        if validator.id in SELECTOR_WORDS:
             yield ScenarioError(f"{path}.id", f'"{validator.id}" is reserved for fault selectors')
         seen.setdefault(validator.id, path)
 
@@ -219,7 +222,7 @@ def _unplaced(field: str, matrix: CityMatrix) -> str:
 
 def _furthest(scenario: Scenario, matrix: CityMatrix) -> tuple[str, str] | None:
     """The cities of ledger nodes with the largest round trip; they may be the same."""
-    used = {node.city for node in ledger_nodes(scenario)}
+    used = {node.city for node in all_ledger_nodes(scenario)}
     used.update(it.city for _, of, it in stated_standbys(scenario) if isinstance(of, Validator))
     cities = sorted(used & set(matrix.cities))
     pairs = (pair for pair in product(cities, cities) if pair in matrix.one_ways_us)
@@ -290,7 +293,8 @@ def _missing_pairs(scenario: Scenario, *, has_clients: bool) -> Iterator[Scenari
     if not isinstance(latency, MatrixLatency) or _matrix(scenario) is None:
         return
     missing = own_matrix(latency)[1]
-    used = {node.city for node in (*ledger_nodes(scenario), *light_observers(scenario))}
+    used = {node.city for node in (*all_ledger_nodes(scenario), *light_observers(scenario))}
+    used.update(party.city for party in newcomers(scenario).parties.values())
     used.update(scenario.cities, standby_cities(scenario))
     if missing and has_clients and scenario.validators and whole(scenario.validators):
         used.update(client_cities(scenario).values(), investor_cities(scenario).values())
@@ -338,6 +342,8 @@ def _selector_problem(selector: str, scenario: Scenario, names: list[str]) -> st
         return ""
     if kind == "city" and rest in standby_cities(scenario):
         return ""
+    if any(selector in group_selectors(node) for node in newcomers(scenario).nodes.values()):
+        return ""
     if kind == "random" and (rest == "f" or rest.isdecimal()):
         return _random_problem(rest, len(validators), declared(scenario).fault_bound)
     if kind == "city" and scenario.meanings.stated_cities:
@@ -377,6 +383,8 @@ def _random_problem(count: str, n: int, fault_model: Bound) -> str:
 def _fault_nodes(scenario: Scenario) -> Iterator[ScenarioError]:
     nodes = (*ledger_nodes(scenario), *light_observers(scenario))
     names = [*(node.id for node in nodes), *client_parties(scenario)]
+    late = newcomers(scenario)
+    names += (*late.parties, *late.nodes, *(f"{id_}.desk" for id_ in late.nodes))
     for path, selector in fault_selectors(scenario):
         if not selector.startswith((OWNER, ALL_VALIDATORS)):
             if problem := _selector_problem(selector, scenario, names):

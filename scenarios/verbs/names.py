@@ -8,7 +8,7 @@ from typing import Final
 
 from nodes.ledger.currencies import CURRENCIES, OUNCES, commodity_unit, places_of
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.records import MAX_AMOUNT, Account, Series
+from nodes.ledger.records import MAX_AMOUNT, Account, Role, Series
 from nodes.ledger.transactions import Money, Transfer
 from scenarios.errors import did_you_mean, quoted
 from scenarios.market.genesis_spec import plain_role
@@ -19,8 +19,17 @@ WEIGHT: Final = re.compile(r"([0-9]+)(\.[0-9]+)? oz (\S+)")
 """Ounces of a metal. They count as plain notation, so that messages keep the unit."""
 
 
+class UnknownName(VerbError):
+    """A verb names a party or an account that doesn't exist at its time."""
+
+    def __init__(self, field: str, name: str, hint: str) -> None:
+        super().__init__(field, f"unknown party or account {quoted(name)}{hint}")
+        self.name: Final = name
+
+
 class Names:
-    """The names of a genesis. Methods raise ``VerbError`` for the given ``field`` of the verb."""
+    """The names of a genesis, and those that are added later. An addition never changes what a name
+    means. Methods raise ``VerbError`` for the given ``field`` of the verb."""
 
     def __init__(self, genesis: Genesis, later_series: Iterable[Series] = ()) -> None:
         self.series: Final = {series.id: series for series in (*genesis.series, *later_series)}
@@ -37,6 +46,41 @@ class Names:
             id_: commodity_unit(series.metal, series.unit) or series.currency
             for id_, series in self.series.items()
         }
+        self.joins_us: Final[dict[str, int]] = {}
+        """For each party outside genesis, the planned time of its first registration."""
+        self.keyless: Final[set[str]] = set()
+        """The parties that were registered with a key that the run doesn't have."""
+        self._new_accounts: Final[set[str]] = set()
+
+    def is_taken(self, name: str) -> bool:
+        return name in self.roles or name in self._accounts or name in self.series
+
+    def add_party(self, id_: str, role: Role, at_us: int, *, can_sign: bool) -> None:
+        """Learn of a party that is registered during the run."""
+        if id_ in self.joins_us:
+            self.joins_us[id_] = min(at_us, self.joins_us[id_])
+        elif id_ not in self.roles and id_ not in self._accounts:
+            self.roles[id_] = role
+            self.joins_us[id_] = at_us
+            self._owned[id_] = []
+            if not can_sign:
+                self.keyless.add(id_)
+
+    def add_account(self, id_: str, owner: str, opened_by: str) -> None:
+        """Learn of an account that is opened during the run. Only a party's first account goes by
+        the party's name, so that a new one never diverts its payments."""
+        if id_ in self._accounts or id_ in self.roles or owner not in self.roles:
+            return
+        custodian = "" if opened_by == owner else opened_by
+        self._accounts[id_] = Account(id=id_, owner=owner, custodian=custodian)
+        self._new_accounts.add(id_)
+        if not self._owned[owner]:
+            self._owned[owner].append(id_)
+
+    def may_lack_account(self, party: str) -> bool:
+        """Whether a party has no account, or only an ``ID/cash`` whose opening may have failed."""
+        usual = f"{party}/cash"
+        return all(id_ == usual and id_ in self._new_accounts for id_ in self._owned[party])
 
     def money(self, text: str, field: str) -> Money:
         """An amount in plain notation; ``scenarios.verbs.typed`` rewrites the others."""
@@ -73,7 +117,7 @@ class Names:
             return name
         if name not in self._accounts:
             hint = did_you_mean(name, self._accounts if "/" in name else self.roles)
-            raise VerbError(field, f"genesis has no party or account {quoted(name)}{hint}")
+            raise UnknownName(field, name, hint)
         return self._accounts[name].owner
 
     def account(self, name: str, asset: str, field: str) -> Account:
@@ -81,6 +125,9 @@ class Names:
         if self.owner(name, field) != name:
             return self._accounts[name]
         owned = self._owned[name]
+        if not owned and name in self.joins_us:
+            remedy = "; `license` opens an exchange's" if self.roles[name] == "vasp" else ""
+            raise VerbError(field, f'"{name}" has no account{remedy}')
         if not owned:
             raise VerbError(field, f'"{name}" has no account; give the party `balance = []`')
         funded = [id_ for id_ in owned if (id_, asset) in self._funded]

@@ -6,12 +6,16 @@ Verbs keep their order by three rules:
   that shares a party, even during an absence. Issues of one commodity always keep theirs.
 - Two verbs with ``at`` follow the plan's order, which goes on past an absent party.
 - A verb with ``wait = false`` waits for no other verb.
+
+Under each rule, a verb also waits for the onboarding and licensing of its parties, and changes of
+one licence or of the seats keep their order (``chainsim.simulation.dispatch.verb_order``).
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Sequence
+from contextlib import suppress
 from typing import Final, NamedTuple
 
 from msgspec.structs import replace
@@ -19,10 +23,12 @@ from msgspec.structs import replace
 from nodes.ledger import transactions as tx
 from scenarios.units import show_duration
 from scenarios.verbs import parts
+from scenarios.verbs.governance import Governance
 from scenarios.verbs.issues import Issues
 from scenarios.verbs.names import Names
 from scenarios.verbs.parts import Part
-from scenarios.verbs.spec import PlannedVerb, Verb, VerbError
+from scenarios.verbs.register import REGISTERED_TYPES, PlannedChange
+from scenarios.verbs.spec import GOVERNANCE, PlannedVerb, Verb, VerbError
 from scenarios.verbs.surroundings import Surroundings
 
 _PREPARATIONS: Final = (tx.VaultAttest, tx.PriceFixing)
@@ -47,6 +53,9 @@ class Planner:
         self.notes: Final[list[tuple[Verb, str]]] = []
         """The choices that the author of a verb may not expect."""
         self._issues: Final = Issues(surroundings, self.names, self.notes)
+        self.governance: Final = Governance(surroundings, self.names)
+        self._foreseen: Final[list[Verb]] = []
+        """The timed governance verbs of later workloads that are still ahead, the latest first."""
         self._counts: Final[Counter[str]] = Counter()
         self._postponed_us = 0
         """When an issue begins that had to wait for the first day; later verbs stay behind it."""
@@ -57,15 +66,32 @@ class Planner:
         self._referenced: Final[dict[tuple[str, str], Expansion]] = {}
         """By owner and reference: the first verb that has used it."""
 
-    def foresee(self, verbs: Iterable[Verb]) -> None:
+    def foresee(self, verbs: Sequence[Verb]) -> None:
         """Take account of verbs that begin earlier than others, but are planned after them."""
         self._issues.foresee(verbs)
+        for verb in verbs:
+            if verb.at is not None and any(getattr(verb, kind) for kind in GOVERNANCE):
+                self._foreseen.insert(0, verb)
+        self._foreseen.sort(key=lambda verb: -(verb.at or 0))
+
+    def _pass_foreseen(self, until_us: int) -> None:
+        """Let a change of seats be signed by the validators that later workloads admit first."""
+        while self._foreseen and (at_us := self._foreseen[-1].at or 0) < until_us:
+            verb = self._foreseen.pop()
+            with suppress(VerbError):  # The verb's own workload reports it.
+                self.governance.on_planned(verb, self.governance.parts(verb, at_us), at_us)
+
+    def note(self, at_us: int, sender: str, body: tx.Body) -> None:
+        """Take account of a transaction that is added to a running network outside any verb."""
+        if tx.TYPES[type(body)] in REGISTERED_TYPES:
+            self.governance.note(PlannedChange(at_us, sender, body))
 
     def plan(self, verb: Verb, default_us: int = 0) -> Expansion:
         """The transactions of a verb, from its ``at`` or else from ``default_us``.
         Raises ``VerbError``, and then plans later verbs as if it had not been called."""
         verb.check_fields()
         at_us = default_us if verb.at is None else verb.at
+        self._pass_foreseen(at_us)
         id_ = f"{verb.kind}-{self._counts[verb.kind] + 1}"
         planned = PlannedVerb(id_, verb, self._owner(verb), verb.wait)
         first = self._referenced.get((planned.owner, verb.reference or ""))
@@ -99,11 +125,16 @@ class Planner:
             length=len(untimed),
             binding=_binding(untimed),
             parties=self._parties(verb),
+            newcomers=self._newcomers(verb, untimed, at_us),
             commodity=self._commodity(untimed),
         )
+        if verb.is_governance:
+            self.governance.on_planned(verb, untimed, at_us)
         return Expansion(planned, self._timed(planned, untimed, at_us))
 
     def _parts(self, verb: Verb, id_: str, at_us: int) -> list[Part]:
+        if verb.is_governance:
+            return self.governance.parts(verb, at_us)
         match verb.kind:
             case "pay":
                 return parts.payment(self.names, verb)
@@ -119,6 +150,8 @@ class Planner:
 
     def _owner(self, verb: Verb) -> str:
         """The party in whose name a verb acts, and to which its reference belongs."""
+        if verb.is_governance:  # It has no reference.
+            return verb.by or ""
         if verb.from_ is not None:
             return self.names.owner(verb.from_, "from")
         if verb.kind == "issue":
@@ -148,8 +181,31 @@ class Planner:
     # Order and times
 
     def _parties(self, verb: Verb) -> tuple[str, ...]:
+        if verb.onboard and verb.by and verb.as_ in (None, "investor"):
+            return verb.onboard, verb.by
+        if verb.is_governance:
+            return (verb.subject,)
         named = filter(None, (verb.from_, verb.to, verb.freeze, verb.unfreeze))
         return tuple(dict.fromkeys(self.names.owner(name, "") for name in named))
+
+    def _newcomers(self, verb: Verb, expanded: list[Part], at_us: int) -> tuple[str, ...]:
+        """The newcomers that a verb needs. Raises ``VerbError`` if one of them can't take part."""
+        joins_us = self.names.joins_us
+        if not joins_us:
+            return ()
+        signers = [part.sender for part in expanded]
+        if not (verb.admit or verb.expel):  # whose co-signers are only candidates
+            signers += (party for part in expanded for party in part.cosigners)
+        needed = dict.fromkeys(it for it in (*self._parties(verb), *signers) if it in joins_us)
+        if isinstance(first := expanded[0].body, tx.PartyRegister):
+            needed.pop(first.id, None)
+        for party in needed:
+            if joins_us[party] > at_us:
+                raise VerbError("", f"{party} is registered only later; move this verb after that")
+            if party in signers and party in self.names.keyless:
+                remedy = "register it with `onboard`, or without a public_key"
+                raise VerbError("", f"the run has no private key for {party}; {remedy}")
+        return tuple(needed)
 
     def _commodity(self, expanded: list[Part]) -> str:
         body = expanded[-1].body

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from typing import Final, NamedTuple
+from typing import Annotated, Final, NamedTuple
 
 import msgspec
 
+from nodes.ledger.records import Role
 from nodes.ledger.transactions import Reference
-from scenarios.table import Table
+from scenarios.table import Name, Table
 from scenarios.units import Percent, Price, Time
 
 ANY_CODE: Final = "any"
@@ -24,8 +25,34 @@ FIELDS: Final[dict[str, tuple[tuple[str, ...], tuple[str, ...]]]] = {
     "redeem": (("from_",), ("by", "reference")),
     "freeze": ((), ("by", "reference")),
     "unfreeze": ((), ("by", "reference")),
+    "onboard": ((), ("as_", "by", "country", "city")),
+    "license": ((), ("as_", "by")),
+    "suspend": ((), ("by",)),
+    "revoke": ((), ("by",)),
+    "admit": ((), ("by", "city")),
+    "expel": ((), ("by",)),
 }
 """The required and the optional fields of each verb, apart from those that all verbs have."""
+OWN_FIELDS: Final = (
+    "from_", "to", "for_", "price", "rate", "by", "reference", "as_", "country", "city",
+)  # fmt: skip
+"""The fields that only some verbs have."""
+GOVERNANCE: Final = ("onboard", "license", "suspend", "revoke", "admit", "expel")
+"""The verbs that change who takes part."""
+NEW_ROLES: Final[dict[str, Role]] = {
+    "investor": "investor",
+    "bank": "dealer",
+    "exchange": "vasp",
+    "registrar": "secp",
+}
+"""The kinds of party that ``onboard`` registers, with their ledger roles."""
+
+CATCH_UP_US: Final = 60_000_000
+"""The time that ``admit`` waits for a node to catch up, once its seat is in force."""
+
+Country = Annotated[
+    str, msgspec.Meta(pattern="^[A-Z]{2}$", description='two capital letters, like "AE"')
+]
 
 
 class VerbError(ValueError):
@@ -36,8 +63,8 @@ class VerbError(ValueError):
         self.field: Final = field
 
 
-class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "for"}):
-    """One piece of business. It has exactly one of the six verbs."""
+class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "for", "as_": "as"}):
+    """One piece of business. It has exactly one of the twelve verbs."""
 
     at: Time | None = None
     """When the verb begins. Left out: after the verb above it, or early on the first day."""
@@ -53,6 +80,18 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
     """The party or account to freeze."""
     unfreeze: str | None = None
     """The party or account to release from a ``freeze``."""
+    onboard: Name | None = None
+    """The id of the party to register."""
+    license: str | None = None
+    """The exchange to license, or to reinstate after a ``suspend``."""
+    suspend: str | None = None
+    """The exchange whose licence is suspended."""
+    revoke: str | None = None
+    """The exchange that loses its licence for good, and its seat once four others have one."""
+    admit: Name | None = None
+    """The party, observer or new name that becomes a validator."""
+    expel: str | None = None
+    """The validator that loses its seat."""
     from_: str | None = None
     """The party or account that gives the amount."""
     to: str | None = None
@@ -67,13 +106,22 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
     rate: Percent | None = None
     """In place of ``price``, for a series that is bid in yields or coupon rates."""
     by: str | None = None
-    """The authority that acts. Left out: the central bank, or the issuer of the series."""
+    """The authority, custodian or validator that acts. Left out: the first that may."""
+    as_: str | None = None
+    """The role of a new party (left out: ``investor``), or a licence: ``noc`` or ``full``."""
+    country: Country | None = None
+    """The country of a new party. Left out: ``genesis.country``, or else unknown."""
+    city: str | None = None
+    """The city of a new client or node."""
     reference: Reference | None = None
     """The idempotency key of the verb: a repetition has the first outcome, and does nothing."""
     expect_code: str | None = None
     """The code with which the verb must fail, or ``any``. Left out: it must succeed."""
     wait: bool | None = None
     """As in a script. With ``false``, the verb's transactions wait only for one another."""
+    typed: bool | None = None
+    """Marks a verb that was added to a running network. Its senders count as users, whose absence
+    is an outage, only from its time on."""
     origin: str | None = None
     """The file and line, for messages. The loader fills it in."""
 
@@ -90,10 +138,17 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
         """The amount, party or account that follows the verb."""
         return str(getattr(self, self.kind))
 
+    @property
+    def is_governance(self) -> bool:
+        """Whether the verb changes parties, licences or seats."""
+        return self.kind in GOVERNANCE
+
     def check_fields(self) -> None:
         """Raise ``VerbError`` if a field is missing, or would be ignored."""
         required, optional = FIELDS[self.kind]
-        for name in ("from_", "to", "for_", "price", "rate", "by", "reference"):
+        if self.typed and (self.at is None or self.wait is not False):
+            raise VerbError("typed", "a typed verb has `at` and `wait = false`; remove `typed`")
+        for name in OWN_FIELDS:
             key, is_given = name.rstrip("_"), getattr(self, name) is not None
             if name in required and not is_given:
                 raise VerbError(key, f"`{key}` is missing; expected a party or account")
@@ -106,6 +161,7 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
 
     def __str__(self) -> str:
         parts = {self.kind: self.subject, "from": self.from_, "to": self.to, "for": self.for_}
+        parts["as"] = self.as_
         return " ".join(f"{word} {value}" for word, value in parts.items() if value)
 
 
@@ -133,6 +189,8 @@ class PlannedVerb(msgspec.Struct, frozen=True, cache_hash=True):
     """The number of transactions that must succeed before the deadline no longer ends the verb."""
     parties: tuple[str, ...] = ()
     """The parties that it names, apart from the authority that acts."""
+    newcomers: tuple[str, ...] = ()
+    """The parties outside genesis that it needs, and doesn't register itself."""
     commodity: str = ""
     """The commodity that it issues, if any."""
     first: PlannedVerb | None = None

@@ -15,10 +15,22 @@ from nodes.ledger.records import Series
 from nodes.ledger.transactions import Money
 from scenarios.calendar.business_days import Timetable
 from scenarios.calendar.opening_hours import OpeningHours
+from scenarios.keys import Keys
 from scenarios.verbs.prices import cost
+from scenarios.verbs.register import PlannedChange
 
 FIXINGS_US: Final = 1_500_000
 """The time after a day's opening by which workloads have fixed its rates and prices."""
+
+
+class Topology(msgspec.Struct, frozen=True, kw_only=True):
+    """The network that newcomers join."""
+
+    nodes: Collection[str] = ()
+    """The ids of the validators and observers that run from the start."""
+    cities: Sequence[str] = ()
+    """The cities of the latency matrix; empty if latency doesn't depend on cities."""
+    has_fixed_validators: bool = False
 
 
 class Surroundings(msgspec.Struct, frozen=True, kw_only=True):
@@ -39,6 +51,12 @@ class Surroundings(msgspec.Struct, frozen=True, kw_only=True):
     """The ``price`` of each series that states one."""
     sells_at_par: bool
     """Whether debt without a price may be sold at face value."""
+    keys: Keys
+    changes: Sequence[PlannedChange]
+    """The changes of parties, licences and seats that faults and other workloads plan."""
+    country: str
+    """The country of a new party that states none."""
+    topology: Topology
 
     def cost(
         self, series: Series, quantity: int, price_e4: Fraction | int, day: datetime.date

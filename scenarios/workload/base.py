@@ -26,7 +26,9 @@ from scenarios.market.genesis_spec import PartySpec, plain_role
 from scenarios.meanings import Meanings
 from scenarios.rng import Stream
 from scenarios.units import show_duration
+from scenarios.verbs.register import PlannedChange
 from scenarios.verbs.spec import Need, PlannedVerb
+from scenarios.verbs.surroundings import Topology
 from scenarios.workload.auction_book import Book, Decision
 
 
@@ -69,6 +71,9 @@ class Context(msgspec.Struct, frozen=True):
     """The country of a registration that states none; empty for the ledger's default."""
     prices: Mapping[str, Decimal] = {}
     """The ``price`` of each series that states one."""
+    topology: Topology = Topology()
+    fault_changes: tuple[PlannedChange, ...] = ()
+    """The changes of licences and seats that faults plan."""
 
     @property
     def end_us(self) -> int:
@@ -263,6 +268,11 @@ class Submission(msgspec.Struct, frozen=True):
         operation = Transaction(body).encode()
         return cls(at_us, party, TYPES[type(body)], operation, cosigners, path=path, task=task)
 
+    @property
+    def is_typed(self) -> bool:
+        """Whether it was added to a running network, so that nothing earlier may depend on it."""
+        return self.verb is not None and bool(self.verb.spec.typed)
+
     def for_fault(self, index: int) -> Submission:
         """A copy of the submission that carries out fault ``index`` and waits for no step."""
         return msgspec.structs.replace(self, path=f"faults[{index}]", ordering="none", fault=index)
@@ -301,6 +311,15 @@ class Workload(
 
     def definitions(self, keys: Keys) -> Iterable[Definition]:
         """The series that the workload defines for others; may be called before validation."""
+        return ()
+
+    def register_changes(self, context: Context) -> Iterable[PlannedChange]:
+        """The changes of parties, accounts, licences and seats on which verbs can build. May be
+        called before validation."""
+        return ()
+
+    def registers(self) -> Iterable[str]:
+        """The parties that the workload's verbs register; may be called before validation."""
         return ()
 
     def serviced(self) -> Iterable[object]:

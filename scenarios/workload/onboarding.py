@@ -10,7 +10,9 @@ import msgspec
 from nodes.ledger import transactions as tx
 from scenarios.errors import ScenarioError, unknown
 from scenarios.market.genesis_spec import PartyId
+from scenarios.syntax.conversion import whole
 from scenarios.units import Duration, Time
+from scenarios.verbs.register import PlannedChange, licensing
 from scenarios.workload.base import Context, Submission, Workload
 
 ROLES = ("mof", "pvara", "secp")
@@ -55,17 +57,24 @@ class Onboarding(Workload, frozen=True, kw_only=True, tag="onboarding"):
                 yield Submission.of(at_us, party, body)
             at_us += self.step
 
+    def register_changes(self, context: Context) -> Iterator[PlannedChange]:
+        if not whole(self) or any(self.problems(context)):
+            return
+        for step in self.submissions(context):
+            if transaction := tx.decode(step.operation):
+                yield PlannedChange(step.at_us, step.party, transaction.body)
+
     def _stages(self, context: Context) -> Iterator[list[tuple[str, tx.AnyBody]]]:
         """Yield the (sender, body) pairs of each stage after regulations have commenced."""
-        pvara, secp = context.sender("pvara"), context.sender("secp")
         licences = {party.id: party.licence for party in context.genesis.parties}
         names = self.applicants(context)
-        new = [name for name in names if licences[name] == "NONE"]
-        yield [(pvara, tx.LicenceSet(party=name, state="NOC_GRANTED")) for name in new]
-        yield [(pvara, tx.GoamlAttest(party=name)) for name in names]
-        yield [(secp, tx.SecpIncorporate(party=name)) for name in names]
-        yield [(pvara, tx.LicenceSet(party=name, state="APPLIED")) for name in names]
-        yield [(pvara, tx.LicenceSet(party=name, state="LICENSED")) for name in names]
+        for number, stage in enumerate(zip(*map(licensing, names), strict=True)):
+            # Only the first stage, the no-objection certificate, may be done already.
+            yield [
+                (context.sender(role), body)
+                for name, (role, body) in zip(names, stage, strict=True)
+                if number > 0 or licences[name] == "NONE"
+            ]
         clients = [(name, f"{name}-client-{k + 1}") for name in names for k in range(self.clients)]
 
         def registration(id_: str) -> tx.PartyRegister:

@@ -17,6 +17,7 @@ from scenarios.market.genesis_spec import PartyId
 from scenarios.syntax.conversion import entries, whole
 from scenarios.table import Table
 from scenarios.units import Time, takes_file
+from scenarios.verbs.register import REGISTERED_TYPES, PlannedChange
 from scenarios.workload.base import (
     Context,
     Definition,
@@ -46,7 +47,7 @@ class Step(Table, frozen=True, kw_only=True, rename={"from_": "from"}):
     at: Time
     """The virtual time at which the transaction is sent."""
     from_: PartyId
-    """The sending party: one of genesis, or one that a script registers."""
+    """The sending party: one of genesis, or one that a script or a verb registers."""
     tx: str
     """The transaction type, such as TRANSFER; docs/reference/transactions.md lists all."""
     body: dict[str, Any] = {}  # noqa: RUF012 - msgspec copies it
@@ -129,6 +130,15 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
             if isinstance(body := _body_of(step, keys, lambda *_: None), SeriesDefine):
                 yield Definition(from_body(body), step.at)
 
+    def register_changes(self, context: Context) -> Iterator[PlannedChange]:
+        return self.changes(context.keys)
+
+    def changes(self, keys: Keys) -> Iterator[PlannedChange]:
+        """Yield the steps that are meant to change parties, accounts, licences or seats."""
+        for step in self._accepted(*REGISTERED_TYPES):
+            if (body := _body_of(step, keys, lambda *_: None)) is not None:
+                yield PlannedChange(step.at, step.from_, body, f"a scripted {step.tx}")
+
     def serviced(self) -> Iterator[object]:
         for step in self._accepted("COUPON_DECLARE", "COUPON_PAY", "REDEEM"):
             yield step.body.get("series")
@@ -173,6 +183,7 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
         parties = dict.fromkeys(party.id for party in context.genesis.parties)
         newcomers: dict[str, list[Step]] = {}
         for script in context.workloads:
+            parties |= dict.fromkeys(script.registers())
             if isinstance(script, Script):
                 for party, registration in script.registrations():
                     newcomers.setdefault(party, []).append(registration)

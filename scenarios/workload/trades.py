@@ -225,6 +225,8 @@ def _planned_changes(context: Context) -> Iterator[tuple[int, Holding, int]]:
             transaction = tx.decode(step.operation)
             if transaction is None or step.expect_code not in ("", OK):
                 continue
+            if step.is_typed:  # The trades were planned before anybody typed it.
+                continue
             is_certain = step.verb is not None and step.verb.spec.expect_code in (None, OK)
             if step.need:
                 yield step.at_us, (step.need.account, step.need.asset), -step.need.amount

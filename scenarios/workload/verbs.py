@@ -9,8 +9,10 @@ from heapq import heapify, heappop, heappush
 from msgspec import UNSET
 
 from nodes.ledger import transactions as tx
+from nodes.ledger.records import UNKNOWN_COUNTRY
 from scenarios.errors import ScenarioError, did_you_mean, quoted
-from scenarios.syntax.conversion import whole
+from scenarios.syntax.conversion import entries, whole
+from scenarios.verbs.names import UnknownName
 from scenarios.verbs.parts import Part
 from scenarios.verbs.planner import Planner
 from scenarios.verbs.spec import ANY_CODE, PlannedVerb, Verb, VerbError
@@ -23,21 +25,23 @@ from scenarios.workload.script import ORDERINGS
 
 
 class Verbs(Workload, frozen=True, kw_only=True, tag="verbs"):
-    """Issues, payments, sales, redemptions and freezes; the long form of a top-level ``steps``."""
+    """Business and governance in one line each; the long form of a top-level ``steps``."""
 
     steps: tuple[Verb, ...]
     """The verbs. Those with the same time begin in this order."""
 
     def submissions(self, context: Context) -> Iterator[Submission]:
-        planner = planner_after(context, context.index)
-        for later in context.workloads[context.index + 1 :]:
-            if isinstance(later, Verbs) and whole(later):
-                planner.foresee(later.steps)
-        planned, _ = self.expand(planner)
+        planned, _ = self.expand(_planner_for(context, context.index))
         return iter(sorted(planned, key=lambda step: step.at_us))
 
+    def registers(self) -> Iterator[str]:
+        for _, verb in entries("steps", self.steps, Verb):
+            if isinstance(party := verb.onboard or verb.admit, str):
+                yield party
+
     def problems(self, context: Context) -> Iterator[ScenarioError]:
-        planned, errors = self.expand(planner_after(context, 0))
+        index = next((n for n, workload in enumerate(context.workloads) if workload is self), 0)
+        planned, errors = self.expand(planner_after(context, index))
         yield from errors
         for last in {step.path: step for step in planned}.values():
             # A saved session may end in the middle of a verb.
@@ -65,17 +69,29 @@ class Verbs(Workload, frozen=True, kw_only=True, tag="verbs"):
                 planned += submissions_of(planner, verbs[index], at_us, path)
                 at_us = planned[-1].at_us
             except VerbError as error:
-                errors.append(ScenarioError(f"{path}.{error.field}".rstrip("."), str(error)))
+                problem = str(error)
+                if isinstance(error, UnknownName) and error.name in set(self.registers()):
+                    problem = f"{error.name} is not onboarded yet; move this verb after that"
+                errors.append(ScenarioError(f"{path}.{error.field}".rstrip("."), problem))
             if index + 1 in verbs and verbs[index + 1].at is None:
                 heappush(due, (at_us, index + 1))
         return planned, errors
+
+
+def _planner_for(context: Context, index: int) -> Planner:
+    """A planner for the workload at ``index``, which also knows the verbs of later workloads."""
+    planner = planner_after(context, index)
+    for later in context.workloads[index + 1 :]:
+        if isinstance(later, Verbs) and whole(later):
+            planner.foresee(later.steps)
+    return planner
 
 
 def planner_after(context: Context, count: int) -> Planner:
     """A planner that has planned the verbs of a scenario's first ``count`` workloads."""
     planner = Planner(_surroundings(context))
     for workload in context.workloads[:count]:
-        if isinstance(workload, Verbs):
+        if isinstance(workload, Verbs) and isinstance(workload.steps, tuple):
             workload.expand(planner)
     return planner
 
@@ -122,6 +138,9 @@ def _surroundings(context: Context) -> Surroundings:
             open_days = max(open_days, min(in_run, workload.count))
         elif isinstance(workload, Days | Market):
             open_days = max(open_days, in_run)
+    changes = list(context.fault_changes)
+    for workload in context.workloads:
+        changes += workload.register_changes(context)
     return Surroundings(
         genesis=context.genesis,
         series=[definition.series for definition in context.definitions().values()],
@@ -132,6 +151,10 @@ def _surroundings(context: Context) -> Surroundings:
         fixes_price=partial(_fixes_price, context),
         prices=context.prices,
         sells_at_par=context.meanings.sales_at_par,
+        keys=context.keys,
+        changes=changes,
+        country=context.country or UNKNOWN_COUNTRY,
+        topology=context.topology,
     )
 
 

@@ -18,18 +18,22 @@ from collections.abc import Iterable, Iterator
 from msgspec.structs import replace
 
 from consensus.types import max_byzantine, max_faulty, quorum_size
+from nodes.ledger.governance.validators import FEWEST
+from nodes.ledger.transactions import LicenceSet, ValidatorUpdate
 from scenarios.faults import Fault
 from scenarios.faults.base import LineFault, NodeFault
 from scenarios.faults.clock import CLOCK_FAULTS
-from scenarios.faults.membership import LASTING, CommitteeChange
+from scenarios.faults.membership import LASTING
 from scenarios.faults.network import Partition
 from scenarios.faults.primitives import EVERYBODY
 from scenarios.faults.process import Diverge
 from scenarios.faults.windows import windows
+from scenarios.keys import Keys
 from scenarios.plan.attackers import client_parties
+from scenarios.plan.seats import planned_register
 from scenarios.plan.selectors import selected
 from scenarios.schema import Scenario, declared, ledger_nodes
-from scenarios.validation.fault_budget import FEWEST, clocks_apart, forgets_votes, is_foreseen
+from scenarios.validation.fault_budget import clocks_apart, forgets_votes, is_foreseen
 from scenarios.validation.rules import problems
 from scenarios.workload.script import Script
 
@@ -162,18 +166,17 @@ def _is_permanent_outage(fault: Fault) -> bool:
 
 
 def _membership_changes(scenario: Scenario) -> Iterator[tuple[str, str, int]]:
-    """Yield (change, node, time) for membership faults and equivalent scripted transactions."""
-    for fault in scenario.faults:
-        if isinstance(fault, CommitteeChange):
-            yield fault.CHANGE, fault.about, fault.at or 0
+    """Yield (change, node, time) for each fault, verb or scripted step that may change a seat."""
+    _, changes = planned_register(scenario)
     for workload in scenario.workload:
-        if not isinstance(workload, Script):
-            continue
-        for step in workload.steps:
-            if step.tx == "VALIDATOR_UPDATE":
-                yield step.body.get("change", ""), step.body.get("validator", ""), step.at
-            elif step.tx == "LICENCE_SET" and step.body.get("state") == "REVOKED":
-                yield "remove", step.body.get("party", ""), step.at
+        if isinstance(workload, Script):
+            changes += workload.changes(Keys(scenario.seed, "fast"))
+    for change in changes:
+        match change.body:
+            case ValidatorUpdate():
+                yield change.body.change, change.body.validator, change.at_us
+            case LicenceSet(state="REVOKED"):
+                yield "remove", change.body.party, change.at_us
 
 
 def explorable(base: Scenario) -> Scenario:

@@ -22,9 +22,10 @@ from consensus.types import Bound, Committee, FaultBound, Member, max_byzantine,
 from nodes.chain_spec import Clients
 from nodes.ledger.governance.validators import FEWEST
 from scenarios.expect_spec import Group
-from scenarios.faults.membership import CommitteeChange
+from scenarios.plan.newcomers import all_ledger_nodes
 from scenarios.plan.owners import owner_of
-from scenarios.schema import Scenario, Validator, conduct, declared, ledger_nodes, seats
+from scenarios.plan.seats import planned_committees
+from scenarios.schema import Scenario, Validator, conduct, declared, seats
 from scenarios.table import ROLES
 
 MAX_GROUPS: Final = 4
@@ -219,7 +220,7 @@ def closest(
 ) -> Share:
     """Count the validators of a role, or per city or owner (``group``), in the epoch in which they
     come closest to ``needed``, the threshold for halting or forking the network."""
-    nodes = {node.id: node for node in ledger_nodes(scenario)}
+    nodes = {node.id: node for node in all_ledger_nodes(scenario)}
 
     def counts(ids: Iterable[str]) -> Counter[str]:
         # A script can add a validator that runs no node.
@@ -237,20 +238,12 @@ def closest(
 
 
 def sittings(scenario: Scenario) -> Iterator[Sitting]:
-    """The validator set at the start, and after each membership change in the scenario's faults."""
-    known = {node.id: node for node in ledger_nodes(scenario)}
-    members = [seat.id for seat in seats(scenario)]
-    yield Sitting(0, "", tuple(known[id_] for id_ in members))
-    changes = [fault for fault in scenario.faults if isinstance(fault, CommitteeChange)]
-    for fault in sorted(changes, key=lambda each: each.at or 0):
-        about, leaves = fault.about, fault.CHANGE == "remove"
-        if about in members and leaves:
-            members.remove(about)
-            change = f"without {about}"
-        elif about not in members and not leaves:
-            members.append(about)
-            change = f"with {about}"
-        else:
-            continue
+    """The validator set at the start, and after each change that faults and verbs plan."""
+    known = {node.id: node for node in all_ledger_nodes(scenario)}
+    before = tuple(seat.id for seat in seats(scenario))
+    for members, change in planned_committees(scenario):
+        words = [f"with {id_}" for id_ in members if id_ not in before]
+        words += [f"without {id_}" for id_ in before if id_ not in members]
         sitting = tuple(known.get(id_) or Validator(id=id_, city="") for id_ in members)
-        yield Sitting(fault.at or 0, change, sitting)
+        yield Sitting(change.at_us if change else 0, " and ".join(words), sitting)
+        before = members

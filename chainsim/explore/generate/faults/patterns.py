@@ -17,10 +17,10 @@ from chainsim.explore.generate.faults.reconfiguration import (
 )
 from chainsim.explore.generate.model import Cast, FaultModel, last_beginning_us
 from consensus.declaration import Declaration
+from nodes.ledger.governance.validators import FEWEST
 from scenarios.faults import FAULTS, Fault, When
 from scenarios.faults.network import Mangle
 from scenarios.rng import PPM, Stream
-from scenarios.validation.fault_budget import FEWEST
 
 OFTEN: Final = 1
 """``disk.rewrite_after`` in runs with outages: files may be compacted at every checkpoint."""

@@ -13,12 +13,12 @@ import msgspec
 
 from chainsim.explore.generate.faults.draw import Draw
 from consensus.types import max_faulty
+from nodes.ledger.governance.validators import FEWEST
 from scenarios.faults.membership import AddValidator, RevokeLicence
 from scenarios.market.genesis_merge import merged
 from scenarios.market.genesis_spec import PARTY_ROLES, PartySpec
 from scenarios.plan.submissions import LICENSOR
 from scenarios.schema import Observer, Scenario
-from scenarios.validation.fault_budget import FEWEST
 
 JOINER: Final = "joiner"
 """Id of the observer that a drawn ``add-validator`` promotes."""

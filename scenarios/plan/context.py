@@ -1,0 +1,85 @@
+"""Collects the facts about a scenario that the planning of a workload needs."""
+
+from __future__ import annotations
+
+from decimal import Decimal
+from operator import attrgetter
+
+import msgspec
+
+from consensus.protocol import is_external
+from nodes.ledger.genesis import Genesis
+from nodes.ledger.transactions import ValidatorUpdate
+from scenarios.faults.client import ClientFault
+from scenarios.faults.membership import CommitteeChange, MembershipFault, RevokeLicence
+from scenarios.keys import Keys
+from scenarios.market.genesis import registration_country
+from scenarios.market.genesis_spec import SeriesSpec
+from scenarios.places.cities import latency_cities
+from scenarios.plan.openings import hours_of, planned_timetable, real_weeks_of
+from scenarios.schema import Scenario, declared, ledger_nodes, light_observers
+from scenarios.syntax.conversion import entries, whole
+from scenarios.verbs.register import PlannedChange, withdrawal
+from scenarios.verbs.surroundings import Topology
+from scenarios.workload.base import Context, Workload
+
+
+def context_of(scenario: Scenario, genesis: Genesis, keys: Keys, index: int = 0) -> Context:
+    """The context in which the workload at ``index`` is planned or validated."""
+    attacks = entries("faults", scenario.faults, ClientFault)
+    nodes = (name for _, fault in attacks if whole(fault) for name in fault.selectors())
+    workloads = tuple(each for _, each in entries("workload", scenario.workload, Workload))
+    valid = msgspec.structs.replace(scenario, workload=workloads)
+    return Context(
+        genesis,
+        keys,
+        scenario.seed,
+        scenario.plan_until if isinstance(scenario.plan_until, int) else scenario.duration,
+        scenario.calendar.day,
+        index,
+        workloads=workloads,
+        attackers=frozenset(name.removesuffix(".desk") for name in nodes),
+        hours=hours_of(valid),
+        real_weeks=real_weeks_of(valid),
+        meanings=scenario.meanings,
+        run_us=scenario.duration,
+        stated_parties=scenario.genesis.parties,
+        planned_days=planned_timetable(valid),
+        prices=_prices(scenario),
+        country=registration_country(scenario),
+        topology=_topology(scenario),
+        fault_changes=tuple(fault_changes(scenario)),
+    )
+
+
+def _prices(scenario: Scenario) -> dict[str, Decimal]:
+    listed = entries("genesis.series", scenario.genesis.series, SeriesSpec)
+    return {it.id: Decimal(it.price) for _, it in listed if isinstance(it.price, int | Decimal)}
+
+
+def fault_changes(scenario: Scenario) -> list[PlannedChange]:
+    """The changes of seats and licences that faults plan, in order of time. They have no keys yet,
+    and a sender only if the fault names one."""
+    changes = []
+    for index, (path, fault) in enumerate(entries("faults", scenario.faults, object)):
+        if not isinstance(fault, CommitteeChange) or not whole(fault) or fault.node is None:
+            continue  # Validation reports a malformed one.
+        at_us = fault.at or 0
+        if isinstance(fault, MembershipFault):
+            update = ValidatorUpdate(change=fault.CHANGE, validator=fault.about)
+            changes.append(PlannedChange(at_us, fault.proposer or "", update, path, index))
+        elif isinstance(fault, RevokeLicence):
+            suspension, revocation = withdrawal(fault.about)
+            sender = fault.by or ""
+            if fault.notice:
+                changes.append(PlannedChange(at_us - fault.notice, sender, suspension, path, index))
+            changes.append(PlannedChange(at_us, sender, revocation, path, index))
+    return sorted(changes, key=attrgetter("at_us"))
+
+
+def _topology(scenario: Scenario) -> Topology:
+    return Topology(
+        nodes=[node.id for node in (*ledger_nodes(scenario), *light_observers(scenario))],
+        cities=latency_cities(scenario),
+        has_fixed_validators=declared(scenario).opaque or is_external(scenario.consensus.protocol),
+    )

@@ -1,0 +1,89 @@
+"""The parties and nodes that verbs bring into a run.
+
+Nothing that shapes the start of a run may depend on them. A verb that is typed into a running
+network then leaves the past unchanged, and the saved file gives the same digest.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from operator import attrgetter
+from typing import Final, NamedTuple, cast
+
+from scenarios.market.genesis_merge import merged
+from scenarios.market.genesis_spec import PARTY_ROLES, plain_role
+from scenarios.places.cities import client_cities, default_city, latency_cities
+from scenarios.schema import Scenario, Validator, ledger_nodes, seats
+from scenarios.syntax.conversion import entries, whole
+from scenarios.syntax.shorthands import city_key
+from scenarios.table import ROLES, Role
+from scenarios.verbs.spec import GOVERNANCE, Verb
+from scenarios.workload.verbs import Verbs
+
+_subjects: Final = attrgetter(*GOVERNANCE)
+
+
+class Newcomer(NamedTuple):
+    """A party that a verb registers."""
+
+    role: str
+    """The word after ``as``, or ``validator`` for a party that only ``admit`` names."""
+    city: str
+    """The city of its client."""
+
+
+class Entrants(NamedTuple):
+    """The newcomers of a scenario, by id."""
+
+    parties: dict[str, Newcomer]
+    nodes: dict[str, Validator]
+    """The nodes that ``admit`` starts, also for parties of genesis."""
+
+
+def governance_verbs(scenario: Scenario) -> Iterator[Verb]:
+    """Yield the well-formed verbs that change parties, licences or seats."""
+    for _, workload in entries("workload", scenario.workload, Verbs):
+        for _, verb in entries("steps", workload.steps, Verb):
+            if any(_subjects(verb)) and whole(verb):
+                yield verb
+
+
+def newcomers(scenario: Scenario) -> Entrants:
+    """The newcomers, as the first verb about each describes it. Without a ``city``, an investor is
+    where its custodian is, and a node where its party is."""
+    entrants = Entrants({}, {})
+    verbs = [verb for verb in governance_verbs(scenario) if verb.onboard or verb.admit]
+    if not verbs or not seats(scenario) or not whole(scenario.validators):
+        return entrants
+    first_nodes = {node.id: node.city for node in ledger_nodes(scenario)}
+    known = {party.id: party for party in merged(scenario).parties}
+    cities = first_nodes | client_cities(scenario)
+    in_use = filter(whole, (*cities.values(), *latency_cities(scenario)))
+    spellings = {city_key(city): city for city in in_use}
+    for verb in sorted(verbs, key=lambda verb: verb.onboard is None):
+        id_ = verb.onboard or str(verb.admit)
+        stated = verb.city and spellings.get(city_key(verb.city), verb.city)
+        if id_ not in cities:
+            role = (verb.as_ or "investor") if verb.onboard else "validator"
+            inherited = cities.get(verb.by or "") if role == "investor" else None
+            cities[id_] = stated or inherited or default_city(scenario)
+            entrants.parties[id_] = Newcomer(role, cities[id_])
+        if verb.admit and id_ not in first_nodes and id_ not in entrants.nodes:
+            party = known.get(id_)
+            entrants.nodes[id_] = Validator(
+                id=id_,
+                name=(party.name if party else None) or "",
+                role=_node_role(party.role if party else entrants.parties[id_].role),
+                city=stated or cities[id_],
+            )
+    return entrants
+
+
+def _node_role(party_role: str | None) -> Role:
+    word = plain_role(PARTY_ROLES.get(party_role or "", "validator"))
+    return cast(Role, word) if word in ROLES else "other"
+
+
+def all_ledger_nodes(scenario: Scenario) -> list[Validator]:
+    """The nodes that keep a ledger from the start, and then those that ``admit`` starts."""
+    return [*ledger_nodes(scenario), *newcomers(scenario).nodes.values()]

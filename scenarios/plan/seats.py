@@ -1,0 +1,64 @@
+"""The validator sets that a scenario plans, for everything that must know them before the run."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from nodes.ledger.transactions import ValidatorUpdate
+from scenarios.keys import Keys
+from scenarios.market.genesis import make_genesis
+from scenarios.plan.context import context_of, fault_changes
+from scenarios.plan.newcomers import governance_verbs
+from scenarios.schema import Scenario, seats
+from scenarios.verbs.register import PlannedChange, Register
+from scenarios.workload.verbs import planner_after
+
+
+class PlannedCommittee(NamedTuple):
+    """A validator set, and the change that creates it; None for the first set."""
+
+    members: tuple[str, ...]
+    change: PlannedChange | None = None
+
+
+def has_seat_verbs(scenario: Scenario) -> bool:
+    """Whether a verb may change the validators. Planning the seats then needs a valid genesis."""
+    return any(verb.admit or verb.expel or verb.revoke for verb in governance_verbs(scenario))
+
+
+def planned_register(scenario: Scenario) -> tuple[Register, list[PlannedChange]]:
+    """The register at the start, and its planned changes of licences and seats in order of time.
+
+    Without verbs of seats, only faults count, so that every released file stays valid.
+    """
+    if not has_seat_verbs(scenario):
+        return Register(seat.id for seat in seats(scenario)), fault_changes(scenario)
+    keys = Keys(scenario.seed, "fast")
+    context = context_of(scenario, make_genesis(scenario, keys), keys)
+    planner = planner_after(context, len(context.workloads))
+    return Register.of(context.genesis), planner.governance.changes
+
+
+def register_for_faults(scenario: Scenario) -> tuple[Register, list[PlannedChange]]:
+    """Like ``planned_register``, as the faults that send a VALIDATOR_UPDATE see it.
+
+    Without verbs of seats, they assume that every removal succeeds, and ignore revocations. Their
+    signers, and so the digests of saved counterexamples, depend on that.
+    """
+    updates = [it for it in fault_changes(scenario) if isinstance(it.body, ValidatorUpdate)]
+    if updates and has_seat_verbs(scenario):
+        return planned_register(scenario)
+    return Register((seat.id for seat in seats(scenario)), fewest=0), updates
+
+
+def planned_committees(scenario: Scenario) -> Iterator[PlannedCommittee]:
+    """Yield the first validator set, and each different one that follows."""
+    register, changes = planned_register(scenario)
+    members = tuple(register.members)
+    yield PlannedCommittee(members)
+    for change in changes:
+        register.enter(change.body)
+        if tuple(register.members) != members:
+            members = tuple(register.members)
+            yield PlannedCommittee(members, change)
