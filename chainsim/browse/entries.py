@@ -16,15 +16,18 @@ from chainsim.chain.lookup import ReceiptRow, RequestRow
 from chainsim.text.transactions import refusal_line, system_line, transaction_line
 from nodes.ledger import transactions as tx
 from nodes.ledger.codes import ENVELOPE, OK
+from nodes.ledger.deals import step_of, types_of
 
 FAILED: Final = ("refused", "expired", "cancelled", "lapsed")
 UNSETTLED: Final = (*FAILED, "waiting", "unfilled", "unordered", "unknown")
+QUEUEING: Final = tx.types_with("queues")
+_PAYMENTS: Final = (*types_of("transfer"), *types_of("payment", effect="opens"))
 TYPE_LISTS: Final[dict[str, tuple[str, ...]]] = {
     **{name.lower(): (name,) for name in tx.BODIES},
-    **dict.fromkeys(("payments", "transfers"), ("TRANSFER", "PAYMENT_QUEUE")),
-    "queued": ("PAYMENT_QUEUE", "DVP_MATCH"),
-    "trades": ("DVP_PROPOSE",),
-    "bids": ("BID", "BID_COMMIT"),
+    **dict.fromkeys(("payments", "transfers"), _PAYMENTS),
+    "queued": tuple(QUEUEING),
+    "trades": types_of("trade", effect="opens"),
+    "bids": types_of("bid", effect="opens"),
 }
 """The types of transaction in each list that has a name."""
 _REASONS: Final[dict[Outcome, str]] = {
@@ -80,9 +83,9 @@ class Entries:
         end = self.outcomes.stages(receipt)[-1]
         request = self.request(receipt)
         queued_us = None
-        if receipt.type in ("PAYMENT_QUEUE", "DVP_MATCH") and "queued_us" in end.receipt.data:
+        if receipt.type in QUEUEING and "queued_us" in end.receipt.data:
             queued_us = int(end.receipt.data["queued_us"])
-        elif receipt.type in ("PAYMENT_QUEUE", "DVP_MATCH") and end.outcome == "waiting":
+        elif receipt.type in QUEUEING and end.outcome == "waiting":
             queued_us = max(0, self.source.end_us - receipt.time_us)
         return Entry(
             id=id_of(receipt),
@@ -114,7 +117,7 @@ class Entries:
         if end.code:
             return refusal_line(end.code, "", None, subjects)
         if end.outcome == "cancelled":
-            is_offer = end.receipt.type == "OFFER_SETTLE"
+            is_offer = step_of(end.receipt.type).kind == "offer"
             return "the offer was cancelled" if is_offer else self.line(end.receipt)
         if end.outcome == "settled" and end.receipt.type == "AUCTION_SETTLE":
             # A bid may be filled in part, and its line states the whole.
@@ -144,7 +147,7 @@ class Entries:
         request, subjects = self.unordered[name], self.source.subjects
         # Only blocks store bodies, but the table of requests has the facts of a payment.
         line = f"{request.party} requests {request.type or 'a transaction'}"
-        is_own_payment = request.type in ("TRANSFER", "PAYMENT_QUEUE")
+        is_own_payment = request.type in _PAYMENTS
         if is_own_payment and request.payee and request.asset and request.payment_minor:
             money = tx.Money(request.asset, int(request.payment_minor))
             body = tx.Transfer(source="", target=request.payee, amount=money)

@@ -16,7 +16,7 @@ import msgspec
 
 from chainsim.browse import traced
 from chainsim.browse.blocks import BlockReader
-from chainsim.browse.entries import Entries, id_of, references_of
+from chainsim.browse.entries import QUEUEING, Entries, id_of, references_of
 from chainsim.browse.outcomes import Stage
 from chainsim.browse.values import Entry, Event, Posting, Transaction
 from chainsim.chain import lookup
@@ -222,7 +222,7 @@ class Lives:
         own, *later = outcomes.stages(receipt)
         text = f"committed in block {height}"
         waits = own.outcome == "waiting" and not (later and later[0].receipt.height == height)
-        if waits and receipt.type in ("PAYMENT_QUEUE", "DVP_MATCH"):
+        if waits and receipt.type in QUEUEING:
             text += ", and left in the queue: it could not be paid yet"
         yield Event(at_us, "committed", text, f"block {height}")
         for stage in later:

@@ -16,30 +16,15 @@ from chainsim.browse.source import Source
 from chainsim.browse.values import Outcome
 from chainsim.chain import lookup
 from chainsim.chain.lookup import PostingRow, ReceiptRow
+from nodes.ledger import deals
 from nodes.ledger import transactions as tx
 from nodes.ledger.codes import OK
+from nodes.ledger.deals import ENDINGS, step_of, types_of
 from nodes.ledger.issuance.auction_report import bid_result
 from nodes.ledger.issuance.offer_settlement import lapse_codes
-from nodes.ledger.receipts import NETTING
 from nodes.ledger.references import REPEAT
 
-_ENDINGS: Final[dict[str, Outcome]] = {
-    "PAYMENT_SETTLE": "settled",
-    "PAYMENT_EXPIRE": "expired",
-    "PAYMENT_CANCEL": "cancelled",
-    "DVP_SETTLE": "settled",
-    "DVP_EXPIRE": "expired",
-    "DVP_CANCEL": "cancelled",
-}
-_TRADE_STEPS: Final = ("DVP_PROPOSE", "DVP_ACCEPT", "DVP_MATCH")
-_SALE_STEPS: Final = ("BID_REVEAL", "AUCTION_ALLOT", "AUCTION_SETTLE", "OFFER_CLOSE")
-_SALES: Final = {
-    **dict.fromkeys(("auction", "bid"), "auction"),
-    **dict.fromkeys(("offer", "subscribe", "tender"), "offer"),
-}
-"""The field that names a transaction's sale, by the first word of its type."""
 _OVERRULING: Final = tx.types_with("cancels trades")
-_IMMEDIATE: Final = ("TRANSFER", "FORCED_TRANSFER", "DVP_SETTLE", NETTING)
 
 
 class Stage(NamedTuple):
@@ -55,12 +40,7 @@ class Stage(NamedTuple):
 
 def deal_of(receipt: ReceiptRow) -> tuple[str, str]:
     """The kind and the id of the payment, trade, auction or offer that a receipt belongs to."""
-    family = receipt.type.partition("_")[0].lower()
-    if family in ("payment", "dvp"):
-        return family, receipt.data.get(family) or getattr(receipt.body, "id", None) or ""
-    if sale := _SALES.get(family):
-        return sale, getattr(receipt.body, sale, "") or getattr(receipt.body, "id", "")
-    return "", ""
+    return deals.deal_of(receipt.type, receipt.data, receipt.body)
 
 
 class Outcomes:
@@ -71,16 +51,18 @@ class Outcomes:
 
     @cached_property
     def _deals(self) -> dict[tuple[str, str], list[ReceiptRow]]:
-        types = {*_ENDINGS, *_TRADE_STEPS, *_SALE_STEPS, "OFFER_SETTLE"}
-        deals = defaultdict(list)
+        """The receipts that can decide the outcome of an earlier one, and trades' proposals."""
+        types = set(types_of("payment", "trade", "auction", "bid", "offer"))
+        types -= set(types_of("payment", "bid", effect="opens"))
+        steps = defaultdict(list)
         for receipt in lookup.accepted(self._source.database, types):
-            deals[deal_of(receipt)].append(receipt)
-        return deals
+            steps[deal_of(receipt)].append(receipt)
+        return steps
 
     @cached_property
     def _payments(self) -> dict[str, ReceiptRow]:
         """The receipts that queued payments. They are many, and outcomes don't need them."""
-        receipts = lookup.accepted(self._source.database, ["PAYMENT_QUEUE"])
+        receipts = lookup.accepted(self._source.database, types_of("payment", effect="opens"))
         return {receipt.data["payment"]: receipt for receipt in receipts}
 
     @cached_property
@@ -92,9 +74,9 @@ class Outcomes:
     def opener(self, receipt: ReceiptRow) -> ReceiptRow:
         """The first receipt of the queued payment or the trade of ``receipt``; else that itself."""
         kind, id_ = deal_of(receipt)
-        if receipt.code != OK or kind not in ("payment", "dvp"):
+        if receipt.code != OK or kind not in ("payment", "trade"):
             return receipt
-        if kind == "dvp":
+        if kind == "trade":
             return self._deals[kind, id_][0]
         return self.payment(id_) or receipt  # a predecessor of the chain may have queued it
 
@@ -106,18 +88,17 @@ class Outcomes:
         """The transaction's own stage, then one for each later receipt that concerns it."""
         if receipt.code != OK:
             return [Stage(receipt, "repeated" if receipt.code == REPEAT else "refused")]
-        if receipt.type == "PAYMENT_QUEUE":
-            later = [Stage(end, _ENDINGS[end.type]) for end in self._later(receipt)]
-        elif receipt.type in _TRADE_STEPS:
-            later = list(self._trade(receipt))
-        elif receipt.type in ("BID", "BID_COMMIT", "BID_REVEAL"):
+        kind, effect, _ = step_of(receipt.type)
+        if kind == "bid":
             later = list(self._bid(receipt))
-        elif receipt.type in ("SUBSCRIBE", "TENDER"):
+        elif kind == "order":
             later = list(self._order(receipt))
-        elif receipt.digest is None and receipt.type in _ENDINGS:
-            return [Stage(receipt, _ENDINGS[receipt.type])]
+        elif kind in ("payment", "trade") and effect not in ENDINGS:
+            later = list(self._payment_or_trade(receipt))
+        elif kind in ("transfer", "seizure", "netting", "payment", "trade") and effect != "cancels":
+            return [Stage(receipt, ENDINGS[effect])]
         else:
-            return [Stage(receipt, "settled" if receipt.type in _IMMEDIATE else "accepted")]
+            return [Stage(receipt, "accepted")]
         stages = [Stage(receipt, "waiting"), *later]
         if stages[-1].outcome == "waiting" and self._source.missing_blocks:
             stages[-1] = stages[-1]._replace(outcome="unknown")  # its end may be in the gap
@@ -126,11 +107,11 @@ class Outcomes:
     def _later(self, receipt: ReceiptRow) -> list[ReceiptRow]:
         return [other for other in self._deals[deal_of(receipt)] if other.order > receipt.order]
 
-    def _trade(self, receipt: ReceiptRow) -> Iterator[Stage]:
+    def _payment_or_trade(self, receipt: ReceiptRow) -> Iterator[Stage]:
         last = receipt
         for last in self._later(receipt):
-            yield Stage(last, _ENDINGS.get(last.type, "waiting"))
-        if last.type in _ENDINGS:
+            yield Stage(last, ENDINGS.get(step_of(last.type).effect, "waiting"))
+        if step_of(last.type).effect in ENDINGS or step_of(last.type).kind != "trade":
             return
         for order in self._overruling:
             if order.order > last.order and self._cancels(order, last):
@@ -145,11 +126,11 @@ class Outcomes:
             return True
         if named is None or not isinstance(trade, tx.DvpPropose):
             return False
-        is_reserved = step.type == "DVP_ACCEPT"
-        if order.type == "REDEEM":
+        is_reserved = isinstance(step.body, tx.DvpAccept)
+        if step_of(order.type).kind == "redemption":
             return not is_reserved and order.data["series"] == trade.delivery.amount.asset
         # An order cancels trades from the latest deadline down, and releases both of their legs.
-        last = next((receipt.body for receipt in self._deals["dvp", named]), None)
+        last = next((receipt.body for receipt in self._deals["trade", named]), None)
         if not is_reserved or not isinstance(last, tx.DvpPropose):
             return False
         return (trade.deadline_us, trade.id) > (last.deadline_us, last.id) and all(
@@ -162,16 +143,19 @@ class Outcomes:
         series = self._source.subjects.asset_of(bid.body)
         for later in self._later(bid):
             result = bid_result(later.data, number)
-            if later.type == "BID_REVEAL":
+            step = step_of(later.type)
+            if step.kind == "bid":
                 if (later.sender, later.data["reference"]) == (bid.sender, bid.data["reference"]):
                     number = int(later.data["number"])
                     yield Stage(later, "waiting")
+            elif step.effect == "advances":  # the close says nothing of single bids
+                continue
             elif result is None:
                 yield Stage(later, "unfilled")
                 return
             elif isinstance(result, str):
                 yield Stage(later, "lapsed", code=result)
-            elif later.type == "AUCTION_ALLOT":
+            elif step.effect == "allots":
                 yield Stage(later, "waiting", (result, series))
             else:
                 currency = self._source.subjects.units.series.get(series, "")
@@ -179,7 +163,7 @@ class Outcomes:
 
     def _order(self, order: ReceiptRow) -> Iterator[Stage]:
         """An order in an offer ends with the receipt that takes or releases what it reserved."""
-        field = "cash_account" if order.type == "SUBSCRIBE" else "securities_account"
+        field = "securities_account" if isinstance(order.body, tx.Tender) else "cash_account"
         account = getattr(order.body, field, "")
         *_, reserved = self._postings(order, account)
         unfilled: Outcome = "unfilled"
@@ -188,7 +172,7 @@ class Outcomes:
             postings = self._postings(later, account, reserved.asset)
             if isinstance(later.body, tx.OfferClose) and later.body.cancel:
                 unfilled = "cancelled"
-            elif later.type != "OFFER_SETTLE":
+            elif step_of(later.type).kind != "offer":
                 # Orders are withdrawn by offer id, and the stored receipt names the last.
                 is_reached = later.data.get("offer", "") >= deal_of(order)[1]
                 if (

@@ -15,7 +15,7 @@ from chainsim.cli.options import FOLDER, duration, refusing
 from chainsim.exit_codes import DISK_FULL, ExitCode, Refused
 from chainsim.text.amounts import genesis_units
 from chainsim.text.quantities import seconds
-from chainsim.text.receipts import readable, with_plain_roles
+from chainsim.text.receipts import readable
 from nodes.ledger.currencies import PKR, commodity_unit
 from nodes.ledger.later_rules import advice
 from nodes.ledger.transactions import decode
@@ -345,8 +345,8 @@ def _final_text(folder: Folder, result: Result) -> str:
         text += " (sent by an earlier call)"
     elif result.latency_us is not None:
         text += f", after {seconds(result.latency_us)}"
-    detail = with_plain_roles(result.detail, result.type)
-    detail = readable(detail, genesis_units(folder.spec.genesis), _subject(result.body))
+    units = genesis_units(folder.spec.genesis)
+    detail = readable(result.detail, units, _subject(result.body), result.type)
     return text + f": {detail}".rstrip(": ")
 
 

@@ -17,19 +17,18 @@ from chainsim.proofs.file import Claim
 from chainsim.text.amounts import Units, unit_of
 from chainsim.text.transactions import Subjects, refusal_line, system_line, transaction_line
 from consensus.messages import Request
-from nodes.ledger import kinds
+from nodes.ledger import deals, kinds
 from nodes.ledger import transactions as tx
 from nodes.ledger.codes import OK
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.market_records import BidEntry, Instruction, Payment
-from nodes.ledger.receipts import PAYMENT_EXPIRE, PAYMENT_SETTLE, Receipt
+from nodes.ledger.receipts import Receipt
 from nodes.ledger.records import NO_BALANCE, PARTITIONS
 
 Lookup = Callable[[kinds.Key], Any]
 """Returns the value of a key in the verified state, or None if the state has no such entry."""
 
-ENDED: Final = ("SETTLED", "CANCELLED", "EXPIRED", "LAPSED")
-"""The final states of a queued payment, a trade or a bid."""
+_QUEUEING: Final = deals.types_of("payment", effect="opens")
 
 
 class Unproven(Exception):
@@ -93,23 +92,22 @@ def _decoded(executed: Executed) -> tx.Transaction | None:
 def deal_key(executed: Executed) -> kinds.Key | None:
     """The state's key of the queued payment, trade or bid that an accepted receipt belongs to."""
     receipt, transaction = executed.receipt, _decoded(executed)
-    kind, data = receipt.type.partition("_")[0].lower(), dict(receipt.data)
-    if receipt.code == OK and receipt.type in ("BID", "BID_REVEAL"):
-        return kinds.BID, data["auction"], data["number"].zfill(6)
-    if receipt.code != OK or kind not in (kinds.PAYMENT, kinds.DVP):
+    if receipt.code != OK:
         return None
-    body = transaction.body if transaction else None
-    return kind, data.get(kind) or str(getattr(body, "id", ""))
-
-
-def ends_payment(later: Receipt, queued: Receipt) -> bool:
-    """Whether ``later`` takes the payment that ``queued`` entered out of the queue."""
-    return (
-        queued.type == "PAYMENT_QUEUE"
-        and later.type in (PAYMENT_SETTLE, PAYMENT_EXPIRE, "PAYMENT_CANCEL")
-        and queued.code == later.code == OK
-        and dict(later.data).get("payment") == dict(queued.data).get("payment")
+    return deals.state_key(
+        receipt.type, dict(receipt.data), transaction.body if transaction else None
     )
+
+
+def ends_payment(later: Receipt, queued: Executed) -> bool:
+    """Whether ``later`` takes the payment that ``queued`` entered out of the queue."""
+    if (
+        queued.receipt.type not in _QUEUEING
+        or deals.step_of(later.type).effect not in deals.ENDINGS
+    ):
+        return False
+    key = deal_key(queued)
+    return key is not None and key == deal_key(Executed(later, None))
 
 
 class _ProvenSubjects(Subjects):
@@ -177,8 +175,8 @@ def _transaction(
     if isinstance(deal, Instruction):
         for leg in deal.legs:
             subjects.add_asset(leg.asset)
-    end = next((each.receipt for each in later if ends_payment(each.receipt, receipt)), None)
-    if receipt.type == "PAYMENT_QUEUE" and deal and deal.status in ENDED and end is None:
+    end = next((each.receipt for each in later if ends_payment(each.receipt, own)), None)
+    if receipt.type in _QUEUEING and deal and deal.status in deals.ENDED and end is None:
         raise Unproven("it lacks the receipt with which the payment left the queue")
     moved: Counter[tuple[str, str]] = Counter()
     for posting in receipt.postings:

@@ -14,7 +14,7 @@ from chainsim.chain.source import BlockSource
 from chainsim.chain.walk import Progress, Walk
 from chainsim.exit_codes import Refused
 from chainsim.proofs.checking import SignedFact, check_proof
-from chainsim.proofs.facts import ENDED, Executed, Unproven, deal_key, ends_payment, read_fact
+from chainsim.proofs.facts import Executed, Unproven, deal_key, ends_payment, read_fact
 from chainsim.proofs.file import FORMAT, VERSION, Claim, Proof, Segment, StateEntry
 from consensus.crypto import Ed25519Scheme
 from consensus.encoding import encode
@@ -23,6 +23,7 @@ from consensus.protocol import PROTOCOLS
 from consensus.types import Digest
 from nodes import light_proofs
 from nodes.block import Block
+from nodes.ledger.deals import ENDED
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.kinds import BALANCE, Key, entry_of
 from nodes.ledger.state import key_bytes
@@ -66,7 +67,7 @@ class _Collector:
         subject = self._subject
         for position, receipt in enumerate(all_receipts(block)):
             is_subject = (receipt.height, position) == (subject.height, subject.position)
-            if is_subject or (self._deal and ends_payment(receipt, self._receipts[0].receipt)):
+            if is_subject or (self._deal and ends_payment(receipt, self._receipts[0])):
                 [evidence] = light_proofs.evidence_at(block, [position])
                 self._evidence.append(evidence)
                 self._receipts.append(Executed(receipt, evidence.request))

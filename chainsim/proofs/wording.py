@@ -12,6 +12,7 @@ from chainsim.text.foreign import one_line
 from chainsim.text.prose import listed
 from chainsim.text.quantities import plural
 from nodes.ledger.codes import OK
+from nodes.ledger.deals import types_of
 from nodes.ledger.market_records import BidEntry, Instruction, Lot
 
 DEMONSTRATION: Final = (
@@ -37,7 +38,7 @@ _STATUS: Final = {
     "LAPSED": "had lapsed",
     "TAKEN": "had no allotment",
 }
-_ORDERS: Final = ("BID_COMMIT", "SUBSCRIBE", "TENDER")
+_ORDERS: Final = types_of("bid", "order")
 
 
 def sentence(signed: SignedFact) -> str:
@@ -62,7 +63,7 @@ def details(signed: SignedFact) -> Iterator[str]:
     transaction, units = signed.fact.transaction, signed.fact.units
     if transaction is None or transaction.code != OK:
         return
-    if transaction.type in _ORDERS:
+    if transaction.type in _ORDERS and transaction.deal is None:
         yield "This does not show that it was filled; prove the settlement or the holding for that."
     if transaction.changes and transaction.deal is None:
         moves = []

@@ -3,10 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from functools import cache, cached_property
+from functools import cached_property
 from typing import Final
-
-from msgspec.structs import asdict
 
 from chainsim.text.amounts import Units, scenario_units
 from chainsim.text.prose import first_few
@@ -15,65 +13,44 @@ from nodes.ledger import details
 from nodes.ledger.access import ROWS
 from nodes.ledger.compliance.parties import AUTHORITIES
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.instruments.validation import explained_problems
-from nodes.ledger.issuance.series import from_body
+from nodes.ledger.instruments.validation import Problem
 from nodes.ledger.later_rules import advice
-from nodes.ledger.references import first_result
+from nodes.ledger.records import Referenced
+from nodes.ledger.refusals import decode_refusal
 from nodes.ledger.role_refusals import (
     NoCosigner,
     NoSecondAuthority,
-    RoleRefusal,
     WrongRegistration,
     WrongSender,
 )
-from nodes.ledger.transactions import Body, SeriesDefine, Transaction, decode
-from nodes.ledger.versions import LATEST_RULES, RULES_V8
+from nodes.ledger.transactions import Body, Transaction, decode
+from nodes.ledger.versions import LATEST_RULES
 from scenarios.keys import Keys
 from scenarios.market.genesis import (
     make_genesis,
     rules_version,
 )
-from scenarios.market.genesis_spec import LEDGER_ROLES, plain_role
+from scenarios.market.genesis_spec import plain_role
 from scenarios.schema import Scenario
 from scenarios.workload import Submission
 
 
-def readable(detail: str, units: Units, subject: str = "") -> str:
-    """A receipt's detail with amounts in major units, or marked if their unit is unknown.
-    ``subject`` is the asset that the transaction is about."""
-    if (repeated := first_result(detail)) and repeated.detail:  # It quotes the first refusal.
-        return detail.removesuffix(repeated.detail) + readable(repeated.detail, units, subject)
-    parsed = details.parse(detail)
-    if parsed is None:
-        return detail
-    template, fields = parsed
-    asset = fields.asset or subject
-    if not units.knows(asset):
-        return f"{detail} (in minor units)"
-    first, other = (units.text(it, asset) for it in (fields.amount, fields.other))
-    wording = template.wording
-    if template.unit:  # A formatted amount names its own unit.
-        wording = wording.replace(f" {template.unit}", "")
-    return wording.format_map(asdict(fields) | {"amount": first, "other": other})
-
-
-def explained(detail: str, body: Body | None, subjects: Subjects) -> str:
-    """The ``detail`` of a refusal of ``body`` in major units, with any terms that must change."""
-    if isinstance(body, SeriesDefine):
-        series = from_body(body)
-        # Version 9 has reworded the problems of a commodity.
-        for problem in (*explained_problems(series), *explained_problems(series, RULES_V8)):
-            if problem.detail == detail:
-                return str(problem)
-    if body is not None:
-        detail = with_plain_roles(detail, Transaction(body).type)
-    return readable(detail, subjects.units, subjects.asset_of(body))
-
-
-def with_plain_roles(detail: str, transaction: str) -> str:
-    """The ``detail`` of a refused ``transaction`` type, with roles as scenarios name them."""
-    match _role_refusals(transaction).get(detail):
-        case WrongSender(role):
+def readable(
+    detail: str, units: Units, subject: str = "", type_name: str = "", body: Body | None = None
+) -> str:
+    """A receipt's detail with amounts in major units, roles as scenarios name them, and any terms
+    that must change. ``subject`` is the asset that the transaction is about."""
+    match decode_refusal(detail, type_name, body):
+        case Referenced(detail=first) if first:  # It quotes the first refusal.
+            return detail.removesuffix(first) + readable(first, units, subject, type_name, body)
+        case details.Detail(template, fields) if template.has_amount:
+            asset = fields.asset or subject
+            if not units.knows(asset):
+                return f"{detail} (in minor units)"
+            return template.in_major_units(fields, units, asset)
+        case Problem() as problem:
+            return str(problem)
+        case WrongSender(role, transaction):
             return f"the role {plain_role(role)} may not send {transaction}"
         case WrongRegistration(role, new_role):
             return f"the role {plain_role(role)} may not register the role {plain_role(new_role)}"
@@ -84,19 +61,10 @@ def with_plain_roles(detail: str, transaction: str) -> str:
     return detail
 
 
-@cache
-def _role_refusals(transaction: str) -> dict[str, RoleRefusal]:
-    """The refusals about roles that a type of transaction can get, by their stored details."""
-    refusals: list[RoleRefusal] = [NoSecondAuthority()]
-    for role in LEDGER_ROLES:
-        refusals.append(WrongSender(role, transaction))
-        if transaction == "PARTY_REGISTER":
-            refusals.extend(WrongRegistration(role, new_role) for new_role in LEDGER_ROLES)
-    # The table decides, because "dealer must co-sign" can also name a party with that id.
-    for row in ROWS:
-        if row.transaction == transaction and row.co_signers in LEDGER_ROLES:
-            refusals.append(NoCosigner(row.co_signers))
-    return {refusal.detail: refusal for refusal in refusals}
+def explained(detail: str, body: Body | None, subjects: Subjects) -> str:
+    """The ``readable`` detail of a refusal of ``body``."""
+    type_name = Transaction(body).type if body else ""
+    return readable(detail, subjects.units, subjects.asset_of(body), type_name, body)
 
 
 class Refusals:
@@ -120,7 +88,7 @@ class Refusals:
     def of_roles(self, detail: str, submission: Submission) -> str:
         """A ``detail`` about a ledger role, in terms of the scenario's parties; else empty."""
         remedy = f"must co-sign; name it in `{'by' if submission.verb else 'cosigners'}`"
-        match _role_refusals(submission.type).get(detail):
+        match decode_refusal(detail, submission.type):
             case NoSecondAuthority():
                 own_role = self._genesis.roles.get(submission.party)
                 others = [role for role in AUTHORITIES if role != own_role]
@@ -131,7 +99,7 @@ class Refusals:
                 senders = self._senders(transaction, role)
                 return f"{submission.party} may not send {transaction}, but {senders} may"
             case WrongRegistration():
-                return with_plain_roles(detail, submission.type)
+                return readable(detail, self._subjects.units, type_name=submission.type)
         return ""
 
     def _senders(self, transaction: str, refused_role: str) -> str:

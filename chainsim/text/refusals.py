@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
-from nodes.ledger import codes
+from nodes.ledger import codes, details
 from nodes.ledger.references import REPEAT
+from nodes.ledger.refusals import decode_refusal
 
 REFUSALS: Final = {
     codes.E_ALLOT_MISMATCH: "the validators computed another allotment",
@@ -59,11 +60,12 @@ REFUSALS: Final = {
     REPEAT: "the same transaction had been submitted before",
 }
 """The phrase for each code with which the ledger refuses a transaction."""
-_REDUNDANT: Final = ("", "the deadline has passed", "not the sender's registered key")
-"""The details of receipts that add nothing to the phrase for their code."""
 
 
 def refusal(code: str, detail: str = "") -> str:
     """Says in words why the ledger refused a transaction, with the detail if that says more."""
     reason = REFUSALS.get(code, f"a rule of the ledger forbade it ({code})")
-    return reason if detail in _REDUNDANT else f"{reason}: {detail}"
+    match decode_refusal(detail):
+        case details.Detail(details.PAST_DEADLINE | details.WRONG_KEY):  # the phrase says as much
+            return reason
+    return f"{reason}: {detail}" if detail else reason

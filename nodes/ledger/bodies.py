@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, ClassVar, Final, Literal, TypeAlias
+from typing import Annotated, ClassVar, Final, Literal, NamedTuple, TypeAlias
 
 import msgspec
 
@@ -43,6 +43,22 @@ Trait: TypeAlias = Literal["payment", "meets obligations", "queues", "cancels tr
 - cancels trades: it may cancel other parties' trades, listed as "dvp" in its receipt.
 """
 
+DealKind: TypeAlias = Literal[
+    "transfer", "seizure", "mint", "burn", "credit", "repayment", "coupon", "redemption", "netting",
+    "payment", "trade", "auction", "bid", "offer", "order", "none",
+]  # fmt: skip
+"""The kinds in the first row take one receipt. A "payment" goes through the queue."""
+DealEffect: TypeAlias = Literal["opens", "advances", "allots", "settles", "cancels", "expires"]
+
+
+class DealStep(NamedTuple):
+    """The part that an accepted transaction plays in a deal; ``deals`` follows it."""
+
+    kind: DealKind
+    effect: DealEffect
+    id_field: str = ""
+    """The body's field with the id of the deal or, for a bid or an order, of its sale."""
+
 
 class Money(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """An amount, in minor units, of a currency or a security."""
@@ -76,6 +92,8 @@ class Body(msgspec.Struct, frozen=True, kw_only=True, tag_field="type", forbid_u
     its handler: the one public function ``(ctx, body)`` whose ``body`` has this class.
     """
 
+    DEAL: ClassVar[DealStep | None]
+    """Every type states this itself; None if it is part of no deal."""
     SINCE: ClassVar[int] = RULES_V1
     """The rules version that introduces the type."""
     TRAITS: ClassVar[tuple[Trait, ...]] = ()

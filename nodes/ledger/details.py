@@ -1,24 +1,25 @@
-"""Templates for the details of refusals that contain amounts.
+"""Templates for the details of refusals that outputs must recognise, such as those with amounts.
 
 Receipts and replies carry a detail only as text, in minor units. That text is hashed, so a template
-must never change. ``Template.text`` writes it, and ``parse`` gives the typed fields back.
+must never change. ``Template.text`` writes it, and ``refusals.decode_refusal`` reads it.
 """
 
 from __future__ import annotations
 
 from contextlib import suppress
-from typing import Final
+from functools import lru_cache
+from typing import Final, NamedTuple
 
 import msgspec
 from msgspec.structs import asdict
 
-from nodes.ledger.currencies import USD
+from nodes.ledger.currencies import USD, Units
 
 
 class Fields(msgspec.Struct, frozen=True):
     """The values in a refusal's detail text. ``amount`` and ``other`` are in minor units."""
 
-    amount: int
+    amount: int = 0
     other: int = 0
     asset: str = ""
     """Empty if the amounts are of the asset that the transaction is about."""
@@ -36,11 +37,29 @@ class Template(msgspec.Struct, frozen=True):
     asset: str = ""
     """The asset of the amounts, if it is always the same."""
 
+    @property
+    def has_amount(self) -> bool:
+        return "{amount}" in self.wording
+
     def text(
-        self, amount: int, other: int = 0, *, asset: str = "", name: str = "", bid: int = 0
+        self, amount: int = 0, other: int = 0, *, asset: str = "", name: str = "", bid: int = 0
     ) -> str:
         """Format the refusal's detail text as the receipt stores it."""
         return self.wording.format(amount=amount, other=other, asset=asset, name=name, bid=bid)
+
+    def in_major_units(self, fields: Fields, units: Units, asset: str) -> str:
+        """Format the detail for people, with amounts of ``asset``."""
+        amount, other = (units.text(minor, asset) for minor in (fields.amount, fields.other))
+        # A formatted amount names its own unit.
+        wording = self.wording.replace(f" {self.unit}", "") if self.unit else self.wording
+        return wording.format_map(asdict(fields) | {"amount": amount, "other": other})
+
+
+class Detail(NamedTuple):
+    """A refusal's detail as its template and its values."""
+
+    template: Template
+    fields: Fields = Fields()
 
 
 ONLY_FREE: Final = Template("{name} has {amount} {asset} free", "{asset}")
@@ -62,19 +81,28 @@ STEP_TOO_LARGE: Final = Template("the minimum or increment exceeds the offer of 
 ONLY_FROZEN: Final = Template("only {amount} is frozen under that order")
 NOT_COVERED: Final = Template("{amount} units don't cover {other} outstanding", "units")
 ONLY_ATTESTED: Final = Template("{amount} units are attested", "units")
+PAST_DEADLINE: Final = Template("the deadline has passed")
+WRONG_KEY: Final = Template("not the sender's registered key")
+UNKNOWN_FORM: Final = Template("no transaction of a known type and form")
+WRONG_LEGS: Final = Template("the delivery is of a series, the payment of a currency")
+NO_DEBT: Final = Template("{asset} is no bond or bill")
+NO_EXCHANGE: Final = Template("{name} is no exchange")
+NO_CLIENT: Final = Template("{name} is not a client's account at an exchange")
 
 TEMPLATES: Final = tuple(it for it in globals().values() if isinstance(it, Template))
 
 
-def parse(detail: str) -> tuple[Template, Fields] | None:
-    """Parse a refusal's detail text into its template and values; None if it has no amount."""
+@lru_cache(maxsize=1 << 10)
+def parse(detail: str) -> Detail | None:
+    """Parse a refusal's detail text into its template and values; None if no template fits."""
     for template in TEMPLATES:
         words = split(template.wording, detail)
-        if words and all(word.split() == [word] for word in words.values()):
+        fits = words or detail == template.wording
+        if fits and all(word.split() == [word] for word in words.values()):
             with suppress(msgspec.ValidationError):
                 fields = msgspec.convert({"asset": template.asset} | words, Fields, strict=False)
                 if template.text(**asdict(fields)) == detail:
-                    return template, fields
+                    return Detail(template, fields)
     return None
 
 

@@ -8,47 +8,53 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from nodes.ledger import details
 from nodes.ledger import transactions as tx
 from nodes.ledger.access import row_for
+from nodes.ledger.details import Detail, Fields
 from nodes.ledger.genesis import Genesis
+from nodes.ledger.refusals import Refusal, decode_refusal
 from nodes.ledger.role_refusals import WrongSender
 from nodes.ledger.rules import RuleSet
 
 
-def refusals(genesis: Genesis, sender: str, sent: tx.Transaction) -> Iterator[tuple[int, str]]:
+def refusals(genesis: Genesis, sender: str, sent: tx.Transaction) -> Iterator[tuple[int, Refusal]]:
     """Yield each rules version that a transaction needs, with the detail that earlier versions
     refuse it with. Only the parties, accounts and series of genesis are known here."""
     body, role, banks = sent.body, genesis.roles.get(sender, ""), RuleSet.banks_subscribe.since
     if isinstance(body, tx.RulesUpgrade):
         return
-    yield sent.rules_needed(), "no transaction of a known type and form"
+    yield sent.rules_needed(), Detail(details.UNKNOWN_FORM)
     if row := row_for(sent.type, role):
-        yield row.since, WrongSender(role, sent.type).detail
+        yield row.since, WrongSender(role, sent.type)
     if isinstance(body, tx.DvpPropose):
         assets = {body.delivery.amount.asset, body.payment.amount.asset}
         if len(assets.intersection(genesis.currencies)) == 2:
-            detail = "the delivery is of a series, the payment of a currency"
-            yield RuleSet.currency_exchange.since, detail
+            yield RuleSet.currency_exchange.since, Detail(details.WRONG_LEGS)
     elif isinstance(body, tx.OfferOpen):
         if any(it.metal and it.id == body.amount.asset for it in genesis.series):
-            yield RuleSet.metal_offers.since, f"{body.amount.asset} is no bond or bill"
+            yield (
+                RuleSet.metal_offers.since,
+                Detail(details.NO_DEBT, Fields(asset=body.amount.asset)),
+            )
         for id_ in (it for it in body.exchanges if genesis.roles.get(it) == "dealer"):
-            yield banks, f"{id_} is no exchange"
+            yield banks, Detail(details.NO_EXCHANGE, Fields(name=id_))
     elif isinstance(body, tx.Subscribe):
         account = next((it for it in genesis.accounts if it.id == body.securities_account), None)
         if account and genesis.roles.get(account.custodian) == "dealer":
-            yield banks, f"{account.id} is not a client's account at an exchange"
+            yield banks, Detail(details.NO_CLIENT, Fields(name=account.id))
 
 
 def advice(genesis: Genesis, sender: str, sent: tx.Transaction, detail: str) -> str:
     """The upgrade that a transaction needs, if old rules refused it with ``detail``; else empty."""
-    later = {text: it for it, text in refusals(genesis, sender, sent) if it > genesis.rules_version}
+    needs = refusals(genesis, sender, sent)
+    later = {refusal: since for since, refusal in needs if since > genesis.rules_version}
     if isinstance(sent.body, tx.Subscribe) and genesis.roles.get(sender) == "vasp":
         # An exchange that is refused so has used its own account, which genesis may not have.
-        own = f"{sent.body.securities_account} is not a client's account at an exchange"
+        own = Detail(details.NO_CLIENT, Fields(name=sent.body.securities_account))
         if not genesis.rules.exchanges_subscribe:
             later.setdefault(own, RuleSet.exchanges_subscribe.since)
-    if detail not in later:
+    if decode_refusal(detail, sent.type) not in later:
         return ""
     version = max(later.values())
     return f"this needs rules version {version}: first send RULES_UPGRADE with version = {version}"

@@ -12,6 +12,7 @@ __all__ = ["Noop"]
 class Noop(Body, frozen=True, kw_only=True, tag="NOOP"):
     """Changes nothing, except that it uses up one of the sender's request numbers."""
 
+    DEAL = None
     SINCE = RuleSet.noop.since
 
 

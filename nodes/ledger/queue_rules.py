@@ -12,7 +12,7 @@ from typing import Final
 
 from sortedcontainers import SortedList
 
-from nodes.ledger import netting
+from nodes.ledger import details, netting
 from nodes.ledger.codes import E_CAP, E_DEADLINE, Refused
 from nodes.ledger.market_records import Payment
 from nodes.ledger.payment_lines import Holding, PaymentLines
@@ -43,7 +43,7 @@ class QueueRules(PaymentLines):
     def check_deadline(deadline_us: int | None, time_us: int) -> None:
         """Refuse a payment that arrives after its deadline."""
         if deadline_us is not None and deadline_us < time_us:
-            raise Refused(E_DEADLINE, "the deadline has passed")
+            raise Refused(E_DEADLINE, details.PAST_DEADLINE.text())
 
     @staticmethod
     def check_room(party: str, own: int, total: int) -> None:

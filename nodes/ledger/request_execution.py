@@ -10,7 +10,7 @@ import msgspec
 
 from consensus.encoding import encode
 from consensus.messages import Request
-from nodes.ledger import access, approvals, references, units
+from nodes.ledger import access, approvals, details, references, units
 from nodes.ledger.codes import E_CHAIN, E_EXPIRED, E_NONCE, E_SCHEMA, E_SIG, ENVELOPE, OK, Refused
 from nodes.ledger.compliance import parties
 from nodes.ledger.context import BlockScope, TxContext
@@ -161,11 +161,11 @@ def open_envelope(
         raise Refused(E_CHAIN)
     sender = block.get((PARTY, request.sender))
     if sender is None or request.public_key != sender.public_key:
-        raise Refused(E_SIG, "not the sender's registered key")
+        raise Refused(E_SIG, details.WRONG_KEY.text())
     if replies.is_stale(window, request.number):
         raise Refused(E_NONCE, "request number used, or below the window")
     if transaction is None:
-        raise Refused(E_SCHEMA, "no transaction of a known type and form")
+        raise Refused(E_SCHEMA, details.UNKNOWN_FORM.text())
     if transaction.expiry_height and block.height > transaction.expiry_height:
         raise Refused(E_EXPIRED, f"valid up to height {transaction.expiry_height}")
     cosigners: tuple[Party, ...] = ()

@@ -9,11 +9,12 @@ from typing import Final
 import msgspec
 
 from nodes.ledger.codes import E_DEADLINE, E_DUP, E_PAUSED, E_STATE, OK
+from nodes.ledger.deals import ENDINGS, step_of, types_of
 from nodes.ledger.issuance.offer_settlement import lapse_codes
 from nodes.ledger.receipts import Receipt
 from nodes.ledger.references import first_result
 
-MAY_LAPSE: Final = ("AUCTION_SETTLE", "OFFER_SETTLE")
+MAY_LAPSE: Final = types_of("auction", "offer", effect="settles")
 """The transactions that are accepted even if they deliver nothing."""
 
 
@@ -27,18 +28,14 @@ class Remainder(Enum):
     RESERVED_ORDER = auto()
 
 
-_LEAVES: Final[dict[str, Remainder | None]] = {
-    "DVP_PROPOSE": Remainder.PROPOSED_TRADE,
-    "DVP_ACCEPT": Remainder.RESERVED_TRADE,
-    "DVP_SETTLE": None,
-    "DVP_CANCEL": None,
-    "AUCTION_OPEN": Remainder.UNSETTLED_AUCTION,
-    "AUCTION_SETTLE": None,
-    "OFFER_OPEN": Remainder.OPEN_OFFER,
-    "SUBSCRIBE": Remainder.RESERVED_ORDER,
-    "OFFER_SETTLE": None,
+_LEAVES: Final = {
+    ("trade", "opens"): Remainder.PROPOSED_TRADE,
+    ("trade", "advances"): Remainder.RESERVED_TRADE,
+    ("auction", "opens"): Remainder.UNSETTLED_AUCTION,
+    ("offer", "opens"): Remainder.OPEN_OFFER,
+    ("order", "opens"): Remainder.RESERVED_ORDER,
 }
-"""By transaction type: the remainder once it has succeeded; None if it ends the deal."""
+"""The remainder once a step of a deal has succeeded."""
 
 
 class Stop(msgspec.Struct, frozen=True):
@@ -103,7 +100,8 @@ def is_harmless(type_: str, code: str) -> bool:
 
 def shows_trade_ended(type_: str, code: str) -> bool:
     """Whether a refusal shows that a trade has expired, or that an authority has cancelled it."""
-    return type_ in ("DVP_ACCEPT", "DVP_SETTLE", "DVP_CANCEL") and code in (E_DEADLINE, E_STATE)
+    step = step_of(type_)
+    return step.kind == "trade" and step.effect != "opens" and code in (E_DEADLINE, E_STATE)
 
 
 def _code(receipt: Receipt | None) -> str:
@@ -122,5 +120,6 @@ def _remainder(receipts: Sequence[Receipt]) -> Remainder | None:
         if shows_trade_ended(receipt.type, receipt.code):
             return None
         if receipt.code == OK:
-            remainder = _LEAVES.get(receipt.type, remainder)
+            kind, effect, _ = step_of(receipt.type)
+            remainder = None if effect in ENDINGS else _LEAVES.get((kind, effect), remainder)
     return remainder

@@ -10,9 +10,9 @@ from chainsim.api.chains import block_source
 from chainsim.api.proofs import prove
 from chainsim.api.results import Run
 from chainsim.proofs.checking import check_proof
-from chainsim.proofs.facts import ENDED
 from chainsim.proofs.file import Proof, encoded
 from chainsim.proofs.wording import sentence
+from nodes.ledger.deals import ENDED
 
 
 def proof_cases(run: Run) -> Iterator[str]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from tests.sources import ROOT
 
 SOURCE = ROOT / "chainsim"
-PACKAGES = ("results", "report", "checks", "planning", "stress_testing", "dashboard")
+PACKAGES = ("results", "report", "checks", "planning", "stress_testing", "dashboard", "proofs")
 PARSERS = {
     "checks/conformance/specification.py:_rule": "the rule that heads the specification's answer",
     "checks/liveness/facts/claims.py:last_claims": "the key of a protocol's claim",

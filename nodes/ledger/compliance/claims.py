@@ -36,6 +36,8 @@ SUPERVISORS: Final = ("mof", "sbp", "pvara", "secp")
 class ClaimAdd(Body, frozen=True, kw_only=True, tag="CLAIM_ADD"):
     """Adds a claim about a party, like a verified identity or accreditation."""
 
+    DEAL = None
+
     subject: Name
     topic: Name
     scope: Name = ""
@@ -78,6 +80,8 @@ def add(ctx: TxContext, body: ClaimAdd) -> None:
 
 class ClaimRevoke(Body, frozen=True, kw_only=True, tag="CLAIM_REVOKE"):
     """Revokes a claim that the sender made."""
+
+    DEAL = None
 
     subject: Name
     topic: Name

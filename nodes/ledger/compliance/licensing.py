@@ -35,6 +35,8 @@ EDGES: Final[dict[Licence, tuple[Licence, ...]]] = {
 class RegulationsCommence(Body, frozen=True, kw_only=True, tag="REGULATIONS_COMMENCE"):
     """Puts the regulations in force, so that exchanges can apply for licences."""
 
+    DEAL = None
+
 
 def commence_regulations(ctx: TxContext, body: RegulationsCommence) -> None:
     """REGULATIONS_COMMENCE: put the regulations in force; E_DUP if they already are."""
@@ -48,6 +50,8 @@ class LicenceSet(Body, frozen=True, kw_only=True, tag="LICENCE_SET"):
 
     The ledger refuses a transition that the licensing rules don't allow.
     """
+
+    DEAL = None
 
     party: Name
     state: Licence
@@ -80,6 +84,8 @@ def set_licence(ctx: TxContext, body: LicenceSet) -> None:
 class GoamlAttest(Body, frozen=True, kw_only=True, tag="GOAML_ATTEST"):
     """Attests that an exchange is registered with goAML, the anti-money-laundering system."""
 
+    DEAL = None
+
     party: Name
 
 
@@ -90,6 +96,8 @@ def attest_goaml(ctx: TxContext, body: GoamlAttest) -> None:
 
 class SecpIncorporate(Body, frozen=True, kw_only=True, tag="SECP_INCORPORATE"):
     """Records that an exchange has incorporated its subsidiary."""
+
+    DEAL = None
 
     party: Name
 

@@ -20,6 +20,7 @@ __all__ = ["MinterAuthorise", "MinterRevoke"]
 class MinterAuthorise(Body, frozen=True, kw_only=True, tag="MINTER_AUTHORISE"):
     """Lets an exchange or dealer mint and burn a cash token, or changes its limit."""
 
+    DEAL = None
     SINCE = RuleSet.minters.since
 
     party: Name
@@ -40,6 +41,7 @@ def authorise(ctx: TxContext, body: MinterAuthorise) -> None:
 class MinterRevoke(Body, frozen=True, kw_only=True, tag="MINTER_REVOKE"):
     """Ends a party's authority over a cash token. Tokens in circulation stay valid."""
 
+    DEAL = None
     SINCE = RuleSet.minters.since
 
     party: Name

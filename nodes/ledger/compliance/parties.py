@@ -46,6 +46,8 @@ class PartyRegister(Body, frozen=True, kw_only=True, tag="PARTY_REGISTER"):
     """Registers a party. Custodians register investors; authorities register all others. From rules
     version 8, a second authority co-signs for an authority, registrar, bank or vault."""
 
+    DEAL = None
+
     id: NewName
     """From rules version 9: without ``/``, and unlike every party and account, ignoring case."""
     role: Role
@@ -119,6 +121,8 @@ def check_second_authority(ctx: TxContext) -> None:
 class KeyRotate(Body, frozen=True, kw_only=True, tag="KEY_ROTATE"):
     """Replaces the sender's key; the new key co-signs."""
 
+    DEAL = None
+
     new_public_key: PublicKey
 
 
@@ -129,6 +133,8 @@ def rotate_key(ctx: TxContext, body: KeyRotate) -> None:
 
 class KeyRecover(Body, frozen=True, kw_only=True, tag="KEY_RECOVER"):
     """Replaces a lost or stolen key. Either custodian and licensor sign, or two authorities."""
+
+    DEAL = None
 
     party: Name
     public_key: PublicKey
@@ -172,6 +178,8 @@ def numbers_of(scope: BlockScope | TxContext, party: str) -> str:
 class PartyBar(Body, frozen=True, kw_only=True, tag="PARTY_BAR"):
     """Bars a party from the market, even if its identity and other claims are valid."""
 
+    DEAL = None
+
     party: Name
     order: Text
     """The reference of the authority's decision; the ledger doesn't interpret it."""
@@ -191,6 +199,8 @@ def bar(ctx: TxContext, body: PartyBar) -> None:
 
 class PartyReadmit(Body, frozen=True, kw_only=True, tag="PARTY_READMIT"):
     """Readmits a party that PARTY_BAR excluded from the market."""
+
+    DEAL = None
 
     party: Name
     order: Text
@@ -214,6 +224,8 @@ def _known(ctx: TxContext, id_: str) -> Party:
 
 class AccountOpen(Body, frozen=True, kw_only=True, tag="ACCOUNT_OPEN"):
     """Opens an account for the sender or for one of its customers."""
+
+    DEAL = None
 
     id: NewName
     """From rules version 9: the id of the owner or of the sender, a ``/``, and any name."""

@@ -28,6 +28,8 @@ __all__ = ["Evidence"]
 class Evidence(Body, frozen=True, kw_only=True, tag="EVIDENCE"):
     """Submits proof of a validator's misbehaviour: messages that it signed."""
 
+    DEAL = None
+
     misbehaviour: Annotated[bytes, msgspec.Meta(max_length=1 << 20)]
     """Encoded ``consensus.misbehaviour.Misbehaviour``."""
     propose_removal: bool = False

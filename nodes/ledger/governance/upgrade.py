@@ -19,6 +19,8 @@ __all__ = ["RulesUpgrade"]
 class RulesUpgrade(Body, frozen=True, kw_only=True, tag="RULES_UPGRADE"):
     """Puts a later version of the ledger's rules in force; a quorum of validators signs."""
 
+    DEAL = None
+
     version: Annotated[int, msgspec.Meta(ge=RULES_V2, le=LATEST_RULES)]
 
     def rules_needed(self) -> int:

@@ -63,6 +63,8 @@ def check_quorum(ctx: TxContext, body: Body) -> None:
 class ValidatorUpdate(Body, frozen=True, kw_only=True, tag="VALIDATOR_UPDATE"):
     """Adds a validator (last in proposer order), removes one, or gives one a new key."""
 
+    DEAL = None
+
     change: Literal["add", "remove", "rotate"]
     validator: Name
     public_key: PublicKey | None = None

@@ -18,7 +18,7 @@ import msgspec
 from msgspec.structs import replace
 
 from nodes.ledger import details
-from nodes.ledger.bodies import Amount, Body, Name, NewName, Quote, TimeUs
+from nodes.ledger.bodies import Amount, Body, DealStep, Name, NewName, Quote, TimeUs
 from nodes.ledger.calendar import next_business_day
 from nodes.ledger.codes import (
     E_CAP,
@@ -68,6 +68,8 @@ MAX_PREMIUM_PRICE_E4: Final = 10_000_000
 
 class AuctionOpen(Body, frozen=True, kw_only=True, tag="AUCTION_OPEN"):
     """Opens an auction that takes bids today and settles some business days later."""
+
+    DEAL = DealStep("auction", "opens", "id")
 
     id: NewName
     series: Name
@@ -128,6 +130,8 @@ def open_auction(ctx: TxContext, body: AuctionOpen) -> None:
 
 class Bid(BidTerms, frozen=True, kw_only=True, tag="BID"):
     """Bids in an auction. A bid without price or rate is non-competitive, made for an investor."""
+
+    DEAL = DealStep("bid", "opens", "auction")
 
 
 def take_bid(ctx: TxContext, body: Bid) -> None:
@@ -255,6 +259,8 @@ def _check_negative_yield(quotes: Quotes, yield_e4: int) -> None:
 
 class AuctionClose(Body, frozen=True, kw_only=True, tag="AUCTION_CLOSE"):
     """Closes an auction with the central bank's decision: the cut-off and the accepted amount."""
+
+    DEAL = DealStep("auction", "advances", "auction")
 
     auction: Name
     cutoff_e4: Quote

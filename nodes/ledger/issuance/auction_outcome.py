@@ -9,7 +9,7 @@ import msgspec
 from msgspec.structs import replace
 
 from nodes.ledger import details
-from nodes.ledger.bodies import Amount, Body, Index, Name
+from nodes.ledger.bodies import Amount, Body, DealStep, Index, Name
 from nodes.ledger.codes import E_ALLOT_MISMATCH, E_DATE, E_FUNDS, E_STATE, Refused
 from nodes.ledger.compliance.conditions import (
     check_covered,
@@ -59,6 +59,8 @@ class Allotment(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 class AuctionAllot(Body, frozen=True, kw_only=True, tag="AUCTION_ALLOT"):
     """Lists each winning bid's share, in any order. The shares must follow from AUCTION_CLOSE."""
+
+    DEAL = DealStep("auction", "allots", "auction")
 
     auction: Name
     allotments: tuple[Allotment, ...]
@@ -158,6 +160,7 @@ def _price(auction: Auction, series: Series, bid: BidEntry) -> Fraction | int:
 class AuctionSettle(Body, frozen=True, kw_only=True, tag="AUCTION_SETTLE"):
     """Settles an auction: mints securities against cash, atomically per bid."""
 
+    DEAL = DealStep("auction", "settles", "auction")
     TRAITS = ("meets obligations",)
 
     auction: Name

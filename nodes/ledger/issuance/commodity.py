@@ -16,7 +16,7 @@ import msgspec
 from msgspec.structs import replace
 
 from nodes.ledger import details
-from nodes.ledger.bodies import Amount, Body, Name
+from nodes.ledger.bodies import Amount, Body, DealStep, Name
 from nodes.ledger.calendar import business_days_before
 from nodes.ledger.codes import E_BACKING, E_DUP, E_FREE_BAL, E_ROLE, E_STALE_ATTEST, Refused
 from nodes.ledger.compliance.conditions import (
@@ -48,6 +48,8 @@ class Bar(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 class VaultAttest(Body, frozen=True, kw_only=True, tag="VAULT_ATTEST"):
     """Attests all bars or other lots that the vault keeps for a commodity series today."""
+
+    DEAL = None
 
     series: Name
     bars: tuple[Bar, ...]
@@ -87,6 +89,7 @@ def attest(ctx: TxContext, body: VaultAttest) -> None:
 class CommodityMint(Body, frozen=True, kw_only=True, tag="COMMODITY_MINT"):
     """Creates tokens of a commodity, in thousandths of its unit, against a vault's attestation."""
 
+    DEAL = DealStep("mint", "settles")
     TRAITS = ("payment",)
 
     series: Name
@@ -117,6 +120,7 @@ def mint(ctx: TxContext, body: CommodityMint) -> None:
 class CommodityRedeem(Body, frozen=True, kw_only=True, tag="COMMODITY_REDEEM"):
     """Takes a commodity out of the vault, which co-signs."""
 
+    DEAL = DealStep("burn", "settles")
     TRAITS = ("payment",)
 
     series: Name

@@ -19,7 +19,7 @@ import msgspec
 from msgspec.structs import replace
 
 from nodes.ledger import details
-from nodes.ledger.bodies import Body, Money, Name, NewName
+from nodes.ledger.bodies import Body, DealStep, Money, Name, NewName
 from nodes.ledger.calendar import next_business_day
 from nodes.ledger.closed_days import Closed
 from nodes.ledger.codes import (
@@ -65,6 +65,7 @@ MAX_DEBT_PRICE_E4: Final = 10**9
 class OfferOpen(Body, frozen=True, kw_only=True, tag="OFFER_OPEN"):
     """Offers to sell a series at a fixed price, or to buy it back."""
 
+    DEAL = DealStep("offer", "opens", "id")
     SINCE = RuleSet.offers.since
 
     id: NewName
@@ -101,7 +102,7 @@ def open_offer(ctx: TxContext, body: OfferOpen) -> None:
         raise Refused(E_DUP, f"offer {body.id} exists")
     series, size, due = ctx.series(body.amount.asset), body.amount.amount, body.settlement_date
     if series is None or (series.metal and not ctx.rules.metal_offers):
-        raise Refused(E_TERMS, f"{body.amount.asset} is no bond or bill")
+        raise Refused(E_TERMS, details.NO_DEBT.text(asset=body.amount.asset))
     if verified_account(ctx, series.issuer_account).owner != ctx.sender.id:
         raise Refused(E_ROLE, f"{ctx.sender.id} is not the issuer of {series.id}")
     is_too_soon = due <= ctx.today() and not body.direct
@@ -118,7 +119,7 @@ def open_offer(ctx: TxContext, body: OfferOpen) -> None:
     for id_ in body.exchanges:
         exchange = ctx.party(id_)
         if exchange is None or exchange.role not in distributors:
-            raise Refused(E_TERMS, f"{id_} is no exchange")
+            raise Refused(E_TERMS, details.NO_EXCHANGE.text(name=id_))
     if not body.buyback:
         check_supply(ctx, series, size)
         check_backing(ctx, series, size)
@@ -193,6 +194,8 @@ class _Order(Body, frozen=True, kw_only=True):
 class Subscribe(_Order, frozen=True, kw_only=True, tag="SUBSCRIBE"):
     """Orders securities through a licensed exchange or a bank, and reserves their cost."""
 
+    DEAL = DealStep("order", "opens", "offer")
+
 
 def subscribe(ctx: TxContext, body: Subscribe) -> None:
     """SUBSCRIBE: reserve the cost of an order, with interest accrued to the settlement date."""
@@ -203,7 +206,7 @@ def subscribe(ctx: TxContext, body: Subscribe) -> None:
         # An account that an exchange opens for itself has no custodian.
         expected = keeper.id if ctx.rules.exchanges_subscribe else securities.custodian
         if firm is None or firm.id != expected:
-            raise Refused(E_CUSTODY, f"{securities.id} is not a client's account at an exchange")
+            raise Refused(E_CUSTODY, details.NO_CLIENT.text(name=securities.id))
         if firm.licence != "LICENSED":
             raise Refused(E_LICENCE, f"licence of {firm.id} is {firm.licence}")
     face = body.amount.amount
@@ -215,6 +218,8 @@ def subscribe(ctx: TxContext, body: Subscribe) -> None:
 
 class Tender(_Order, frozen=True, kw_only=True, tag="TENDER"):
     """Offers securities to the issuer in a buy-back, and reserves them."""
+
+    DEAL = DealStep("order", "opens", "offer")
 
 
 def tender(ctx: TxContext, body: Tender) -> None:
@@ -269,6 +274,7 @@ def _place(ctx: TxContext, offer: Offer, account: str, placement: Placement) -> 
 class OfferClose(Body, frozen=True, kw_only=True, tag="OFFER_CLOSE"):
     """Closes an offer to new orders. If it is oversubscribed, all orders will be scaled down."""
 
+    DEAL = DealStep("offer", "advances", "offer")
     SINCE = RuleSet.offers.since
 
     offer: Name

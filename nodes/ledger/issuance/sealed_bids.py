@@ -12,7 +12,7 @@ from typing import Annotated
 import msgspec
 
 from consensus.encoding import encode
-from nodes.ledger.bodies import Body, Digest, Index, Name
+from nodes.ledger.bodies import Body, DealStep, Digest, Index, Name
 from nodes.ledger.codes import E_DUP, E_LATE, E_REVEAL, Refused
 from nodes.ledger.context import TxContext
 from nodes.ledger.issuance.auction import check_window, enter_bid, for_bids
@@ -34,6 +34,8 @@ def commitment_to(dealer: str, body: BidReveal) -> bytes:
 class BidCommit(Body, frozen=True, kw_only=True, tag="BID_COMMIT"):
     """Submits a sealed bid: the hash of its later BID_REVEAL (``sealed_bids.commitment_to``)."""
 
+    DEAL = DealStep("bid", "opens", "auction")
+
     auction: Name
     reference: Index
     commitment: Digest
@@ -52,6 +54,8 @@ def commit(ctx: TxContext, body: BidCommit) -> None:
 
 class BidReveal(BidTerms, frozen=True, kw_only=True, tag="BID_REVEAL"):
     """Reveals a bid that BID_COMMIT sealed."""
+
+    DEAL = DealStep("bid", "advances", "auction")
 
     salt: Annotated[bytes, msgspec.Meta(min_length=16, max_length=32)]
     """At least 128 secret bits, so that the bid cannot be guessed from its hash."""

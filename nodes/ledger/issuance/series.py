@@ -26,6 +26,8 @@ __all__ = ["AssetRegister", "SeriesDefine"]
 class SeriesDefine(Body, frozen=True, kw_only=True, tag="SERIES_DEFINE"):
     """Defines a series: a bond, bill, sukuk or commodity."""
 
+    DEAL = None
+
     id: NewName
     instrument: InstrumentName
     issue_date: date
@@ -112,6 +114,8 @@ def _first_payment(ctx: TxContext) -> date:
 
 class AssetRegister(Body, frozen=True, kw_only=True, tag="ASSET_REGISTER"):
     """Registers a federal asset that may back one sukuk."""
+
+    DEAL = None
 
     id: NewName
     title: Annotated[str, msgspec.Meta(min_length=1, max_length=256)]

@@ -14,7 +14,7 @@ from typing import Annotated, Final
 import msgspec
 from msgspec.structs import replace
 
-from nodes.ledger.bodies import Body, Name
+from nodes.ledger.bodies import Body, DealStep, Name
 from nodes.ledger.calendar import next_business_day
 from nodes.ledger.closed_days import ClosedDays
 from nodes.ledger.codes import E_DATE, E_DUP, E_FUNDS, E_LATE, E_NOT_DUE, E_TERMS, Refused
@@ -41,6 +41,7 @@ MAX_FIXING_LEAD_DAYS: Final = 31
 class RateFixing(Body, frozen=True, kw_only=True, tag="RATE_FIX"):
     """Sets a floating coupon's reference rate, in percent. The series' spread is added to it."""
 
+    DEAL = None
     SINCE = RuleSet.coupon_fixings.since
 
     series: Name
@@ -71,6 +72,8 @@ def fix_rate(ctx: TxContext, body: RateFixing) -> None:
 
 class CouponDeclare(Body, frozen=True, kw_only=True, tag="COUPON_DECLARE"):
     """Declares coupon ``number`` (from 1) of a series, and fixes what each account is due."""
+
+    DEAL = None
 
     series: Name
     number: Annotated[int, msgspec.Meta(gt=0, lt=1000)]
@@ -105,6 +108,7 @@ def declare(ctx: TxContext, body: CouponDeclare) -> None:
 class CouponPay(Body, frozen=True, kw_only=True, tag="COUPON_PAY"):
     """Pays a declared coupon, to all holders or to the next ``limit`` unpaid accounts."""
 
+    DEAL = DealStep("coupon", "settles")
     TRAITS = ("meets obligations",)
 
     series: Name

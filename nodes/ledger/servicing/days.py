@@ -25,6 +25,8 @@ __all__ = ["DayOpen", "FxFixing", "PriceFixing"]
 class DayOpen(Body, frozen=True, kw_only=True, tag="DAY_OPEN"):
     """Opens the next business day; the ledger has no other source of dates."""
 
+    DEAL = None
+
     date: datetime.date
 
 
@@ -56,6 +58,8 @@ def open_day(ctx: TxContext, body: DayOpen) -> None:
 class FxFixing(Body, frozen=True, kw_only=True, tag="FX_FIX"):
     """Sets the exchange rate of the current business day: units of a currency per USD, 10^-4."""
 
+    DEAL = None
+
     date: datetime.date
     rate_e4: Annotated[int, msgspec.Meta(gt=0, le=MAX_RATE_E4)]
     currency: NewName | msgspec.UnsetType = msgspec.UNSET
@@ -81,6 +85,8 @@ def fix_fx(ctx: TxContext, body: FxFixing) -> None:
 
 class PriceFixing(Body, frozen=True, kw_only=True, tag="PRICE_FIX"):
     """Sets a commodity's price on the current business day: home currency per unit, 10^-4."""
+
+    DEAL = None
 
     date: datetime.date
     metal: NewName

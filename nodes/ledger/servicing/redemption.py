@@ -14,7 +14,7 @@ from typing import Annotated
 
 import msgspec
 
-from nodes.ledger.bodies import Body, Money, Name
+from nodes.ledger.bodies import Body, DealStep, Money, Name
 from nodes.ledger.codes import (
     E_DUP,
     E_FREE_BAL,
@@ -45,6 +45,7 @@ __all__ = ["Redeem", "SecuritiesCancel"]
 class Redeem(Body, frozen=True, kw_only=True, tag="REDEEM"):
     """Redeems a series: the issuer pays the face value, and the securities are destroyed."""
 
+    DEAL = DealStep("redemption", "settles")
     TRAITS = ("meets obligations", "cancels trades")
 
     series: Name
@@ -77,6 +78,8 @@ def redeem(ctx: TxContext, body: Redeem) -> None:
 
 class SecuritiesCancel(Body, frozen=True, kw_only=True, tag="SECURITIES_CANCEL"):
     """Destroys securities that the ministry holds itself, which reduces the outstanding debt."""
+
+    DEAL = DealStep("burn", "settles")
 
     account: Name
     """The ministry's account that holds the securities."""

@@ -13,7 +13,7 @@ from typing import Annotated, Final, NamedTuple
 import msgspec
 
 from nodes.ledger import details
-from nodes.ledger.bodies import Amount, Body, Money, Name, Price
+from nodes.ledger.bodies import Amount, Body, DealStep, Money, Name, Price
 from nodes.ledger.codes import E_AMOUNT, E_CURRENCY, E_FREE_BAL, E_FUNDS, E_ROLE, E_TERMS, Refused
 from nodes.ledger.compliance.conditions import (
     check_covered,
@@ -41,6 +41,7 @@ MAX_RELEASES: Final = 256
 class CollateralSet(Body, frozen=True, kw_only=True, tag="COLLATERAL_SET"):
     """Sets the value and haircut at which banks can borrow against a bond or bill."""
 
+    DEAL = None
     SINCE = RuleSet.intraday_credit.since
 
     series: Name
@@ -61,6 +62,7 @@ def set_collateral(ctx: TxContext, body: CollateralSet) -> None:
 class CreditDraw(Body, frozen=True, kw_only=True, tag="CREDIT_DRAW"):
     """Pledges a bank's securities to the central bank, which lends it new cash."""
 
+    DEAL = DealStep("credit", "settles")
     SINCE = RuleSet.intraday_credit.since
 
     cash_account: Name
@@ -105,6 +107,7 @@ class Release(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 class CreditRepay(Body, frozen=True, kw_only=True, tag="CREDIT_REPAY"):
     """Repays a bank's credit, and frees the securities that its remaining debt doesn't need."""
 
+    DEAL = DealStep("repayment", "settles")
     SINCE = RuleSet.intraday_credit.since
 
     cash_account: Name

@@ -11,7 +11,7 @@ from contextlib import suppress
 from msgspec.structs import replace
 
 from nodes.ledger.agenda import Blockers, level
-from nodes.ledger.bodies import Body, Name
+from nodes.ledger.bodies import Body, DealStep, Name
 from nodes.ledger.codes import E_ROLE, Refused
 from nodes.ledger.compliance.conditions import (
     check_inflow,
@@ -31,6 +31,7 @@ __all__ = ["DvpMatch"]
 class DvpMatch(Body, frozen=True, kw_only=True, tag="DVP_MATCH"):
     """Agrees to a proposed trade without reserving funds; it settles once both sides have them."""
 
+    DEAL = DealStep("trade", "advances", "id")
     TRAITS = ("queues",)
     SINCE = RuleSet.queues.since
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from nodes.ledger.bodies import Body, Digest, Money, Name
+from nodes.ledger.bodies import Body, DealStep, Digest, Money, Name
 from nodes.ledger.codes import E_FREE_BAL, E_FUNDS, E_ROLE, Refused
 from nodes.ledger.compliance.conditions import (
     check_covered,
@@ -21,6 +21,7 @@ __all__ = ["CashBurn", "CashMint", "Transfer"]
 class CashMint(Body, frozen=True, kw_only=True, tag="CASH_MINT"):
     """Creates central-bank money, or a cash token that the sender is authorised to mint."""
 
+    DEAL = DealStep("mint", "settles")
     TRAITS = ("payment",)
 
     account: Name
@@ -42,6 +43,7 @@ def mint_cash(ctx: TxContext, body: CashMint) -> None:
 class CashBurn(Body, frozen=True, kw_only=True, tag="CASH_BURN"):
     """Destroys central-bank money or a cash token; the account's owner co-signs."""
 
+    DEAL = DealStep("burn", "settles")
     TRAITS = ("payment",)
 
     account: Name
@@ -65,6 +67,7 @@ def _check_currency(ctx: TxContext, asset: str) -> None:
 class Transfer(Body, frozen=True, kw_only=True, tag="TRANSFER"):
     """Moves free cash or securities out of the sender's own account."""
 
+    DEAL = DealStep("transfer", "settles")
     TRAITS = ("payment",)
 
     source: Name

@@ -12,7 +12,7 @@ import msgspec
 from msgspec.structs import replace
 
 from nodes.ledger import queue_shares
-from nodes.ledger.bodies import Body, Digest, Money, Name, NewName, Text, TimeUs
+from nodes.ledger.bodies import Body, DealStep, Digest, Money, Name, NewName, Text, TimeUs
 from nodes.ledger.codes import E_AMOUNT, E_DEADLINE, E_DUP, E_FUNDS, E_ROLE, E_STATE, Refused
 from nodes.ledger.compliance.conditions import (
     check_inflow,
@@ -34,6 +34,7 @@ __all__ = ["PaymentCancel", "PaymentQueue"]
 class PaymentQueue(Body, frozen=True, kw_only=True, tag="PAYMENT_QUEUE"):
     """Queues a payment of cash, which settles once the balance or incoming payments cover it."""
 
+    DEAL = DealStep("payment", "opens", "id")
     TRAITS = ("payment", "queues")
     SINCE = RuleSet.queues.since
 
@@ -86,6 +87,7 @@ def enqueue(ctx: TxContext, body: PaymentQueue) -> None:
 class PaymentCancel(Body, frozen=True, kw_only=True, tag="PAYMENT_CANCEL"):
     """Takes a payment of the sender out of the queue."""
 
+    DEAL = DealStep("payment", "cancels", "id")
     SINCE = RuleSet.queues.since
 
     id: Text

@@ -11,7 +11,7 @@ from __future__ import annotations
 import msgspec
 
 from nodes.ledger import details
-from nodes.ledger.bodies import Body, Money, Name, Text
+from nodes.ledger.bodies import Body, DealStep, Money, Name, Text
 from nodes.ledger.codes import E_AMOUNT, E_DUP, E_NO_ORDER, E_STATE, E_UNVERIFIED, Refused
 from nodes.ledger.compliance.conditions import (
     check_denomination,
@@ -49,6 +49,7 @@ class _FreezeTarget(Body, frozen=True, kw_only=True, omit_defaults=True):
 class FreezeOrder(_FreezeTarget, frozen=True, kw_only=True, tag="FREEZE"):
     """Freezes an amount, a whole account, or all accounts of a party, by order of an authority."""
 
+    DEAL = None
     TRAITS = ("cancels trades",)
 
 
@@ -82,6 +83,8 @@ def _freeze_blanket(ctx: TxContext, body: FreezeOrder) -> None:
 
 class UnfreezeOrder(_FreezeTarget, frozen=True, kw_only=True, tag="UNFREEZE"):
     """Lifts a freeze that the sender ordered; a frozen amount can be freed in parts."""
+
+    DEAL = None
 
 
 def unfreeze(ctx: TxContext, body: UnfreezeOrder) -> None:
@@ -124,6 +127,7 @@ def _blanket_key(body: FreezeOrder | UnfreezeOrder) -> KeyOf[Freeze, str, str]:
 class ForcedTransfer(Body, frozen=True, kw_only=True, tag="FORCED_TRANSFER"):
     """Moves an amount, even if frozen or reserved, by official order and without consent."""
 
+    DEAL = DealStep("seizure", "settles", "order")
     TRAITS = ("payment", "cancels trades")
 
     source: Name
@@ -206,6 +210,8 @@ def adjust_freeze(ctx: TxContext, account: str, asset: str, change: Order) -> No
 class Pause(Body, frozen=True, kw_only=True, tag="PAUSE"):
     """Pauses payments, trading and minting. Freezes, licence changes and new keys still work."""
 
+    DEAL = None
+
 
 def pause(ctx: TxContext, body: Pause) -> None:
     """PAUSE: from the next transaction on, types that roles.csv marks "no" are refused."""
@@ -218,6 +224,8 @@ def pause(ctx: TxContext, body: Pause) -> None:
 
 class Unpause(Body, frozen=True, kw_only=True, tag="UNPAUSE"):
     """Ends a pause."""
+
+    DEAL = None
 
 
 def unpause(ctx: TxContext, body: Unpause) -> None:

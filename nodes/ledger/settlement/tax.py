@@ -23,6 +23,7 @@ __all__ = ["TaxRateSet"]
 class TaxRateSet(Body, frozen=True, kw_only=True, tag="TAX_RATE_SET"):
     """Sets one holder's rate of withholding tax on a series, in percent; 0 exempts it."""
 
+    DEAL = None
     SINCE = RuleSet.holder_rates.since
 
     series: Name

@@ -16,6 +16,8 @@ import pytest
 import nodes.ledger
 from nodes.ledger import access, transactions
 from nodes.ledger.context import TxContext
+from nodes.ledger.deals import STEPS
+from nodes.ledger.receipts import SYSTEM_TYPES
 from nodes.ledger.records import Licence, Role
 from nodes.ledger.request_execution import handler_of
 from nodes.ledger.transactions import BODIES, Body, Trait, types_with
@@ -90,3 +92,16 @@ def test_each_trait_selects_the_expected_transaction_types() -> None:
         "queues": "DVP_MATCH PAYMENT_QUEUE",
         "cancels trades": "FORCED_TRANSFER FREEZE REDEEM",
     }
+
+
+def test_every_type_declares_its_own_deal_in_agreement_with_its_fields_and_traits() -> None:
+    assert STEPS.keys() == {*BODIES, *SYSTEM_TYPES}
+    for name, body in BODIES.items():
+        assert "DEAL" in vars(body), f"{name} needs DEAL: a DealStep, or None"
+        kind, effect, id_field = STEPS[name]
+        if {"payment", "meets obligations", "queues"}.intersection(body.TRAITS):
+            assert body.DEAL, f"{name} moves value, so it is part of a deal"
+        if kind in ("payment", "trade", "auction", "bid", "offer", "order"):
+            assert id_field in body.__struct_fields__, f"{name} must name the field with its id"
+        elif body.DEAL:
+            assert effect == "settles", f"a {kind} settles at once"

@@ -29,6 +29,13 @@ RELEASED = [
     "only 15 is frozen under that order",
     "15 units don't cover 20 outstanding",
     "15 units are attested",
+    "the deadline has passed",
+    "not the sender's registered key",
+    "no transaction of a known type and form",
+    "the delivery is of a series, the payment of a currency",
+    f"{VALUES['asset']} is no bond or bill",
+    f"{VALUES['name']} is no exchange",
+    f"{VALUES['name']} is not a client's account at an exchange",
 ]
 
 

@@ -25,6 +25,7 @@ from chainsim.results.money.summary.obligations import (
 )
 from nodes.ledger import details
 from nodes.ledger.codes import E_CAP
+from nodes.ledger.refusals import decode_refusal
 from scenarios.units import NO_DECIMALS, Decimals
 
 T = TypeVar("T")
@@ -194,5 +195,5 @@ def limit_of(row: Movement) -> Limit | None:
         return None
     if refused.code == E_CAP and refused.type in ("PAYMENT_QUEUE", "DVP_MATCH"):
         return "queue"
-    parsed = details.parse(refused.detail)
-    return limits.get(parsed[0]) if parsed else None
+    refusal = decode_refusal(refused.detail)
+    return limits.get(refusal.template) if isinstance(refusal, details.Detail) else None
