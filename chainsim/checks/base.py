@@ -254,9 +254,11 @@ class Check:
 
     def unjudged(self) -> str:
         """The reason why the check has no verdict, or an empty string."""
+        if self._breaches:  # it stands even if every validator has turned since
+            return ""
         if self.needs_honest and not self.context.honest:
             return NOBODY_HONEST
-        return "" if self._breaches else self.empty()
+        return self.empty()
 
     def fail(
         self, at_us: int, node: NodeId, height: Sequence, what: Words | Stall, category: str = ""

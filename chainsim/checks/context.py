@@ -124,6 +124,12 @@ class CheckContext(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         """The behaviour of honest validators under this run's protocol and settings."""
         return self.protocol.conduct(self.parameters)
 
+    @property
+    def expects_byzantine(self) -> bool:
+        """Whether a validator is Byzantine, or one of the faults known so far may turn one."""
+        has_turned = not self.honest.issuperset(self.committee.ids)
+        return has_turned or any(fault.makes_hostile() for fault in self.faults)
+
     def dishonest_entry_node(self, via: NodeId | msgspec.UnsetType) -> NodeId | None:
         """The entry node ``via`` of a client's result, if the protocol can't vouch for its word."""
         return None if via is msgspec.UNSET or via in self.honest else via

@@ -22,7 +22,7 @@ from chainsim.runs.legacy import CURRENT, Legacy
 from chainsim.runs.live_plan import extend_plan
 from chainsim.runs.recording import Recording
 from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import FaultChanged, Record, Sent
+from chainsim.trace.records import Record, Sent
 from chainsim.trace.voting import Voting
 from nodes.ledger.execution import Ledger
 from nodes.ledger.memo import ExecutionMemo
@@ -30,7 +30,7 @@ from nodes.validator import Validator
 from scenarios.by_hand import changed_by_hand
 from scenarios.faults import Fault
 from scenarios.faults.client import ClientFault
-from scenarios.schema import Scenario, ledger_nodes
+from scenarios.schema import Scenario
 from scenarios.validation.fault_budget import within_fault_budget
 from scenarios.verbs.outcome import VerbOutcome
 from scenarios.verbs.spec import Verb
@@ -57,11 +57,6 @@ class Goal(msgspec.Struct, frozen=True):
     """Whether the seek re-executes the run from its start."""
 
 
-def needs_new_checks(fault: Fault) -> bool:
-    """Whether a fault changes who is honest, which the checks must know from the start."""
-    return fault.makes_hostile() or isinstance(fault, ClientFault)
-
-
 class LiveRun:
     """An interactively controlled run of a scenario, with its live faults.
 
@@ -84,9 +79,6 @@ class LiveRun:
         self._legacy: Final = legacy
         self.given: Final = scenario.faults
         self._make_recorder: Final = make_recorder
-        self._byzantine: frozenset[str] | None = None
-        self._byzantine_for: tuple[Fault, ...] = ()
-        """The faults for which ``_byzantine`` was computed."""
         self._rate_us = 20_000
         """Estimated virtual time that can be simulated in one slice of wall time."""
         self.stop_when: Condition | None = None
@@ -146,11 +138,11 @@ class LiveRun:
 
     def advance(self, until_us: int, deadline_ns: int) -> None:
         """Runs up to ``until_us``, until ``stop_when`` holds, to the end of the run, or until the
-        wall clock passes ``deadline_ns``. It also returns if the run has to be executed again."""
+        wall clock passes ``deadline_ns``."""
         world = self.simulation.world
         until_us = min(until_us, self.scenario.duration)
         self.halted_by = None
-        while world is self.simulation.world and not self.over and self.halted_by is None:
+        while not self.over and self.halted_by is None:
             start_ns = wall_clock.now_ns()
             if start_ns >= deadline_ns or world.now_us >= until_us:
                 break
@@ -199,9 +191,6 @@ class LiveRun:
             self._ended_us = self.now_us
             self.result = self.simulation.conclude()
             self.goal = None
-        elif self._honest_set_stale:
-            # A selector now resolves to a validator assumed honest: re-execute with the new set.
-            self._execute_again(world.events)
 
     def _stop(self) -> bool:
         """Whether the run has no work left and may end; polled every 50 ms of virtual time."""
@@ -246,7 +235,7 @@ class LiveRun:
         self._remember(fault.kind)
         self.recording.faults.append(fault)
         # A trigger counts events from the start of the run.
-        is_in_place = not (needs_new_checks(fault) or fault.when or self.over)
+        is_in_place = self.simulation.can_add(fault) and not (fault.when or self.over)
         if is_in_place:
             self.simulation.world.add_faults((fault,))
         self._apply(is_in_place, keeps_past=not (fault.when or isinstance(fault, ClientFault)))
@@ -322,6 +311,8 @@ class LiveRun:
             self._execute_again()
         elif not is_in_place:
             self._execute_again(self.simulation.world.events if keeps_past else None)
+        else:
+            self.simulation.judge_by(self.scenario)
 
     def _adopt_recording(self) -> None:
         """Updates the scenario; safety is no longer expected if too many nodes fail."""
@@ -333,7 +324,6 @@ class LiveRun:
         goal = Goal(self.next_us - 1, events, back=True)
         if self.goal is not None and self.goal.back:  # the run is not yet where the user was
             goal = self.goal
-        self._byzantine = None  # even a verb may change whom a selector picks
         self._build()
         self.goal = goal
 
@@ -346,22 +336,17 @@ class LiveRun:
 
     def _build(self) -> None:
         recorder = self._make_recorder()
-        if self._byzantine_for != self.scenario.faults:
-            self._byzantine = None
         self.simulation = Simulation(
-            self.scenario, recorder, self._byzantine, ExecutionMemo(), legacy=self._legacy
+            self.scenario, recorder, memo=ExecutionMemo(), legacy=self._legacy
         )
-        self._byzantine_for = self.scenario.faults
-        all_nodes = frozenset(node.id for node in ledger_nodes(self.scenario))
-        self._byzantine = all_nodes - self.simulation.context.honest
+        self.simulation.measurement.forks.logs.expect_faults()
         self._follow()
         self.recording.attach(self.simulation)
         self.receipt_blocks.clear()
         for sent in self.recording.sent:
             sent.on_done = self._keep_block
-        recorder.subscribe(FaultChanged, self._check_honest_set)
         self.result = self.halted_by = self.goal = None
-        self._settled = self._honest_set_stale = False
+        self._settled = False
         self.executions += 1
         # Boots the nodes, and installs the kernel's periodic stop test, as in a normal run.
         self.simulation.world.run(0, stop=self._stop)
@@ -382,10 +367,3 @@ class LiveRun:
         if wanted(record):
             self.halted_by = record
             self.simulation.world.scheduler.halt(record.at_us)
-
-    def _check_honest_set(self, record: FaultChanged) -> None:
-        """Marks the checks' list of honest validators as stale if a newly added fault makes one of
-        them Byzantine."""
-        faults = self.scenario.faults
-        if record.active and faults[record.index].makes_hostile() and faults != self._byzantine_for:
-            self._honest_set_stale |= not self.simulation.context.honest.isdisjoint(record.nodes)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final, Protocol
 
-from chainsim.dashboard.live_run import LiveRun, needs_new_checks
+from chainsim.dashboard.live_run import LiveRun
 from chainsim.exit_codes import Refused
 from chainsim.results.run_result import RunResult
 from chainsim.runs.build import Simulation
@@ -63,7 +63,7 @@ class RealLiveRun(LiveRun):
     def inject(self, fault: Fault) -> None:
         if self.simulation.world.closed:
             raise Refused("the run is over")
-        if needs_new_checks(fault):
+        if not self.simulation.can_add(fault):
             raise Refused("with --real, Byzantine faults must be declared in the scenario")
         super().inject(fault)
 

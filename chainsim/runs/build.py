@@ -23,7 +23,7 @@ from chainsim.runs.baseline import SHARED, BaselineUse, undisturbed
 from chainsim.runs.check_context import check_context
 from chainsim.runs.digest_guard import DigestGuard
 from chainsim.runs.failover import yearly_downtime
-from chainsim.runs.hostility import hostile_validators
+from chainsim.runs.hostility import hostile_validators, turns_validators
 from chainsim.runs.legacy import CURRENT, Legacy
 from chainsim.runs.setup import MakeWorld, Setup
 from chainsim.simulation.dispatch.censored import Censored
@@ -34,17 +34,21 @@ from chainsim.simulation.status import BaselineProgress, Progress, awaits_electi
 from chainsim.simulation.swaps import code_is_unpatched
 from chainsim.simulation.world import World
 from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import Offered
+from chainsim.trace.records import FaultChanged, Offered
 from consensus.crypto import Ed25519Scheme
 from consensus.cycles import break_cycles
 from consensus.protocol import PROTOCOLS
 from consensus.types import NodeId
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.memo import ExecutionMemo, Memo
+from nodes.ledger.memo import ExecutionMemo, GuardedMemo, Memo
+from scenarios.faults import Fault
 from scenarios.faults.byzantine import ALTER, ByzantineFault
+from scenarios.faults.client import ClientFault
 from scenarios.market.genesis import has_assets
 from scenarios.plan.attackers import hostile_parties
+from scenarios.plan.clients import active_parties
 from scenarios.schema import Scenario, seats
+from scenarios.validation.fault_budget import clocks_apart
 from scenarios.workload.base import Submission
 
 SETTLING_MESSAGES: Final = 500_000
@@ -92,7 +96,12 @@ class Simulation(Setup):
         self._has_settled_early = False
         """Whether ``run_before`` has reached the point at which ``run`` would have stopped."""
         self.world.add_faults(scenario.faults)
-        if hostile is None:
+        self._follows_turns: Final = hostile is None and is_simulated and self.session is None
+        """Whether a validator is honest until a fault turns it, or is classified in advance."""
+        if self._follows_turns:
+            hostile = frozenset(clocks_apart(scenario))
+            recorder.subscribe(FaultChanged, self._on_fault)  # before any reader of the roster
+        elif hostile is None:
             hostile = hostile_validators(self.world, scenario, self._dry_run)
         if self.session is not None:
             self.session.hostile = hostile
@@ -131,6 +140,28 @@ class Simulation(Setup):
         """The number of final requests, and the message count at which the run is abandoned."""
         self._counted_from_us: int | None = None
         """When the count towards the message limit began; None once the limit was extended."""
+
+    def _on_fault(self, record: FaultChanged) -> None:
+        if record.active and turns_validators(self.scenario, self.world.faults.fault(record.index)):
+            self.context.roster.turn(record.at_us, record.nodes)
+
+    def can_add(self, fault: Fault) -> bool:
+        """Whether the checks and the plan of this run stay valid with a further, future fault."""
+        if not (isinstance(fault, ByzantineFault) and self._follows_turns and fault.when is None):
+            return not (fault.makes_hostile() or isinstance(fault, ClientFault))
+        # In a large market, an idle party has a client only if a fault names it.
+        clients = active_parties(replace(self.scenario, faults=(fault,)), ())
+        if not set(clients).issubset(self.clients.values()):
+            return False
+        # A coalition's refusal to sign the removal of a member is part of the plan.
+        upcoming = (step.type for step in self.plan if step.at_us > self.world.now_us)
+        return not (fault.traits.DEFENDS_MEMBERS and "VALIDATOR_UPDATE" in upcoming)
+
+    def judge_by(self, scenario: Scenario) -> None:
+        """Gives checks and results the faults and expectations of a changed ``scenario``."""
+        self.scenario = replace(self.scenario, faults=scenario.faults, expect=scenario.expect)
+        self.measurement.adopt(self.scenario)
+        force_setattr(self.context, "faults", scenario.faults)  # every check holds this context
 
     def new_steps(self) -> Iterator[Step]:
         """Yield a step for each planned transaction, in their order."""
@@ -204,8 +235,7 @@ class Simulation(Setup):
         """Turns a run that has no faults into that of ``scenario``, whose faults must not have
         begun yet."""
         self.scenario = scenario
-        self.measurement.adopt(scenario)
-        force_setattr(self.context, "faults", scenario.faults)  # every check holds this context
+        self.judge_by(scenario)
         self.world.add_faults(scenario.faults)
         if scenario.faults:  # a run waits for them
             self._has_settled_early = False
@@ -312,12 +342,12 @@ class Simulation(Setup):
         end = final_state.read(world, self.context.honest, left_out)
         return Reading(world.now_us, end, world.messages())
 
-    def _dry_run(self, recorder: Recorder) -> None:
+    def _dry_run(self, recorder: Recorder, is_resolved: Callable[[], bool]) -> None:
         """Runs the scenario without checks, to find which validators the faults hit."""
         same = Simulation(self.scenario, recorder, frozenset(), legacy=self.legacy)
         if same.session is not None:  # this run doesn't know yet which nodes are honest
             same.session.on_invariant = None
-        same.world.run(self.scenario.duration, stop=same.may_stop)
+        same.world.run(self.scenario.duration, stop=lambda: is_resolved() or same.may_stop())
         same.release_child()
 
     def finish(self, ended: Ending) -> RunResult:
@@ -362,9 +392,9 @@ class Simulation(Setup):
         return {node: party for node, party in self.clients.items() if party not in attacking}
 
     def _memo_of(self, id_: NodeId) -> Memo | None:
-        """The execution cache for a validator; read-only for a Byzantine one."""
-        memo = self.memo
-        return memo if memo is None or id_ in self.context.honest else memo.reader()
+        """The execution cache for a validator; read-only once it is Byzantine."""
+        honest = self.context.honest
+        return None if self.memo is None else GuardedMemo(self.memo, lambda: id_ in honest)
 
 
 def run_undisturbed(

@@ -1,7 +1,8 @@
 """Determines which validators count as Byzantine in a run.
 
-Checks need this set before the first event. Most scenarios name the nodes. If a selector depends on
-the run (``primary`` at five seconds), a dry run without checks resolves it.
+A validator is honest until its first hostile fault begins. But real processes and the nodes of an
+external protocol must be known before they start. Most scenarios name them. If a selector depends
+on the run (``primary`` at five seconds), a dry run without checks resolves it.
 """
 
 from __future__ import annotations
@@ -12,32 +13,43 @@ from chainsim.simulation.world import World
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import FaultChanged
 from consensus.types import NodeId
+from scenarios.faults import Fault
 from scenarios.schema import Scenario, declared
 from scenarios.validation.fault_budget import clocks_apart, is_foreseen
 
 
+def turns_validators(scenario: Scenario, fault: Fault) -> bool:
+    """Whether the validators that a fault hits count as Byzantine once it begins. Scheduled clock
+    errors are judged together instead, by ``clocks_apart``."""
+    if not fault.makes_hostile() or is_foreseen(fault):
+        return False
+    return declared(scenario).fault_model != "crash" or fault.exceeds_crash_model()
+
+
 def hostile_validators(
-    world: World, scenario: Scenario, dry_run: Callable[[Recorder], None]
+    world: World, scenario: Scenario, dry_run: Callable[[Recorder, Callable[[], bool]], None]
 ) -> frozenset[NodeId]:
     """The validators that a fault ever makes Byzantine, or whose clocks deviate too far.
 
-    ``dry_run`` runs the scenario with a given recorder; it is called only if necessary.
+    ``dry_run`` runs the scenario with a given recorder, until a given condition holds.
     """
-    is_crash_only = declared(scenario).fault_model == "crash"
-    if is_crash_only and not any(fault.exceeds_crash_model() for fault in scenario.faults):
-        return frozenset()
-    apart = frozenset(clocks_apart(scenario))
+    apart, faults = frozenset(clocks_apart(scenario)), scenario.faults
+    unresolved = {index for index, fault in enumerate(faults) if turns_validators(scenario, fault)}
+    if not unresolved:
+        return apart
     known = world.faults.hostile(scenario.duration)
     if known is not None:
         return known | apart
     found: dict[NodeId, None] = dict.fromkeys(apart)
 
     def note(record: FaultChanged) -> None:
-        fault = scenario.faults[record.index]
-        if record.active and fault.makes_hostile() and not is_foreseen(fault):
+        if record.active and record.index in unresolved:
             found.update(dict.fromkeys(record.nodes))
+            fault = faults[record.index]
+            if fault.every is None and fault.when is None:  # it picks its targets only once
+                unresolved.remove(record.index)
 
     recorder = Recorder()
     recorder.subscribe(FaultChanged, note)
-    dry_run(recorder)
+    dry_run(recorder, lambda: not unresolved)
     return frozenset(found) & {host.id for host in world.validators}

@@ -38,7 +38,6 @@ from nodes.byzantine.users import Attack
 from nodes.ledger.transactions import Transaction
 from scenarios.errors import did_you_mean
 from scenarios.faults import Fault
-from scenarios.faults.client import ClientFault
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
 from scenarios.units import UnitError, parse_duration, show_duration
@@ -261,10 +260,11 @@ class Cluster(Readings):
         except WrongUse:
             del known[-len(faults) :]
             raise
-        if any(fault.makes_hostile() or isinstance(fault, ClientFault) for fault in faults):
-            self._stepper.rebuild()  # the checks need the honest nodes before the run starts
-        else:
+        if all(map(self._simulation.can_add, faults)):
             self._simulation.world.add_faults(faults)
+            self._simulation.judge_by(self._recording.whole())
+        else:
+            self._stepper.rebuild()
         if any(fault.begins_us() == next_us for fault in faults):
             self._run(next_us)
         return Injected(self, len(known) - 1)

@@ -103,6 +103,7 @@ class Stepper:
         for kind in (records.Final, records.Refused, records.Dropped):
             recorder.subscribe(kind, self._on_answer)
         self.simulation = build(self.recording.whole(), recorder, memoise=self._memoise)
+        self.simulation.measurement.forks.logs.expect_faults()
         self.recording.attach(self.simulation)
         recorder.after_seal = self._after_seal
 

@@ -200,6 +200,9 @@ class Voting:
                 if (before.dead(), before.flapping) != (record.dead(), record.flapping):
                     self._members_changed()
             case FaultChanged():
+                for node in set(record.nodes).difference(self.honest):  # it may just have turned
+                    self._changing.discard(node)
+                    self._left_us.pop(node, None)
                 self.hit[record.index] = record.nodes
                 if not record.active:
                     del self.hit[record.index]

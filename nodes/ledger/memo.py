@@ -3,14 +3,14 @@
 The result depends only on the block and the state before it, and two roots commit to that state. So
 a ledger with the same roots, height and time that gets an equal batch may take over the changes and
 the new trees that another one computed. A simulation of n validators thus executes each block once.
-Only honest ledgers write results; ``reader`` gives the others a view that only reads. A ledger that
+Only honest ledgers write results; a ``GuardedMemo`` lets all the others only read. A ledger that
 was restored from a disk or snapshot does neither, because its entries may not match its roots.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import Final
+from collections.abc import Callable, Mapping
+from typing import Final, Protocol
 
 import msgspec
 
@@ -50,11 +50,21 @@ class Execution(msgspec.Struct, frozen=True):
         return len(self.changes) + replies // REPLIES_PER_CHANGE
 
 
-class Memo:
-    """A read-only cache of block results, consulted before a ledger executes a block."""
+class Memo(Protocol):
+    """A cache of block results, consulted before a ledger executes a block."""
 
-    def __init__(self, known: dict[tuple[Place, Digest], tuple[Batch, Execution]]) -> None:
-        self._known: Final = known
+    def recall(self, place: Place, batch: Batch) -> Execution | None: ...
+
+    def keep(self, place: Place, batch: Batch, execution: Execution) -> None: ...
+
+
+class ExecutionMemo:
+    """The cache of block results that the ledgers of one process share."""
+
+    def __init__(self, limit: int = LIMIT) -> None:
+        self._known: Final[dict[tuple[Place, Digest], tuple[Batch, Execution]]] = {}
+        self._limit: Final = limit
+        self._changes = 0
 
     def recall(self, place: Place, batch: Batch) -> Execution | None:
         """The cached result of executing ``batch`` on the ledger state ``place``; None if absent.
@@ -66,18 +76,6 @@ class Memo:
             return None
         known, execution = found
         return execution if known is batch or known == batch else None
-
-    def keep(self, place: Place, batch: Batch, execution: Execution) -> None:
-        """Ignore the result: untrusted ledgers must not write to the cache."""
-
-
-class ExecutionMemo(Memo):
-    """The writable cache of block results that the honest ledgers of one process share."""
-
-    def __init__(self, limit: int = LIMIT) -> None:
-        super().__init__({})
-        self._limit: Final = limit
-        self._changes = 0
 
     def __len__(self) -> int:
         return len(self._known)
@@ -93,6 +91,17 @@ class ExecutionMemo(Memo):
             self._changes -= oldest.size
         known[place, batch.digest] = (batch, execution)
 
-    def reader(self) -> Memo:
-        """A read-only view of the cache, for Byzantine validators."""
-        return Memo(self._known)
+
+class GuardedMemo:
+    """One validator's view of a shared cache, which it may write only while it is honest."""
+
+    def __init__(self, shared: ExecutionMemo, is_honest: Callable[[], bool]) -> None:
+        self._shared: Final = shared
+        self._is_honest: Final = is_honest
+
+    def recall(self, place: Place, batch: Batch) -> Execution | None:
+        return self._shared.recall(place, batch)
+
+    def keep(self, place: Place, batch: Batch, execution: Execution) -> None:
+        if self._is_honest():
+            self._shared.keep(place, batch, execution)

@@ -104,6 +104,8 @@ class ClusterState:
         self.censors_of: Callable[[NodeId, int], dict[NodeId, int]] = lambda _client, _number: {}
         """Maps an open request to the nodes that censor it, each with the index of its fault. Only
         explanations read it."""
+        context.roster.before_turn.append(self._announce)
+        context.roster.on_turn.append(self.connectivity.turned)
 
     def listen(self, recorder: Recorder) -> None:
         subscribe = recorder.subscribe

@@ -105,6 +105,10 @@ class Connectivity:
         self.committee = committee
         self._changed(at_us)
 
+    def turned(self, _node: NodeId) -> None:
+        """Finds the live quorums again, because a validator is no longer honest."""
+        self._quorums = None
+
     def _changed(self, at_us: int) -> None:
         self._quorums = None
         if self.may_have_quorum():

@@ -60,13 +60,22 @@ class LostEvidence(Rules):
         self._receivers: Final[dict[NodeId, _Receiver]] = defaultdict(_Receiver)
         self._reported: Final[dict[tuple[NodeId, NodeId], set[VoteKey]]] = defaultdict(set)
         """The keys that have been reported, by reporter and culprit."""
+        self._recorder: Recorder | None = None
+        """The trace, for as long as there is no reason to follow it."""
+        self._context.roster.on_turn.append(lambda _node: self._subscribe())
 
     def listen(self, recorder: Recorder) -> None:
+        self._recorder = recorder
         # Following each message has a cost, and only a Byzantine validator signs two digests.
-        if not self._context.honest.issuperset(self._context.committee.ids):
-            recorder.subscribe(Arrived, self._on_arrived)
-            recorder.subscribe(Accused, self._on_accused)
-            recorder.subscribe(NodeChanged, self._on_process)
+        if self._context.expects_byzantine:
+            self._subscribe()
+
+    def _subscribe(self) -> None:
+        if self._recorder is not None:
+            self._recorder.subscribe(Arrived, self._on_arrived)
+            self._recorder.subscribe(Accused, self._on_accused)
+            self._recorder.subscribe(NodeChanged, self._on_process)
+            self._recorder = None
 
     def _on_process(self, record: NodeChanged) -> None:
         if record.state == "down":  # the votes of others are not written to disk

@@ -42,7 +42,7 @@ class Durability(Check):
         self._acknowledged: dict[Sequence, dict[int, _Acknowledged]] = {}
         self._count = 0
         self._miscalculated: set[Outcome] = set()
-        self._byzantine = sum(id_ not in context.honest for id_ in context.committee.ids)
+        self._top: Sequence = 0
         self._epochs = Epochs(context.committee)
         self._weak = context.committee.weak_quorum
         """The replies needed for finality: f+1 of the smallest committee so far."""
@@ -55,14 +55,23 @@ class Durability(Check):
         self._rotted: set[NodeId] = set()
         """Honest validators whose blocks were damaged at rest."""
         self._executed: defaultdict[str, Numbers] = defaultdict(Numbers)
-        """With Byzantine validators: each party's requests that any validator has executed."""
+        """Each party's requests that any validator has executed."""
         self._unvouched = 0
         """The number of results for which a client has only a Byzantine entry node's word."""
+        self._count_byzantine()
+        context.roster.on_turn.append(lambda _node: self._count_byzantine())
+
+    def _count_byzantine(self) -> None:
+        honest = self.context.honest
+        self._byzantine = max(len(set(committee.ids) - honest) for committee in self._epochs.all())
+        """The largest number of members of any committee so far that are not honest."""
 
     def on_record(self, record: Record) -> None:
         if type(record) is Executed:
             self._heights[record.node] = record.sequence
-            if self._byzantine and record.block is not None:
+            # Until a validator turns, all others repeat the first execution of a height.
+            if record.block is not None and (record.sequence > self._top or self._byzantine):
+                self._top = max(self._top, record.sequence)
                 for receipt in record.block.receipts:
                     self._executed[receipt.client].add(receipt.number)
             if record.node in self.context.honest:
@@ -70,6 +79,7 @@ class Durability(Check):
                     self._epochs.learn(record.block)
                     weak = self._epochs.at(record.sequence + 1).weak_quorum
                     self._weak = min(self._weak, weak)
+                    self._count_byzantine()
                 if record.sequence in self._acknowledged:
                     self._compare(record)
         elif type(record) is Installed:

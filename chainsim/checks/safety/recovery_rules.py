@@ -55,12 +55,12 @@ class RecoveryRules(Rules):
     def signed(self, record: Signed) -> None:
         """Check the first signing of a vote by a validator against the rules for restarts."""
         node = record.node
-        if node not in self._context.honest and node not in self._byzantine:
-            if node in self._lost and self._key(node, record.epoch) in self._lost[node]:
-                what = Text("signed {} with a key whose vote log was damaged or ", one(record.type))
-                what += Text("lost; it may return only with a new key (PBFT rule 25)")
-                self._check.fail_at(record, what, "vote-after-amnesia")
-            self._voted_in[node].add(record.epoch)
+        is_amnesiac = node not in self._context.honest and node not in self._byzantine
+        if is_amnesiac and self._key(node, record.epoch) in self._lost.get(node, ()):
+            what = Text("signed {} with a key whose vote log was damaged or ", one(record.type))
+            what += Text("lost; it may return only with a new key (PBFT rule 25)")
+            self._check.fail_at(record, what, "vote-after-amnesia")
+        self._voted_in[node].add(record.epoch)
 
     def forget_votes(self, node: NodeId) -> None:
         """Let a validator start again in round 0, because it keeps no votes (QBFT rule 19)."""

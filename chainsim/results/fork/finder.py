@@ -117,7 +117,7 @@ class ForkFinder:
             at_us=sorted(tree.first_seen_us[hash_] for hash_ in rivals)[1],
             branches=branches,
             on_no_branch=tuple(it for it in self._nodes if it in tree.honest - placed),
-            not_compared=tuple(it for it in self._nodes if it not in tree.honest),
+            not_compared=tuple(it for it in self._nodes if it not in tree.honest | placed),
             measured=_measured(tree, named),
             differences=differences_of(tree, split, named, self._suite.audit.books, self._scenario),
             inquiry="done"

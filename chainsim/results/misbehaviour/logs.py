@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from typing import Any, Final, Self
 
 import msgspec
@@ -42,7 +43,7 @@ class Investigation(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Logs:
-    """The decisions and forensic records of the honest validators of the first epoch."""
+    """The decisions and forensic records of the validators that are still honest."""
 
     def __init__(
         self, world: World, context: CheckContext, epochs: Epochs, scheme: Scheme, protocol: str
@@ -52,16 +53,20 @@ class Logs:
         self._context: Final = context
         self._scheme: Final = scheme
         self._epochs: Final = epochs
-        honest = [id_ for id_ in context.committee.ids if id_ in context.honest]
-        self._decisions: Final[dict[NodeId, _Decisions]] = {id_: {} for id_ in honest}
-        self._records: Final[dict[NodeId, list[tuple[int, Any]]]] = {id_: [] for id_ in honest}
+        self._decisions: Final[dict[NodeId, _Decisions]] = defaultdict(dict)
+        self._records: Final[dict[NodeId, list[tuple[int, Any]]]] = defaultdict(list)
         # A flaw in the hooks of a user's protocol must not end a plain run.
-        has_hooks = protocol in PROTOCOLS and context.protocol.forensics is not None
+        self._has_hooks: Final = protocol in PROTOCOLS and context.protocol.forensics is not None
         reboots = any(fault.REBOOTS for fault in context.faults)
         may_forget = reboots and not context.conduct.remembers_votes
-        may_contradict = may_forget or len(honest) < context.committee.n
-        self.are_kept = has_hooks and bool(context.faults) and may_contradict
+        may_contradict = may_forget or context.expects_byzantine
+        self.are_kept = self._has_hooks and bool(context.faults) and may_contradict
         """Logs cost time and memory, so a run keeps them only if it may need them."""
+
+    def expect_faults(self) -> None:
+        """Prepares for faults that are added during the run; a proof may need earlier votes."""
+        if self._has_hooks:
+            self.keep()
 
     def keep(self) -> Self:
         """Keeps the logs even if no fault calls for them. Call it before the run."""
@@ -105,17 +110,19 @@ class Logs:
         def rules_of(epoch: int) -> Rules | None:
             return origin.rules(epoch) if epoch in origin.committees else None
 
+        members = (id_ for committee in self._epochs.all() for id_ in committee.ids)
+        honest = {id_: self._decisions[id_] for id_ in members if id_ in self._context.honest}
         logs = (
             Log(
                 node=id_,
                 decisions=tuple(one for at_us, one in decisions.values() if at_us < before_us),
                 records=tuple(one for at_us, one in self._records[id_] if at_us < before_us),
             )
-            for id_, decisions in self._decisions.items()
+            for id_, decisions in honest.items()
         )
         findings = investigate(logs, rules_of, self._forensics)
         f = self._context.committee.f
-        return Investigation(findings=findings, honest=tuple(self._decisions), f=f, origin=origin)
+        return Investigation(findings=findings, honest=tuple(honest), f=f, origin=origin)
 
     @property
     def _forensics(self) -> Forensics:
@@ -128,7 +135,7 @@ class Logs:
 
     def _reached(self, record: Reached) -> None:
         running = self._world.network.hosts[record.node].node
-        if record.node not in self._decisions or not isinstance(running, Validator):
+        if record.node not in self._context.honest or not isinstance(running, Validator):
             return
         where = record.event, record.view, record.sequence
         recalled = self._forensics.recall(running.replica, *where)
@@ -138,6 +145,6 @@ class Logs:
             self._records[record.node].append((record.at_us, recalled))
 
     def _decided(self, record: Executed | Reached, certificate: Certificate) -> None:
-        if record.node in self._decisions:
+        if record.node in self._context.honest:
             key = (certificate.sequence, certificate.digest)
             self._decisions[record.node].setdefault(key, (record.at_us, certificate))

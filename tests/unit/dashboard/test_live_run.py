@@ -14,7 +14,6 @@ from chainsim.dashboard.live_faults import (
     FaultSwitch,
     Refused,
 )
-from chainsim.dashboard.live_run import LiveRun
 from chainsim.dashboard.scene import properties
 from chainsim.runs.build import build
 from chainsim.trace.records import Executed, Reached
@@ -231,21 +230,17 @@ def test_honest_set_is_recomputed_when_a_live_fault_changes_the_primary() -> Non
         '[[faults]]\nkind = "byzantine"\nbehaviour = "silent"\nnode = "primary"\nat = "3800ms"'
     )
     run = live(small(byzantine))
-    before = run.simulation.context.honest
     until(run, 2_200_000)
     primary = run.simulation.world.primary().id
     FaultSwitch(run).switch(CRASH, primary)
     until(run, 3_900_000)
     arrive(run)
     until(run, 4_000_000)
-    assert run.simulation.context.honest != before
-    assert run.simulation.context.honest == unwatched_honest(run)
+    (turned,) = run.model.history.faults[-1].nodes
+    assert turned != primary
+    assert run.simulation.context.honest == {"v0", "v1", "v2", "v3"} - {turned}
+    assert run.executions == 1
     assert finish(run).digest == unwatched(run.scenario).digest
-
-
-def unwatched_honest(run: LiveRun) -> frozenset[str]:
-    """The honest validators of a fresh run of the same scenario."""
-    return live(run.scenario).simulation.context.honest
 
 
 def test_event_log_records_the_start_of_a_view_change() -> None:

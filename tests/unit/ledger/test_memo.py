@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from consensus.messages import Batch
-from nodes.ledger.memo import ExecutionMemo
+from nodes.ledger.memo import ExecutionMemo, GuardedMemo
 from tests.unit.ledger.samples import DEADLINE_US, propose
 from tests.unit.ledger.support import MILLION, Desk, money
 
@@ -72,7 +72,7 @@ def test_memo_misses_for_a_different_batch_with_an_equal_digest() -> None:
 
 def test_read_only_memo_stores_no_results() -> None:
     memo = ExecutionMemo()
-    reading = Desk(memo=memo.reader())
+    reading = Desk(memo=GuardedMemo(memo, lambda: False))
     pay(reading)
     assert len(memo) == 0
     writing = Desk(memo=memo)

@@ -232,8 +232,10 @@ expect_code = "OK"
 
 def test_validator_with_amnesia_does_not_count_as_honest() -> None:
     amnesia = CRASH + 'mode = "amnesia"\n'
-    assert build(load_text(BASE + CRASH)).context.honest == {"v0", "v1", "v2", "v3"}
-    assert build(load_text(BASE + amnesia)).context.honest == {"v1", "v2", "v3"}
+    for fault, turned in ((CRASH, set()), (amnesia, {"v0"})):
+        simulation = build(load_text(BASE + fault))
+        simulation.run()
+        assert simulation.context.honest == {"v0", "v1", "v2", "v3"} - turned
 
 
 def test_run_succeeds_with_each_latency_distribution() -> None:

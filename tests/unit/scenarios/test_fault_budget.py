@@ -107,13 +107,15 @@ def test_invalid_fault_options_are_reported(fault: str, says: str) -> None:
 
 def test_honest_set_excludes_validators_that_become_byzantine() -> None:
     def honest(*faults: str, n: int = 4) -> list[str]:
-        return sorted(build(load_text(text(*faults, n=n))).context.honest)
+        simulation = build(load_text(text(*faults, n=n)))
+        simulation.world.run(1_000_000)
+        return sorted(simulation.context.honest)
 
     assert honest(BYZANTINE + 'node = "v2"') == ["v0", "v1", "v3"]
     assert honest(BYZANTINE + 'node = "primary"') == ["v1", "v2", "v3"]
     assert len(honest(BYZANTINE + 'node = "random:f"', n=7)) == 5
     assert honest(LYING_DISK + 'node = "v1"') == ["v0", "v2", "v3"]
-    # The primary at a later time is found by a trial run.
+    assert len(honest(BYZANTINE + 'node = "v2"\nat = "1001ms"')) == 4
     assert honest(BYZANTINE + 'node = "primary"\nat = "1s"') == ["v1", "v2", "v3"]
     never = BYZANTINE + 'node = "primary"\nwhen = { event = "prepared", sequence = 999 }'
     assert len(honest(never)) == 4
