@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from functools import cached_property
 from typing import Final
 
 from chainsim.browse import traced
 from chainsim.browse.entries import Entries
-from chainsim.browse.values import Block, BlockLine, Blocks, LeaderChange
+from chainsim.browse.values import Block, BlockLine, Blocks, Event, LeaderChange
 from chainsim.chain import lookup
 from chainsim.chain.lookup import HeaderRow
 from chainsim.chain.packing import batch_at
@@ -16,6 +17,8 @@ from consensus.declaration import LEADER_ELECTED
 from consensus.messages import Batch
 from consensus.types import Committee, Member
 from nodes.ledger.receipts import EPOCH_END
+
+_ENTERED: Final = "new-view-entered"
 
 
 class BlockReader:
@@ -95,6 +98,24 @@ class BlockReader:
         """The winner of each term's election, which only the trace has."""
         records = traced.records(self._source.trace, f'"event":"{LEADER_ELECTED}"'.encode())
         return {record.view: record.node for record in records if isinstance(record, Reached)}
+
+    def is_late_entry(self, event: Event) -> bool:
+        """Whether an event is only a validator's entry into a view that had already begun."""
+        return event.kind == _ENTERED and event.at_us not in self._view_beginnings
+
+    @cached_property
+    def _view_beginnings(self) -> set[int]:
+        """The times at which a view was first entered."""
+        has_rounds = self._source.protocol and self._source.protocol.rounds
+        ends = [receipt.height for receipt in lookup.accepted(self._source.database, [EPOCH_END])]
+        first_us: dict[tuple[int, int], int] = {}
+        for record in traced.records(self._source.trace, f'"event":"{_ENTERED}"'.encode()):
+            if isinstance(record, Reached):
+                # Rounds are numbered from 0 for each block, and views for each epoch.
+                period = record.sequence if has_rounds else bisect_right(ends, record.sequence)
+                view = period, record.view
+                first_us[view] = min(record.at_us, first_us.get(view, record.at_us))
+        return set(first_us.values())
 
     def _follows_change(self, header: HeaderRow) -> bool:
         protocol, parent = self._source.protocol, self._source.headers.get(header.height - 1)

@@ -7,13 +7,15 @@ they are derived independently, and a note says if they differ.
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from functools import cached_property
 from typing import Any, Final
 
 import msgspec
+from msgspec.structs import replace
 
 from chainsim.browse.entries import Entries
+from chainsim.browse.restrictions import Restrictions
 from chainsim.browse.statements import Statements
 from chainsim.browse.values import (
     Account,
@@ -24,8 +26,7 @@ from chainsim.browse.values import (
     Statement,
 )
 from chainsim.chain import lookup
-from chainsim.chain.lookup import ReceiptRow
-from nodes.ledger import transactions as tx
+from nodes.ledger import kinds
 from nodes.ledger.instruments.presets import conventions
 from nodes.ledger.records import Series
 from nodes.ledger.succession import opening_balances
@@ -40,6 +41,7 @@ class Holdings:
         self._entries: Final = entries
         self._source: Final = entries.source
         self._statements: Final = Statements(entries)
+        self._restrictions: Final = Restrictions(entries)
 
     @cached_property
     def _opening(self) -> dict[str, Counter[str]]:
@@ -56,72 +58,70 @@ class Holdings:
             opening[account][asset] += amount
         return opening
 
-    def account(self, name: str) -> Account:
+    def account(self, name: str, *, is_party: bool) -> Account:
         """The statements of a party's accounts, or of one account."""
         source, owners = self._source, self._source.subjects.owners
-        accounts, owner, sent = {name}, owners.get(name), []
-        if name in source.parties:
-            accounts |= {account for account, holder in owners.items() if holder == name}
+        accounts, owner, sent = [name], owners.get(name), []
+        if is_party:
+            accounts = sorted(account for account, holder in owners.items() if holder == name)
             owner, sent = name, self._entries.sent_by(name)
         statements: list[Statement] = []
-        for account in sorted(accounts):
+        for account in accounts:
             stored = self._holdings(lookup.balances(source.database, account=account))
             statements += self._statements.of(account, self._opening[account], stored)
-        notes = source.notes
+        notes = source.state_notes
         for statement in statements:
             end = statement.lines[-1].balance if statement.lines else statement.opening
             if end != statement.closing:
-                notes = (*source.notes, _MISMATCH)
+                notes = (*source.state_notes, _MISMATCH)
+        if source.is_shadowed(name):
+            notes += (
+                f'The "account {name}" belongs to {owners[name]}, not to the "party {name}".',
+            )
         return Account(
-            (*notes, *self._restrictions(accounts, owner)),
+            (*notes, *self._restrictions.of(owner or name, accounts)),
             id=name,
             owner=owner,
             name=source.parties.get(owner or "", ""),
             statements=tuple(statements),
             transactions=tuple(sent),
+            licence=self._licence(owner or name),
         )
 
-    @cached_property
-    def _standing_orders(self) -> list[ReceiptRow]:
-        """The bars, and the freezes of whole accounts and parties, that were never lifted."""
-        types = ("FREEZE", "UNFREEZE", "PARTY_BAR", "PARTY_READMIT")
-        standing: dict[tuple[str, ...], ReceiptRow] = {}
-        for receipt in lookup.accepted(self._source.database, types):
-            match body := receipt.body:
-                case tx.FreezeOrder(amount=None):
-                    standing[body.party, body.account, receipt.sender, body.order] = receipt
-                case tx.UnfreezeOrder(amount=None):
-                    standing.pop((body.party, body.account, receipt.sender, body.order), None)
-                case tx.PartyBar():
-                    standing[(body.party,)] = receipt
-                case tx.PartyReadmit():
-                    standing.pop((body.party,), None)
-        return list(standing.values())
-
-    def _restrictions(self, accounts: set[str], owner: str | None) -> Iterator[str]:
-        """Yields the orders that bind these accounts without showing in their balances."""
-        for order in self._standing_orders:
-            party, account = getattr(order.body, "party", ""), getattr(order.body, "account", "")
-            if party == owner or account in accounts:
-                yield f"In force since block {order.height:,}: {self._entries.line(order)}."
+    def _licence(self, id_: str) -> str | None:
+        """The state of an exchange's licence; None for other parties, or if it is unknown."""
+        party = self._source.state.get(kinds.PARTY, id_) if self._source.state else None
+        return party.licence if party and party.role == "vasp" else None
 
     def asset(self, name: str) -> Asset:
+        """The supply and the holders of an asset, with a series' terms in force."""
+        source, asset = self._source, self.holders(name)
+        if (series := source.assets[name]) is None:
+            return asset
+        notes = tuple(dict.fromkeys((*source.state_notes, *asset.notes)))
+        return replace(asset, notes=notes, terms=self._terms(series))
+
+    def holders(self, name: str) -> Asset:
+        """Like ``asset``, but without the terms, which need the state."""
         source = self._source
         holders = self._holdings(lookup.balances(source.database, asset=name))
         holders.sort(key=lambda holding: -holding.balance.minor)
         opening = sum(assets[name] for assets in self._opening.values())
         supply = opening + lookup.minted(source.database, name)
-        notes, series = source.notes, source.assets[name]
+        notes = source.notes
         if supply != sum(holding.balance.minor for holding in holders):
             notes += (_MISMATCH,)
-        terms = self._terms(series) if series else {}
         total = source.amount(supply, name)
-        return Asset(notes, id=name, terms=terms, supply=total, holders=tuple(holders))
+        return Asset(notes, id=name, terms={}, supply=total, holders=tuple(holders))
 
     def _terms(self, series: Series) -> dict[str, Any]:
+        if state := self._source.state:
+            series = state.get(kinds.SERIES, series.id) or series
         terms: dict[str, Any] = msgspec.to_builtins(series)
         if not series.metal:
             terms["terms"] = terms.get("terms", {}) | msgspec.to_builtins(conventions(series))
+        if state:
+            return terms
         # The first auction of a sukuk sets its coupon.
         for receipt in lookup.accepted(self._source.database, ["AUCTION_ALLOT"]):
             is_own = self._source.subjects.asset_of(receipt.body) == series.id

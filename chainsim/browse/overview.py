@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 from chainsim.browse.blocks import BlockReader
 from chainsim.browse.entries import UNSETTLED, Entries, total_wait_us
-from chainsim.browse.layout import Screen, Section, TableRow
+from chainsim.browse.layout import Link, Screen, Section, TableRow
 from chainsim.browse.values import BlockLine, Blocks
 from chainsim.browse.wording import Dates, entry_link, link
 from chainsim.chain import lookup
@@ -133,7 +133,9 @@ def _suggestions(value: Blocks, entries: Entries) -> Iterator[TableRow]:
     owners = set(source.subjects.owners.values())
     senders = Counter(entry.sender for entry in entries.all if entry.sender in owners)
     for sender, _ in senders.most_common(1):
-        yield link(sender, "account"), "a party's statements, and what it sent"
+        yield Link(sender, source.party_target(sender)), "a party's statements, and what it sent"
+    if source.origin and any(source.assets.values()):
+        yield link("programme", "list"), "the tokens, the use of the cap, and the licences"
     if owners:
         for asset in list(source.assets)[:3]:
             yield link(asset, "asset"), "its supply and its holders"

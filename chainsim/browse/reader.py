@@ -4,13 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from functools import cached_property
+from itertools import filterfalse
 from typing import Final, TypeVar
+
+from msgspec.structs import replace
 
 from chainsim.browse import values
 from chainsim.browse.blocks import BlockReader
 from chainsim.browse.entries import Entries
 from chainsim.browse.layout import Screen
 from chainsim.browse.life import Lives
+from chainsim.browse.programme import Programme, programme_of
 from chainsim.browse.screens import screen_of
 from chainsim.browse.search import Found, NotFound, Search
 from chainsim.browse.source import Source
@@ -54,6 +58,16 @@ class Chain:
         """The terms, the supply and the holders of a currency or a series."""
         return self._drawn(self._one(asset, "asset", values.Asset))
 
+    def programme(self) -> Programme:
+        """The use of the cap, each token's holders and turnover, and the exchanges' licences."""
+        source = self._source
+        with source.reading():
+            if source.state is None:
+                raise NotFound(
+                    " ".join((f"{source.name} shows no programme.", *source.state_notes))
+                )
+            return self._drawn(programme_of(source.state, source.notes))
+
     def find(self, name: int | str = "") -> values.Shown:
         """Whatever ``chainsim show FOLDER NAME`` shows, such as the list ``refused``."""
         with self._source.reading():
@@ -70,8 +84,13 @@ class Chain:
         return found
 
     def _with_lives(self, entries: list[values.Entry]) -> list[values.Transaction]:
+        transactions = []
         with self._source.reading():
-            return list(map(self._drawn, self._lives.transactions(entries)))
+            for transaction in self._lives.transactions(entries):
+                # A life is read from its own part of the trace, which may begin after the view.
+                life = tuple(filterfalse(self._blocks.is_late_entry, transaction.life))
+                transactions.append(self._drawn(replace(transaction, life=life)))
+        return transactions
 
     def _drawn(self, value: S) -> S:
         value.draw_with(self._screen)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from decimal import Decimal
+from typing import Any
 
 from chainsim.browse import values
 from chainsim.browse.blocks import BlockReader
@@ -11,6 +12,8 @@ from chainsim.browse.entries import Entries
 from chainsim.browse.layout import Cell, Link, Screen, Section, TableRow
 from chainsim.browse.life import WAITS
 from chainsim.browse.overview import overview
+from chainsim.browse.programme import Programme
+from chainsim.browse.programme_screen import programme_screen
 from chainsim.browse.source import Source
 from chainsim.browse.statement_screen import statement_sections
 from chainsim.browse.wording import (
@@ -27,6 +30,7 @@ from chainsim.browse.wording import (
     unit,
     when,
 )
+from chainsim.text.accounts import account_label
 from chainsim.text.quantities import plural, seconds
 from nodes.ledger.codes import OK
 from nodes.ledger.currencies import OUNCES, commodity_unit
@@ -52,6 +56,8 @@ def screen_of(
             screen = _asset(value, source, limit)
         case values.Balances():
             screen = _balances(value, source, limit)
+        case Programme():
+            screen = programme_screen(value, limit)
         case _:
             assert isinstance(value, values.Matches)
             shown, omitted = cut(value.matches, limit)
@@ -98,7 +104,10 @@ def _transaction(value: values.Transaction, source: Source, limit: int | None) -
         ("queued", f"{seconds(value.queued_us)} on the ledger" if value.queued_us else ""),
         ("deadline", "" if deadline_us is None else when(source, deadline_us)),
         ("type", value.type),
-        ("sender", value.sender and Link(party(source, value.sender), f"account {value.sender}")),
+        (
+            "sender",
+            value.sender and Link(party(source, value.sender), source.party_target(value.sender)),
+        ),
         ("co-signers", ", ".join(value.cosigners)),
         ("reference", ", ".join(name for name in value.references if name != value.id)),
         ("block", link(value.height, "block") if value.height else ""),
@@ -107,13 +116,17 @@ def _transaction(value: values.Transaction, source: Source, limit: int | None) -
     shown, omitted = cut(value.postings, limit)
     rows: list[TableRow] = []
     for posting in shown:
-        account, change = link(posting.account, "account"), posting.change
+        account, change = _account_link(posting.account, source), posting.change
         asset = Link(unit(source, change.asset), f"asset {change.asset}")
         rows.append((account, posting.partition, f"{change.major:+,f}", asset))
     postings = Section("Postings", rows, ("account", "part", ">change", "asset"), omitted)
     return Screen(
         f"{value.id}: {value.line}", [facts(header), postings, _life(value, source, limit)]
     )
+
+
+def _account_link(account: str, source: Source) -> Link:
+    return Link(account_label(account, source.subjects.owners), f"account {account}")
 
 
 def _waited(value: values.Transaction) -> str:
@@ -191,7 +204,7 @@ def _terms(asset: values.Asset, source: Source) -> Iterator[tuple[str, Cell]]:
     yield from ((name, terms[name]) for name in ("name", "isin", "underlying"))
     is_metal = commodity_unit(terms["metal"], None) == OUNCES
     yield "metal" if is_metal else "commodity", terms["metal"]
-    yield "issuer", link(terms["issuer_account"], "account")
+    yield "issuer", _account_link(terms["issuer_account"], source)
     yield "issued", terms["issue_date"]
     yield "denomination", money(source, source.amount(terms["denomination"], asset.id))
     if not terms["metal"]:
@@ -206,6 +219,20 @@ def _terms(asset: values.Asset, source: Source) -> Iterator[tuple[str, Cell]]:
             yield "coupon", "none"
     yield "countries", ", ".join(terms["rules"]["countries"])
     yield "holders need", ", ".join(terms["rules"]["topics"])
+    yield from _rates(terms.get("terms", {}))
+
+
+def _rates(terms: dict[str, Any]) -> Iterator[tuple[str, Cell]]:
+    """The rates that transactions can set after a series is defined."""
+    for fixing in terms.get("fixings") or ():
+        yield f"coupon {fixing['number']}", f"reference rate {_percent(fixing['rate_e4'])}"
+    if tax := terms.get("tax"):
+        rates = [_percent(tax["rate_e4"])]
+        rates += (f"{_percent(own['rate_e4'])} in {own['country']}" for own in tax["countries"])
+        rates += (
+            f"{_percent(own['rate_e4'])} for {own['party']}" for own in tax.get("holders", ())
+        )
+        yield "tax", ", ".join(rates)
 
 
 def _percent(rate_e4: int) -> str:
@@ -221,7 +248,7 @@ def _balances(value: values.Balances, source: Source, limit: int | None) -> Scre
             filter(None, (unit(source, balance.asset), restricted(holding.partitions)))
         )
         asset = Link(text, f"asset {balance.asset}")
-        rows.append((link(holding.account, "account"), f"{balance.major:,f}", asset))
+        rows.append((_account_link(holding.account, source), f"{balance.major:,f}", asset))
     moment = f"after block {value.height}" if value.height else "in the genesis"
     title = f"{plural(len(value.holdings), 'balance')} {moment}"
     return Screen(title, [Section("", rows, ("account", ">balance", "asset"), omitted)])

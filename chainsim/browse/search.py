@@ -7,7 +7,7 @@ chain come before the names of lists, and those before references and hashes.
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from difflib import get_close_matches
 from typing import Final, get_args
 
@@ -16,18 +16,21 @@ from msgspec.structs import replace
 from chainsim.browse.blocks import BlockReader
 from chainsim.browse.entries import FAILED, TYPE_LISTS, UNSETTLED, Entries, id_of, references_of
 from chainsim.browse.holdings import Holdings
+from chainsim.browse.programme import programme_of
 from chainsim.browse.values import Entry, Match, Matches, Outcome, Shown, Transactions
 from chainsim.chain import lookup
 from chainsim.exit_codes import Refused
 from chainsim.output_files import valid_unicode
 from chainsim.text.foreign import one_line
 from chainsim.text.quantities import plural
+from nodes.ledger import codes
 
 _KINDS: Final = {
     **dict.fromkeys(("block", "blocks", "height"), "block"),
     **dict.fromkeys(("transaction", "tx", "request", "receipt", "bid"), "transaction"),
     **dict.fromkeys(("reference", "payment", "trade", "auction", "offer"), "reference"),
-    **dict.fromkeys(("account", "party", "statement", "balance", "validator"), "account"),
+    **dict.fromkeys(("account", "statement", "balance"), "account"),
+    **dict.fromkeys(("party", "validator"), "party"),
     **dict.fromkeys(("asset", "holders", "series", "bond", "bill", "currency"), "asset"),
     **dict.fromkeys(("list", "transactions", "payments", "trades", "bids"), "list"),
 }
@@ -39,7 +42,17 @@ _OUTCOMES: Final[dict[str, tuple[str, ...]]] = {
     "failed": FAILED,
     "unsettled": UNSETTLED,
 }
-_LISTS: Final = ("transactions", "payments", "refused", "slowest", "accounts", "parties", "assets")
+_LISTS: Final = (
+    "transactions",
+    "payments",
+    "refused",
+    "slowest",
+    "accounts",
+    "parties",
+    "assets",
+    "programme",
+)
+_CODES: Final = tuple(name for name in vars(codes) if name.startswith("E_"))
 MAX_SLOWEST: Final = 1_000
 """The length of the list ``slowest``; the list ``transactions`` has the waits of all."""
 _NUMBER: Final = r"([0-9]{1,18})"
@@ -77,6 +90,9 @@ class Search:
             rest, _, word = name.rpartition(" ")
         word, rest = word.lower(), rest.strip().removeprefix("of ")
         has_kind = bool(rest) and word in _KINDS
+        # Alone, an id that a party and another's account share stands for the party.
+        if word == "account" and self._source.is_shadowed(rest):
+            return self._holdings.account(rest, is_party=False)
         # The kind goes first, so that a sender's reference "block 5" can't hide that block.
         if has_kind and (found := self._first(rest, _KINDS[word])) is not None:
             return _narrowed(found, word)
@@ -96,6 +112,7 @@ class Search:
             "transaction": (self._numbered, self._reference, self._hash, self._list),
             "reference": (self._reference, self._numbered, self._hash, self._list),
             "account": (self._account,),
+            "party": (self._named_party, self._account),
             "asset": (self._asset,),
             "list": (self._list, self._account),
         }
@@ -125,10 +142,14 @@ class Search:
         return self._height("") if name.lower() in ("block", "blocks", "chain") else None
 
     def _account(self, name: str) -> Found | None:
-        aliases = {id_: [full] for id_, full in self._source.parties.items()}
-        ids = _named(name, {account: [] for account in self._source.subjects.owners} | aliases)
+        return self._named_party(name, or_accounts=self._source.subjects.owners)
+
+    def _named_party(self, name: str, or_accounts: Iterable[str] = ()) -> Found | None:
+        aliases: dict[str, Sequence[str]] = dict.fromkeys(or_accounts, ())
+        aliases.update((id_, (full,) if full else ()) for id_, full in self._source.parties.items())
+        ids = _named(name, aliases)
         if len(ids) == 1:
-            return self._holdings.account(ids[0])
+            return self._holdings.account(ids[0], is_party=ids[0] in self._source.parties)
         return self._matches(name, (Match(id_, self._source.parties.get(id_, "")) for id_ in ids))
 
     def _asset(self, name: str) -> Found | None:
@@ -143,7 +164,7 @@ class Search:
 
     def _assets(self, name: str, ids: Iterable[str]) -> Matches | None:
         matches = []
-        for asset in map(self._holdings.asset, ids):
+        for asset in map(self._holdings.holders, ids):
             supply = self._source.subjects.units.text(asset.supply.minor, asset.id)
             matches.append(Match(asset.id, f"{supply} in {plural(len(asset.holders), 'account')}"))
         return self._matches(name, matches)
@@ -202,6 +223,8 @@ class Search:
             return self._holdings.balances()
         if word == "assets":
             return self._assets(word, self._source.assets)
+        if word in ("programme", "program"):
+            return self._programme()
         if word == "parties":
             return self._matches(word, map(self._party, sorted(self._source.parties)))
         if word in ("slowest", "slow", "delayed", "late"):
@@ -210,11 +233,19 @@ class Search:
             selected = [entry for entry in entries.all if entry.outcome in _OUTCOMES[word]]
         elif word in TYPE_LISTS:
             selected = [entry for entry in entries.all if entry.type in TYPE_LISTS[word]]
-        elif word.startswith("e_"):
+        elif word.upper() in _CODES:
             selected = [entry for entry in entries.all if entry.code.lower() == word]
         else:
             return None
         return Transactions(self._source.notes, name=word, transactions=tuple(selected))
+
+    def _programme(self) -> Found:
+        source = self._source
+        if source.state:
+            return programme_of(source.state, source.notes)
+        assets = self._assets("assets", source.assets)
+        notes = (*source.state_notes, "The programme needs that state, so this lists the assets.")
+        return Matches(notes, name="assets", matches=assets.matches if assets else ())
 
     def _party(self, id_: str) -> Match:
         facts = self._source.roles.get(id_), self._source.parties[id_]
@@ -244,6 +275,8 @@ class Search:
         ids = [*source.parties]
         if not mark:
             ids += [*source.assets, *source.subjects.owners, *_LISTS]
+        if name.upper().startswith("E_"):
+            ids += _CODES
         known = {full.casefold(): id_ for id_, full in source.parties.items() if full}
         known |= {id_.casefold(): id_ for id_ in ids}
         near = [key for key in known if sender.casefold() in key]
@@ -262,11 +295,16 @@ def _narrowed(found: Found, noun: str) -> Found:
     return found
 
 
-def _named(name: str, aliases: dict[str, list[str]]) -> list[str]:
+def _named(name: str, aliases: Mapping[str, Sequence[str]]) -> list[str]:
     """The ids that equal ``name``, or else differ only in case, or else have it as an alias."""
     if name in aliases:
         return [name]
     folded = name.casefold()
-    if ids := [id_ for id_ in aliases if id_.casefold() in (folded, folded.replace(" ", "-"))]:
+    spellings = folded, folded.replace(" ", "-")
+    if ids := [id_ for id_ in aliases if id_.casefold() in spellings]:
         return ids
-    return [id_ for id_, others in aliases.items() if name and folded in map(str.casefold, others)]
+    return [
+        id_
+        for id_, others in aliases.items()
+        if name and others and folded in map(str.casefold, others)
+    ]

@@ -14,6 +14,7 @@ from typing import Final
 import msgspec
 
 from chainsim.browse import traced
+from chainsim.browse.days import Days
 from chainsim.browse.values import Amount
 from chainsim.chain import lookup
 from chainsim.chain.database import Database, opened
@@ -24,6 +25,7 @@ from chainsim.chain.state import LedgerState, NoState, read_state
 from chainsim.results import run_folder
 from chainsim.results.fork.wording import headline, scope_with_holders
 from chainsim.results.summary import RunSummary
+from chainsim.text.amounts import Units, unit_of
 from chainsim.text.moments import Clock
 from chainsim.text.prose import sentences
 from chainsim.text.subjects import DEFINING, Subjects
@@ -36,8 +38,9 @@ from nodes.ledger import transactions as tx
 from nodes.ledger.currencies import places_of
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.issuance.series import from_body
-from nodes.ledger.records import Series
+from nodes.ledger.records import Party, Series
 from scenarios.market.genesis_spec import plain_role
+from scenarios.market.party_names import name_key
 
 _DAMAGE: Final = (msgspec.MsgspecError, LookupError, TypeError, ValueError, OverflowError)
 """The errors that values of the wrong type or form in a database lead to."""
@@ -65,7 +68,6 @@ class Source:
         self._damage: Final = damage
         self.name: Final = name
         self.summary: Final = summary
-        self.clock: Final = summary.clock if summary else Clock()
         self.trace: Final = path.with_name(run_folder.TRACE)
         self.is_collected: Final = path.with_name(run_folder.GENESIS).is_file()
         """Whether it is a deployment's run, whose trace counts from another start than blocks."""
@@ -147,7 +149,11 @@ class Source:
         """The latest block time up to which the chain is known."""
         if self.summary and not self.is_collected:
             return self.summary.virtual_time_us
-        return self.headers[self.height].time_us
+        return self._last_block_us
+
+    @property
+    def _last_block_us(self) -> int:
+        return self.headers[self.height].time_us if self.headers else 0
 
     @cached_property
     def log_references(self) -> dict[tuple[int, int], str]:
@@ -186,34 +192,58 @@ class Source:
     def _definitions(self) -> list[ReceiptRow]:
         return lookup.accepted(self.database, {*DEFINING, "DVP_PROPOSE", "PARTY_REGISTER"})
 
+    @property
+    def _state_after_gap(self) -> LedgerState | None:
+        """The state, if blocks are missing. Otherwise the receipts tell all that never changes,
+        such as names and owners, and nothing has to be executed for it."""
+        return self.state if self.missing_blocks else None
+
     @cached_property
     def subjects(self) -> Subjects:
         subjects = Subjects.of(self.genesis)
+        if state := self._state_after_gap:
+            units = {id_: unit_of(series) for id_, series in self.assets.items() if series}
+            owners = {
+                account.id: account.owner for account in state.entries(kinds.ACCOUNT).values()
+            }
+            subjects = Subjects(Units(units, subjects.units.decimals), owners)
         for receipt in self._definitions:
             subjects.learn(receipt.body)
         return subjects
 
     @cached_property
+    def _registered(self) -> list[Party | tx.PartyRegister]:
+        if state := self._state_after_gap:
+            return list(state.entries(kinds.PARTY).values())
+        later = (row.body for row in self._definitions if isinstance(row.body, tx.PartyRegister))
+        return [*self.genesis.parties, *later]
+
+    @cached_property
     def parties(self) -> dict[str, str]:
         """The full name of every party, or an empty string."""
         names = {seat.id: "" for seat in self.genesis.validators}
-        names |= {party.id: party.name for party in self.genesis.parties}
-        for receipt in self._definitions:
-            if isinstance(receipt.body, tx.PartyRegister):
-                names[receipt.body.id] = receipt.body.name
-        if self.summary:
-            names |= {node.id: node.name for node in self.summary.nodes if node.name}
-            names |= self.summary.party_names
+        names |= {party.id: party.name for party in self._registered}
+        # A validator's label is unsigned, so it may neither replace a name nor take another's.
+        taken = {name_key(name) for name in names.values() if name}
+        for node in self.summary.nodes if self.summary else ():
+            key = name_key(node.name)
+            is_free = key not in taken and (key == node.id or key not in names)
+            if is_free and names.get(node.id) == "":
+                names[node.id] = node.name
         return names
 
     @cached_property
     def roles(self) -> dict[str, str]:
         """The role of every party, as a scenario names it."""
-        roles = dict(self.genesis.roles)
-        for receipt in self._definitions:
-            if isinstance(receipt.body, tx.PartyRegister):
-                roles[receipt.body.id] = receipt.body.role
-        return {party: plain_role(role) for party, role in roles.items()}
+        return {party.id: plain_role(party.role) for party in self._registered}
+
+    def is_shadowed(self, account: str) -> bool:
+        """Whether an account has the id of a party that doesn't own it."""
+        return account in self.parties and self.subjects.owners.get(account, account) != account
+
+    def party_target(self, party: str) -> str:
+        """The name by which a link opens a party."""
+        return f"party {party}" if self.is_shadowed(party) else f"account {party}"
 
     @cached_property
     def assets(self) -> dict[str, Series | None]:
@@ -222,6 +252,8 @@ class Source:
         for receipt in self._definitions:
             if isinstance(receipt.body, tx.SeriesDefine):
                 assets[receipt.body.id] = from_body(receipt.body)
+        if state := self._state_after_gap:
+            assets |= {series.id: series for series in state.entries(kinds.SERIES).values()}
         return assets | dict.fromkeys(self.genesis.currencies)
 
     def amount(self, minor: int, asset: str) -> Amount:
@@ -277,11 +309,27 @@ class Source:
         if began_us is not None:
             real = datetime.fromtimestamp((began_us + at_us) / 10**6).astimezone()
             return f"{real:%A %Y-%m-%d}", f"{real:%H:%M:%S.%f}"[:-3]
-        clock = Clock() if self.is_collected else self.clock
-        # The clock knows the holidays only for the time of the run.
-        is_within = self.summary and at_us <= 2 * self.summary.virtual_time_us + clock.day_us
-        day = clock.date(at_us) if is_within or clock.is_real else None
-        date = f"{day:%A %Y-%m-%d}" if day else ""
-        if clock.is_real:
-            return date, clock.time(at_us, exact=True)[:-3]
+        if self.clock.is_real:
+            return self._date(at_us), self.clock.time(at_us, exact=True)[:-3]
+        date = "" if is_traced and self.is_collected else self._date(at_us)
         return date, f"{at_us // 1000 / 1000:,.3f} s"
+
+    @cached_property
+    def _days(self) -> Days:
+        planned = self.summary.clock if self.summary and not self.is_collected else Clock()
+        return Days(self.database, self.genesis, planned)
+
+    @property
+    def clock(self) -> Clock:
+        return self._days.clock
+
+    def _date(self, at_us: int) -> str:
+        clock, end_us = self.clock, max(self.end_us, self._last_block_us)
+        # A deadline may lie after the end, when only the plan knows the day.
+        signed = self._days.business_day(at_us) if at_us <= end_us else None
+        is_planned = clock.is_real or (not signed and at_us <= 2 * end_us + clock.day_us)
+        planned = clock.date(at_us) if is_planned else None
+        if signed and planned and planned > signed:
+            return f"{planned:%A %Y-%m-%d} (business day {signed})"
+        day = signed or planned
+        return f"{day:%A %Y-%m-%d}" if day else ""

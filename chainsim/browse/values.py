@@ -214,6 +214,8 @@ class Account(Shown, frozen=True, kw_only=True):
     statements: tuple[Statement, ...]
     transactions: tuple[Entry, ...]
     """For a party, everything that it sent."""
+    licence: str | None = None
+    """The state of the owner's licence, if it is an exchange."""
 
 
 class Asset(Shown, frozen=True, kw_only=True):

@@ -84,7 +84,8 @@ def _stored_rows(database: Database) -> dict[str, bytes]:
     """The packed entries by kind; empty if no state was stored. Raises ``ValueError``."""
     rows = list(database.rows("state")) if database.columns("state") else []
     checksum = state_checksum(rows) if rows else None
-    if checksum != dict(database.rows("meta")).get(CHECKSUM):
+    meta: dict[str, str] = dict(database.rows("meta"))
+    if checksum != meta.get(CHECKSUM):
         raise ValueError("it was changed or removed after it was written")
     return msgspec.convert(dict(rows), dict[str, bytes])
 

@@ -46,6 +46,7 @@ def command(
     bank-a#3, a reference  a transaction and its life
     bank-a, bank-a/cash    the statements of a party or an account
     TB-91, PKR             an asset's terms, supply and holders
+    programme              all tokens, the use of the cap, and the licences
     refused, slowest       a list; also unsettled, transactions, accounts, assets
 
     For a scenario's NAME or FILE, it shows the participants, load and faults, and who can halt or

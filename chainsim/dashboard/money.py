@@ -22,9 +22,9 @@ from nodes.block import Block
 from nodes.ledger.closed_days import ClosedDays
 from nodes.ledger.execution import Ledger
 from nodes.ledger.instruments.schedule import schedule
-from nodes.ledger.kinds import DAY, PARTY, PROGRAMME, SERIES, UPCOMING
+from nodes.ledger.kinds import DAY, PROGRAMME, SERIES, UPCOMING
 from nodes.ledger.receipts import Receipt
-from nodes.ledger.records import Series
+from nodes.ledger.records import Party, Series
 
 
 class Money:
@@ -116,7 +116,7 @@ class LedgerStatus(msgspec.Struct, frozen=True):
     cap_cents: int = 0
     """0 if the market has no cap."""
     licences: tuple[tuple[str, str], ...] = ()
-    """(firm, licence state) of every firm that needs a licence, in genesis order."""
+    """(firm, licence state) of every firm that needs a licence, in the order of registration."""
     series: tuple[SeriesStatus, ...] = ()
     decimals: tuple[tuple[str, int], ...] = ()
 
@@ -148,14 +148,14 @@ def ledger_status(
         return before
     day = ledger.get(*DAY)
     programme = ledger.get(*PROGRAMME)
-    parties = [ledger.get(PARTY, p.id) for p in ledger.genesis.parties]
+    parties = (value for value in ledger.entries().values() if type(value) is Party)
     return LedgerStatus(
         height=ledger.height,
         day=None if day is None else day.date,
         cap_used_cents=0 if programme is None else programme.locked_cents,
         cap_cents=ledger.genesis.policies.programme_cap_cents or 0,
         decimals=ledger.genesis.decimals,
-        licences=tuple((p.id, p.licence) for p in parties if p is not None and p.role == "vasp"),
+        licences=tuple((p.id, p.licence) for p in parties if p.role == "vasp"),
         series=tuple(
             _series(ledger, series)
             for series in (ledger.get(SERIES, asset) for asset in sorted(assets))

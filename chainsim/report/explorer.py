@@ -46,7 +46,7 @@ MAX_FEATURED: Final = 200
 """The number of refused, of slowest and of otherwise unsettled transactions that go first."""
 MAX_LIVES: Final = 2_000
 """The number of transactions whose lives are read, which limits the time."""
-LISTS: Final = ("transactions", "refused", "slowest", "accounts", "parties", "assets")
+LISTS: Final = ("transactions", "refused", "slowest", "accounts", "parties", "assets", "programme")
 HOME: Final = "block blocks"
 """The name of the first screen, which no party or asset can shadow."""
 
@@ -69,7 +69,8 @@ class Explorer:
     def __init__(self, source: Source) -> None:
         with source.reading():
             assets = [link(id_, "asset") for id_ in source.assets]
-            accounts = [link(id_, "account") for id_ in (*source.subjects.owners, *source.parties)]
+            accounts = [link(id_, "account") for id_ in source.subjects.owners]
+            accounts += [Link(id_, source.party_target(id_)) for id_ in source.parties]
             has_rows = {"parties": bool(source.parties), "assets": bool(assets)}
         self._chain: Final = Chain(source)
         self._cut: Final[list[str]] = []

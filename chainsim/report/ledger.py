@@ -1,16 +1,24 @@
-"""Reads the report's receipt counts and balances from a run's chain database."""
+"""Reads the report's receipt counts, programme and balances from a run's chain database."""
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from pathlib import Path
 
 import msgspec
 
+from chainsim.browse.layout import Section
+from chainsim.browse.programme import programme_of
+from chainsim.browse.programme_screen import programme_screen
 from chainsim.chain import queries
 from chainsim.chain.database import Database, Unreadable, opened
+from chainsim.chain.origin import read_origin
+from chainsim.chain.state import LedgerState, NoState, read_state
 from chainsim.results import run_folder
+from chainsim.text.accounts import account_label
 from chainsim.text.amounts import Units, scenario_units
 from nodes.ledger.currencies import commodity_unit
+from nodes.ledger.kinds import ACCOUNT
 from scenarios.plan.probe import PROBE_EXPIRY
 from scenarios.schema import Scenario
 
@@ -24,11 +32,13 @@ class LedgerMeasures(msgspec.Struct, frozen=True):
     receipts: tuple[tuple[str, str, int], ...]
     """(transaction type, code, how many), by type."""
     totals: tuple[tuple[str, str, int], ...]
-    """(asset, sum of all balances, accounts that hold any)."""
+    """(asset, sum of all balances, accounts that hold any), unless the programme has the asset."""
     balances: tuple[tuple[str, str, str, str], ...]
     """(account, asset, partition, amount), at most ``MAX_ROWS``."""
     holdings: int
     """Total number of balances, including those that aren't listed."""
+    programme: Sequence[Section] = ()
+    """Empty without any series, or if the ledger's state is unknown."""
 
 
 EMPTY = LedgerMeasures((), (), (), 0)
@@ -42,12 +52,19 @@ def measures(folder: Path, scenario: Scenario) -> LedgerMeasures | None:
             receipts = list(queries.receipt_counts(chain, without=str(PROBE_EXPIRY)))
             rows = list(chain.rows("balances"))
             units = _units(scenario, chain)
+            state = _state(chain)
+            programme = programme_of(state) if state else None
+            listed = state.entries(ACCOUNT).values() if state else ()
+            owners = {account.id: account.owner for account in listed}
     except Unreadable:
         return None
+    tokens = {token.id for token in programme.tokens} if programme else set()
     totals: dict[str, tuple[int, set[str]]] = {}
     for account, asset, _, minor in rows:
-        total, accounts = totals.get(asset, (0, set()))
-        totals[asset] = total + minor, accounts | {account}
+        if minor and asset not in tokens:
+            total, accounts = totals.get(asset, (0, set()))
+            accounts.add(account)
+            totals[asset] = total + minor, accounts
     return LedgerMeasures(
         receipts=tuple((type_ or "(not executed)", code, count) for type_, code, count in receipts),
         totals=tuple(
@@ -55,11 +72,19 @@ def measures(folder: Path, scenario: Scenario) -> LedgerMeasures | None:
             for asset, (total, accounts) in sorted(totals.items())
         ),
         balances=tuple(
-            (account, asset, partition, units.text(minor, asset))
+            (account_label(account, owners), asset, partition, units.text(minor, asset))
             for account, asset, partition, minor in rows[:MAX_ROWS]
         ),
         holdings=len(rows),
+        programme=programme_screen(programme, None).sections if programme and tokens else (),
     )
+
+
+def _state(chain: Database) -> LedgerState | None:
+    try:
+        return read_state(chain, read_origin(chain))
+    except NoState:
+        return None
 
 
 def _units(scenario: Scenario, chain: Database) -> Units:

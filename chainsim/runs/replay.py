@@ -29,6 +29,7 @@ from chainsim.runs.recorded import play, summarise
 from chainsim.runs.recorded_code import ComparedCode, compare_code, fingerprints
 from chainsim.runs.run_database import write_database
 from chainsim.runs.schedule_run import ScheduledRun
+from chainsim.runs.summary_comparison import summary_difference
 from chainsim.simulation.status import Progress, WorldKind
 from chainsim.text.json_input import decode_json
 from chainsim.trace.recorder import Recorder, read_trace, without_shared
@@ -244,7 +245,7 @@ def replay(
 
     ``listen`` may subscribe before the run starts. ``until_us`` interrupts the run at that time.
     ``verify_own`` and ``baseline`` go to ``build``. ``compares_results`` also compares the stored
-    chain, tables and verdicts.
+    chain, tables and verdicts, and what ``show`` reads in the summary.
     """
     scenario, recorded = as_recorded(scenario, folder), recorded_of(folder)
     code = compare_code(scenario, recorded.code if recorded else {})
@@ -298,6 +299,7 @@ def _with_results_compared(
     damage = ""
     if recorded is not None and is_complete:
         damage = _verdict_difference(recorded, summary)
+        damage = damage or summary_difference(folder, summary, is_same_release=is_same_release)
     if damage or not path.exists():  # a run that crashed has no chain
         return msgspec.structs.replace(replayed, damage=damage, lacks_chain=not path.exists())
 

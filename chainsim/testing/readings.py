@@ -5,6 +5,9 @@ from __future__ import annotations
 from collections import Counter
 from functools import cached_property
 
+from chainsim.browse.programme import Programme, programme_of
+from chainsim.browse.programme_screen import programme_screen
+from chainsim.chain.state import LedgerState
 from chainsim.results.run_result import receipts_of
 from chainsim.runs.build import Simulation
 from chainsim.simulation.host import Host
@@ -114,12 +117,7 @@ class Readings:
         ``WrongUse`` for an account or asset that doesn't exist there.
         """
         asset = asset or self._simulation.genesis.currency
-        nodes = sorted(self._simulation.context.honest) if node is None else [node]
-        if not nodes:
-            raise WrongUse("no validator is honest: choose a ledger with node=")
-        ledger = max(map(self._ledger, nodes), key=lambda ledger: ledger.height)
-        # A validator that is down may have executed more blocks than those that run.
-        later = max((self._stepper.history.ancestry(id_, ledger.height) for id_ in nodes), key=len)
+        ledger, later = self._longest(node)
         deltas = []
         for receipt in receipts_of(later):
             for posting in receipt.postings:
@@ -128,6 +126,31 @@ class Readings:
         if not deltas:
             _check_names(ledger, account, asset)
         return ledger.balance(account, asset) + sum(deltas)
+
+    def programme(self, *, node: str | None = None) -> Programme:
+        """The use of the cap, the tokens and the licences, read at the same node as ``balance``."""
+        simulation = self._simulation
+        ledger, later = self._longest(node)
+        if later:  # they are executed on a copy, because reading must not change the run
+            verifier, running = simulation.keys.scheme.verifier(), ledger
+            ledger = Ledger(simulation.genesis, None, verifier, simulation.context.protocol)
+            ledger.install(running.height, 0, *running.trees)
+            for block in later:
+                # A block's time is at least its parent's, so it can stand in for that.
+                ledger.execute_block(block.header.height, block.header.time_us, block.batch)
+        programme = programme_of(LedgerState.of(ledger))
+        programme.draw_with(lambda _, limit: programme_screen(programme, limit))
+        return programme
+
+    def _longest(self, node: str | None) -> tuple[Ledger, list[Block]]:
+        """The ledger of ``node`` or the longest honest one, and the blocks that follow it."""
+        nodes = sorted(self._simulation.context.honest) if node is None else [node]
+        if not nodes:
+            raise WrongUse("no validator is honest: choose a ledger with node=")
+        ledger = max(map(self._ledger, nodes), key=lambda ledger: ledger.height)
+        # A validator that is down may have executed more blocks than those that run.
+        later = max((self._stepper.history.ancestry(id_, ledger.height) for id_ in nodes), key=len)
+        return ledger, later
 
     def code(self, what: str | Order) -> str:
         """The receipt code of an order, or of the first request with the label ``what``; empty

@@ -1,0 +1,43 @@
+"""Compares the unsigned facts that ``show`` reads in a stored summary with those of a replay."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import msgspec
+
+from chainsim.results.run_folder import SUMMARY
+from chainsim.results.summary import RunSummary, from_json
+
+
+def summary_difference(folder: Path, replayed: RunSummary, *, is_same_release: bool) -> str:
+    """Names the first field that differs; empty if none does."""
+    try:
+        stored = from_json((folder / SUMMARY).read_bytes())
+    except (OSError, ValueError):
+        return f"{SUMMARY} is damaged"
+    if not is_same_release:
+        # Releases correct their measurements, but equal traces either have a fork or don't.
+        is_wrong = stored.fork is not msgspec.UNSET and bool(stored.fork) != bool(replayed.fork)
+        fields = ["fork"] if is_wrong else []
+    else:
+        right = _shown(replayed)
+        fields = [name for name, value in _shown(stored).items() if value != right[name]]
+    return f"the field {fields[0]} of {SUMMARY} differs from the replay's" if fields else ""
+
+
+def _shown(summary: RunSummary) -> dict[str, object]:
+    return {
+        # Only a saved run's proofs name their files.
+        "fork": summary.fork and msgspec.structs.replace(summary.fork, proofs=()),
+        "scenario": summary.scenario,
+        "protocol": summary.protocol,
+        "schedule": bool(summary.schedule),
+        "clock": summary.clock,
+        "virtual_time_us": summary.virtual_time_us,
+        "nodes": [(node.id, node.name) for node in summary.nodes],
+        "party_names": summary.party_names,
+        "faults": summary.faults,
+        "service": summary.service.periods,
+        "transactions": summary.transactions.final,
+    }
