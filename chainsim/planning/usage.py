@@ -13,7 +13,8 @@ from chainsim.simulation.send_queue import COALESCED
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import MessageMoved, Repeated, Worked
 from consensus.types import NodeId
-from scenarios.schema import Scenario, ledger_nodes
+from scenarios.plan.newcomers import all_ledger_nodes
+from scenarios.schema import Scenario
 
 
 class Work(msgspec.Struct, kw_only=True):
@@ -42,7 +43,7 @@ class Meter:
 
     def __init__(self, scenario: Scenario, since_us: int = 0) -> None:
         self._since_us: Final = since_us
-        self.work: Final = {node.id: Work() for node in ledger_nodes(scenario)}
+        self.work: Final = {node.id: Work() for node in all_ledger_nodes(scenario)}
         self.messages: Final[Counter[tuple[NodeId, NodeId]]] = Counter()
         self.bytes: Final[Counter[tuple[NodeId, NodeId]]] = Counter()
         """Bytes sent, by (sender, receiver)."""

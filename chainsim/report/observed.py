@@ -48,7 +48,8 @@ from consensus.lazy import lazy
 from consensus.protocol import is_withheld, known
 from consensus.types import Committee, Member
 from nodes.byzantine import traits_of
-from scenarios.schema import Scenario, ledger_nodes
+from scenarios.plan.newcomers import all_ledger_nodes
+from scenarios.schema import Scenario
 from scenarios.workload import Submission
 
 MAX_BLOCKS: Final = 3_000
@@ -261,7 +262,7 @@ def _prepared(scenario: Scenario, folder: Path, summary: RunSummary) -> Observed
         (Member(validator.id, b"") for validator in scenario.validators),
         known(summary.protocol).fault_bound,
     )
-    honest = {node.id for node in ledger_nodes(scenario)} - summary.byzantine
+    honest = {node.id for node in all_ledger_nodes(scenario)} - summary.byzantine
     history = History(first, known(summary.protocol), honest or None)
     return Observed(
         folder=folder,

@@ -96,7 +96,9 @@ class Measurement:
         self.log: Final = RequestLog(self.history)
         hours = None if plan is None else hours_of(scenario)
         days = None if plan is None else planned_openings(plan)
-        users = {client_of(step.party) for step in plan or () if step.workload is not None}
+        # The sender of a typed verb becomes a user only when that verb is due.
+        foreseen = (step for step in plan or () if not step.is_typed)
+        users = {client_of(step.party) for step in foreseen if step.workload is not None}
         self.service: Final = ServiceTracker(
             suite.cluster,
             self.log,

@@ -71,6 +71,7 @@ def has_usual_deadlines(scenario: Scenario) -> bool:
 def has_usual_clients(scenario: Scenario, plan: Collection[Submission]) -> bool:
     """Whether a run has the clients of its baseline. In a large market, a party that sends nothing
     has a client only if a fault names it."""
+    plan = [step for step in plan if not step.is_typed]  # their clients may join later
     return active_parties(scenario, plan) == active_parties(undisturbed(scenario), plan)
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from functools import partial
+from functools import cache, partial
 from typing import Final
 
 from msgspec import UNSET
@@ -24,6 +24,7 @@ from chainsim.runs.check_context import check_context
 from chainsim.runs.digest_guard import DigestGuard
 from chainsim.runs.failover import yearly_downtime
 from chainsim.runs.hostility import hostile_validators, turns_validators
+from chainsim.runs.joining import Joining
 from chainsim.runs.legacy import CURRENT, Legacy
 from chainsim.runs.setup import MakeWorld, Setup
 from chainsim.simulation.dispatch.censored import Censored
@@ -128,6 +129,8 @@ class Simulation(Setup):
         )
         self.measurement.listen(recorder)
         self._keep_order()
+        users = self.measurement.service.absences.users
+        self.world.dispatch.on_due = Joining(self, self.context.roster, users.add).on_due
         if self.world.faults.standbys.hosts:
             self.world.faults.standbys.availability = self.context.availability(
                 self.world.faults.fault
@@ -147,12 +150,12 @@ class Simulation(Setup):
 
     def can_add(self, fault: Fault) -> bool:
         """Whether the checks and the plan of this run stay valid with a further, future fault."""
+        # In a large market, an idle party has a client from the start only if a fault names it.
+        clients = active_parties(replace(self.scenario, faults=(fault,)), ())
+        if not all(map(self.starts_with_client, clients)):
+            return False
         if not (isinstance(fault, ByzantineFault) and self._follows_turns and fault.when is None):
             return not (fault.makes_hostile() or isinstance(fault, ClientFault))
-        # In a large market, an idle party has a client only if a fault names it.
-        clients = active_parties(replace(self.scenario, faults=(fault,)), ())
-        if not set(clients).issubset(self.clients.values()):
-            return False
         # A coalition's refusal to sign the removal of a member is part of the plan.
         upcoming = (step.type for step in self.plan if step.at_us > self.world.now_us)
         return not (fault.traits.DEFENDS_MEMBERS and "VALIDATOR_UPDATE" in upcoming)
@@ -165,9 +168,9 @@ class Simulation(Setup):
 
     def new_steps(self) -> Iterator[Step]:
         """Yield a step for each planned transaction, in their order."""
-        hosts, client_of = self.world.network.hosts, self.nodes.client_of
+        client_of = cache(self.nodes.client_of)  # so that a client's steps share one string
         for index, (item, place) in enumerate(zip(self.plan, self.places, strict=True)):
-            yield Step(hosts[client_of(item.party)].id, item, index, place)
+            yield Step(client_of(item.party), item, index, place)
 
     def new_dispatcher(self) -> Dispatcher:
         """A dispatcher that keeps the order of ``new_steps``."""

@@ -33,7 +33,6 @@ def extend_plan(run: Simulation, scenario: Scenario, added: list[Submission], ve
         if step.index < 0:
             run.plan.insert(index, replace(step.plan, workload=workload, path=path))
             run.places.insert(index, None)
-            run.measurement.service.absences.users.add(step.client)
         step.index = index
     run.scenario = scenario
     run.measurement.adopt(scenario)
@@ -43,10 +42,8 @@ def extend_plan(run: Simulation, scenario: Scenario, added: list[Submission], ve
 def _changes_past(run: Simulation, scenario: Scenario, added: list[Submission]) -> bool:
     """Whether the steps may change what the run has derived from its whole plan at the start."""
     senders = {step.party for step in run.plan if step.workload is not None}
-    # The senders decide whose absence is an outage, and for whom a cut-off waits.
-    senders_matter = scenario.faults or len(senders) < 2 or any(it.cut_off_us for it in run.plan)
-    if senders_matter and any(step.party not in senders for step in added):
-        return True
+    if any(it.cut_off_us for it in run.plan) and any(it.party not in senders for it in added):
+        return True  # a cut-off waits for the senders of the plan
     for fault in scenario.faults:
         is_named = set(fault.selectors()) <= set(run.genesis.committee.ids)
         if fault.makes_hostile() and (fault.when or not is_named):

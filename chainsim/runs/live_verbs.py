@@ -17,12 +17,16 @@ from chainsim.simulation.dispatch.steps import Step
 from chainsim.simulation.dispatch.verb_run import VerbRun
 from chainsim.trace import records
 from nodes.ledger.receipts import Receipt
+from scenarios.market.implied import with_workloads
 from scenarios.plan.submissions import context_of
 from scenarios.verbs.outcome import MAY_LAPSE, VerbOutcome, judge
 from scenarios.verbs.spec import PlannedVerb, Verb, VerbError
 from scenarios.verbs.typed import amounts_of, plain_verb, price_warning
 from scenarios.workload.base import Submission
-from scenarios.workload.verbs import planner_after, submissions_of
+from scenarios.workload.verbs import Verbs, planner_after, submissions_of
+
+_MEMBERSHIP: Final = frozenset({"VALIDATOR_UPDATE", "LICENCE_SET"})
+"""The transactions that can change the validator set."""
 
 
 class NeedsNewPlan(VerbError):
@@ -54,10 +58,12 @@ class LiveVerbs:
 
     def __init__(self, simulation: Setup) -> None:
         self._simulation: Final = simulation
+        self._scenario = simulation.scenario
+        """The scenario with the added verbs that bring newcomers."""
         context = context_of(simulation.scenario, simulation.genesis, simulation.keys)
-        self._planner: Final = planner_after(context, len(context.workloads))
+        self.planner: Final = planner_after(context, len(context.workloads))
         self._amounts: Final = amounts_of(
-            self._planner.names, comma_thousands=context.meanings.comma_thousands
+            self.planner.names, comma_thousands=context.meanings.comma_thousands
         )
         self._followed: Final[dict[str, SentVerb]] = {}
         self.referenced: Final[dict[tuple[str, str], SentVerb]] = {}
@@ -74,28 +80,39 @@ class LiveVerbs:
 
     def warning(self, verb: Verb) -> str:
         """A doubt about the price of a ``plain`` verb; empty if there is none."""
-        return price_warning(self._planner.names, verb)
+        return price_warning(self.planner.names, verb)
 
     def add(self, verb: Verb, on_done: Callable[[VerbOutcome], None] | None = None) -> SentVerb:
         """Schedule a ``plain`` verb whose ``at`` is in the future. Raises ``VerbError``."""
         assert verb.at is not None
         assert verb.wait is False, "the order of the plan is fixed before the run"
-        world, client_of = self._simulation.world, self._simulation.nodes.client_of
-        submissions = submissions_of(self._planner, verb)
+        world, nodes = self._simulation.world, self._simulation.nodes
+        is_party = verb.admit in self.planner.names.roles
+        submissions = submissions_of(self.planner, verb)
+        if verb.admit and is_party and nodes.client_of(verb.admit) == verb.admit:
+            raise NeedsNewPlan("", f'the client "{verb.admit}" must give up its name to the node')
+        self._check_later_steps(verb.at, submissions)
+        if verb.onboard or verb.admit:
+            workloads = (*self._scenario.workload, Verbs(steps=(verb,)))
+            self._scenario = with_workloads(self._scenario, workloads)
+            nodes.expect(world, self._scenario, submissions)
         for submission in submissions:
-            if client_of(submission.party) not in world.network.hosts:
-                raise NeedsNewPlan("", f'"{submission.party}" has no client in this run')
-            if submission.type == "VAULT_ATTEST" and any(
-                step.verb and step.type == submission.type and step.at_us >= verb.at
-                for step in self._simulation.plan
-            ):
-                raise NeedsNewPlan("", "a later attestation must cover this metal too")
-        for submission in submissions:
-            self._simulation.nodes.supply_keys(submission)
-            world.dispatch.add(Step(client_of(submission.party), submission))
+            nodes.supply_keys(submission)
+            world.dispatch.add(Step(nodes.client_of(submission.party), submission))
         (sent,) = self._follow(submissions)
         sent.on_done = on_done
         return sent
+
+    def _check_later_steps(self, at_us: int, added: list[Submission]) -> None:
+        """Raise ``NeedsNewPlan`` if the saved scenario may plan other steps after ``added``."""
+        types = {step.type for step in added}
+        for step in reversed(self._simulation.plan):
+            if step.at_us < at_us:
+                return
+            if step.verb and step.type == "VAULT_ATTEST" and step.type in types:
+                raise NeedsNewPlan("", "a later attestation must cover this metal too")
+            if step.type in _MEMBERSHIP and types & _MEMBERSHIP and not step.is_typed:
+                raise NeedsNewPlan("", "a later change of validators may need other signers")
 
     def follow(self, workload: int) -> list[SentVerb]:
         """Follow the verbs of a workload, in the order of their times. The run must not have

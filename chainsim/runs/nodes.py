@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from typing import Final
 from weakref import WeakSet
@@ -28,13 +29,15 @@ from nodes.entry_client import EntryClient
 from nodes.ledger.memo import Memo
 from nodes.observer import Observer as LightObserver
 from nodes.validator import Validator
+from scenarios import schema
 from scenarios.keys import Keys
 from scenarios.places.cities import client_cities, default_city, investor_cities
 from scenarios.places.sites import NEAREST, party_standbys
 from scenarios.plan.clients import active_parties, room_problem
 from scenarios.plan.membership import Council, council_secretary, later_terms
+from scenarios.plan.newcomers import all_ledger_nodes, newcomers
 from scenarios.plan.watching import WatchList, watch_list
-from scenarios.schema import Observer, Scenario, client_id, ledger_nodes, light_observers
+from scenarios.schema import Observer, Scenario, client_id, light_observers
 from scenarios.workload.base import Submission
 from scenarios.workload.evidence import EvidenceDesk, Prosecutor
 
@@ -100,30 +103,69 @@ class NodeFactories:
         self._miscalculations: Miscalculations | None = None
         self._spec: Final = spec
         self._machines: Final = world_settings(scenario)
+        self._cities: Final = investor_cities(scenario) | client_cities(scenario)
+        self._default_city: Final = default_city(scenario)
+        self._standbys: Final = party_standbys(scenario)
         self.observe: Callable[[NodeId, bool, int, Event | None, list[Effect]], None] | None = None
         """An optional callback for each validator event: (node, is twin, time, event, effects)."""
-        self._cosigning_keys: dict[str, dict[str, Signer]] = {}
-        terms = later_terms(scenario)
-        self.key_rings: Final[dict[NodeId, KeyRing]] = {
-            id_: KeyRing(partial(keys.validator, id_), terms[id_]) for id_ in self._ledger_nodes
-        }
+        self._cosigning_keys: Final = defaultdict[str, dict[str, Signer]](dict)
+        self._later_terms: Final = later_terms(scenario)
+        self.key_rings: Final[dict[NodeId, KeyRing]] = {}
+        self._operators: Final = set(spec.directory)
+        """The parties that run a node or may get one, so that their clients need another name."""
 
     def add_to(self, world: World, plan: Iterable[Submission]) -> dict[NodeId, str]:
-        """Adds validators, one client per active party, and light observers to ``world``.
+        """Adds the nodes that a run starts with to ``world``: validators, one client per active
+        party, and light observers. ``joining`` adds the others.
 
         Returns client id -> party. Raises ``Refused`` if there are too many nodes.
         """
+        scenario, plan = self._scenario, tuple(plan)
         self._miscalculations = world.faults.miscalculations
         self._miscalculations.spec = self._spec
-        self._add_validators(world)
-        plan = tuple(plan)
-        cosigners = self._cosigners(plan, world)
-        if problem := room_problem(self._scenario, len(cosigners)):
+        self.expect(world, scenario, plan)
+        for node in all_ledger_nodes(scenario):
+            if node.id in self._ledger_nodes:
+                world.add_node(self.node_spec(node))
+        foreseen = tuple(step for step in plan if not step.is_typed)
+        parties = [
+            it for it in active_parties(scenario, foreseen) if it not in self.newcomers.parties
+        ]
+        everybody = dict.fromkeys(
+            (*parties, *self.newcomers.parties, *(step.party for step in plan))
+        )
+        if problem := room_problem(scenario, len(everybody) + len(self.newcomers.nodes)):
             raise Refused(problem)
-        self._add_clients(world, cosigners)
+        if not world.MODELS_CONNECTIONS:  # real processes all start at once
+            parties = list(everybody)
+            world.latecomers.clear()
+        if len(everybody) > len(parties) or any(it.verb and it.verb.spec.admit for it in plan):
+            world.network.allows_look_ahead = False  # CPUs don't foresee that a step boots a node
+        for step in plan:
+            self.supply_keys(step)
+        self._add_services(world, foreseen)
+        for party in parties:
+            world.add_node(self.client_spec(world, party))
         # Added last, so that observers don't shift the other nodes' random draws.
-        self._add_observers(world, plan)
-        return {self.client_of(party): party for party in cosigners}
+        self._add_observers(world, foreseen)
+        return {self.client_of(party): party for party in parties}
+
+    def expect(self, world: World, scenario: Scenario, steps: Sequence[Submission]) -> None:
+        """Learns of a scenario's newcomers, and lets faults name those that ``steps`` bring."""
+        self.newcomers = newcomers(scenario)
+        self._operators.update(self.newcomers.nodes)
+        for party, newcomer in self.newcomers.parties.items():
+            if newcomer.role != "investor":
+                self._operators.add(party)
+        for step in steps:
+            verb = step.verb.spec if step.verb else None
+            name = verb and (verb.onboard or verb.admit)
+            if verb and name in self.newcomers.parties:
+                client = world.latecomers[self.client_of(name)] = self.client_of(name)
+                # A name means the node, but a typed `admit` can't change what it meant before.
+                if verb.admit and not (verb.typed and name in world.latecomers):
+                    world.latecomers[name] = name
+                world.latecomers.setdefault(name, client)
 
     def supply_keys(self, submission: Submission) -> None:
         """Gives a client the further keys that a submission needs, even while the client runs."""
@@ -133,7 +175,7 @@ class NodeFactories:
             signers[submission.party] = self._keys.successor(submission.party)
 
     def client_of(self, party: str) -> NodeId:
-        return client_id(party, self._ledger_nodes)
+        return client_id(party, self._operators)
 
     def validator(self, id_: NodeId, *, is_twin: bool = False) -> Validator:
         """Creates a validator at process start, with the keys currently in its key ring."""
@@ -191,61 +233,47 @@ class NodeFactories:
             directory=self._ledger_nodes,
         )
 
-    def _add_validators(self, world: World) -> None:
-        disk = formats(self._spec.declared)
-        for node in ledger_nodes(self._scenario):
-            world.add_node(
-                NodeSpec(
-                    node.id,
-                    partial(self.validator, node.id),
-                    kind="validator",
-                    role=node.role,
-                    city=node.city,
-                    formats=disk,
-                    keys=self.key_rings[node.id],
-                    seat=node.id in self._genesis.committee,
-                    standby=node.second_site,
-                )
-            )
+    def node_spec(self, node: schema.Validator) -> NodeSpec:
+        """Describes a node that keeps a ledger, and gives it its keys."""
+        keys = KeyRing(partial(self._keys.validator, node.id), self._later_terms[node.id])
+        self.key_rings[node.id] = keys
+        return NodeSpec(
+            node.id,
+            partial(self.validator, node.id),
+            kind="validator",
+            role=node.role,
+            city=node.city,
+            formats=formats(self._spec.declared),
+            keys=keys,
+            seat=node.id in self._genesis.committee,
+            standby=node.second_site,
+        )
 
-    def _cosigners(
-        self, plan: tuple[Submission, ...], world: World
-    ) -> dict[str, dict[str, Signer]]:
-        """Returns each active party's cosigning keys, and registers with ``world`` the clients that
-        submit reconfigurations and evidence."""
-        scenario = self._scenario
-        parties = active_parties(scenario, plan)
-        self._cosigning_keys = {party: {} for party in parties}
-        cosigners = self._cosigning_keys
-        secretary = council_secretary(scenario, plan)
-        if secretary:
-            seats = self._genesis.committee.ids
-            cosigners[secretary] = {id_: self._keys.party(id_) for id_ in seats}
+    def client_spec(self, world: World, party: str) -> NodeSpec:
+        """Describes the client of a party."""
+        newcomer = self.newcomers.parties.get(party)
+        city = newcomer.city if newcomer else self._cities.get(party)
+        return NodeSpec(
+            self.client_of(party),
+            partial(self._client, world, party, self._cosigning_keys[party]),
+            kind="client",
+            city=city or self._default_city,
+            party=party,
+            house=party if party in self._operators else "",
+            formats=CLIENT_FORMATS,
+            standby=self._standbys.get(party),
+            entry_nodes=self._spec.entry_nodes.of(party),
+        )
+
+    def _add_services(self, world: World, plan: tuple[Submission, ...]) -> None:
+        """Registers with ``world`` the clients that submit reconfigurations and evidence."""
+        if secretary := council_secretary(self._scenario, plan):
+            members = (*self._genesis.committee.ids, *self.newcomers.nodes)
+            self._cosigning_keys[secretary] |= {id_: self._keys.party(id_) for id_ in members}
             world.council = Council(secretary, self.client_of(secretary))
-        for workload in scenario.workload:
+        for workload in self._scenario.workload:
             if isinstance(workload, EvidenceDesk):
                 world.prosecutors.append(Prosecutor(workload, self.client_of(workload.from_)))
-        for submission in plan:
-            self.supply_keys(submission)
-        return cosigners
-
-    def _add_clients(self, world: World, cosigners: dict[str, dict[str, Signer]]) -> None:
-        cities = investor_cities(self._scenario) | client_cities(self._scenario)
-        elsewhere, standbys = default_city(self._scenario), party_standbys(self._scenario)
-        for party, signers in cosigners.items():
-            world.add_node(
-                NodeSpec(
-                    self.client_of(party),
-                    partial(self._client, world, party, signers),
-                    kind="client",
-                    city=cities.get(party, elsewhere),
-                    party=party,
-                    house=party if party in self._ledger_nodes else "",
-                    formats=CLIENT_FORMATS,
-                    standby=standbys.get(party),
-                    entry_nodes=self._spec.entry_nodes.of(party),
-                )
-            )
 
     def _add_observers(self, world: World, plan: tuple[Submission, ...]) -> None:
         for observer in light_observers(self._scenario):

@@ -66,6 +66,12 @@ class Recording:
         if self._live and self.verbs:
             self.sent = self._live.follow(len(simulation.scenario.workload) - 1)
 
+    @property
+    def live(self) -> LiveVerbs:
+        """The planner of added verbs, which knows all parties and accounts so far."""
+        self._live = self._live or LiveVerbs(self._simulation)
+        return self._live
+
     def add_step(
         self, at_us: int, party: str, transaction: Transaction, cosigners: tuple[str, ...]
     ) -> bool:
@@ -75,8 +81,12 @@ class Recording:
         )
         self.steps.append(replace(step(at_us, party, transaction, cosigners), wait=False))
         nodes, operation = self._simulation.nodes, transaction.encode()
-        if is_replanned or nodes.client_of(party) not in self._simulation.clients:
+        has_client = self._simulation.starts_with_client(party)
+        if party in nodes.newcomers.parties:
+            has_client = nodes.client_of(party) in self._simulation.clients
+        if is_replanned or not has_client:
             return False
+        self.live.planner.note(at_us, party, transaction.body)
         nodes.supply_keys(Submission(at_us, party, transaction.type, operation, cosigners))
         self._simulation.world.submit(at_us, nodes.client_of(party), operation, cosigners)
         return True
@@ -96,8 +106,9 @@ class Recording:
 
     def as_added(self, at_us: int, verb: Verb) -> Verb:
         """A typed verb as ``add_verb`` would record it. Raises ``VerbError``."""
-        self._live = self._live or LiveVerbs(self._simulation)
-        return self._live.plain(replace(verb, at=at_us, wait=False, expect_code=ANY_CODE))
+        return self.live.plain(
+            replace(verb, at=at_us, wait=False, expect_code=ANY_CODE, typed=True)
+        )
 
     def warning(self, verb: Verb) -> str:
         """A doubt about a verb from ``as_added``; empty if there is none."""
@@ -110,9 +121,8 @@ class Recording:
     def add_verb(self, at_us: int, verb: Verb) -> bool:
         """Begin a verb at a future time, later than the last one. Raises ``VerbError``."""
         verb = self.as_added(at_us, verb)
-        assert self._live is not None
         try:
-            self.sent.append(self._live.add(verb))
+            self.sent.append(self.live.add(verb))
         except NeedsNewPlan:
             self.verbs.append(verb)
             return False

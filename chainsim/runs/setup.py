@@ -46,6 +46,7 @@ from nodes.ledger.memo import Memo
 from scenarios.keys import Keys
 from scenarios.market.genesis import make_genesis
 from scenarios.plan.attackers import purse_of
+from scenarios.plan.newcomers import newcomers
 from scenarios.plan.order import Place, places
 from scenarios.plan.submissions import submissions
 from scenarios.schema import Scenario
@@ -85,6 +86,12 @@ class Setup:
         self.verifier: Final[Verifier] = self.keys.scheme.verifier()
         self.genesis: Final = genesis or make_genesis(scenario, self.keys)
         spec = chain_spec(scenario, self.genesis, self.verifier)
+        if world is not World:
+            # Real processes all start at once, so a later validator is an observer until then.
+            later = tuple(newcomers(scenario).nodes)
+            spec = replace(
+                spec, directory=spec.directory + later, observers=spec.observers.union(later)
+            )
         if spec.protocol in legacy.replicas:
             spec = replace(spec, replica=find_protocol(legacy.replicas[spec.protocol]))
         self.session: Final = (
@@ -114,7 +121,7 @@ class Setup:
             if self.session is not None:
                 self.session.exchanges = []
         self.clients: Final = self.nodes.add_to(self.world, self.plan)
-        """Maps each client node to its party."""
+        """Maps each client node to its party; it grows as newcomers join."""
         self.world.adversary = self._adversary
         self.world.intruder = self._intruder
         self.world.signer_of = self.keys.validator
@@ -125,6 +132,11 @@ class Setup:
         unannounced = self.scenario.meanings.unannounced_orders
         overlap_us = self.world.settings.answer_us
         return list(places(self.plan, overlap_us, unannounced_orders=unannounced))
+
+    def starts_with_client(self, party: str) -> bool:
+        """Whether the party has a client that did not join during the run."""
+        client = self.nodes.client_of(party)
+        return client in self.clients and client not in self.world.joined
 
     def release_child(self) -> None:
         """Frees the process of an external protocol; the run can't continue afterwards."""

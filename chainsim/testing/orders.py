@@ -55,8 +55,8 @@ class Labels:
         return found
 
     def check(self, client: str, noun: str = "client") -> None:
-        """Raise ``WrongUse`` if ``client`` is not a party in genesis."""
-        parties = [party.id for party in self._genesis.parties]
+        """Raise ``WrongUse`` if ``client`` is neither a party of genesis nor a newcomer."""
+        parties = self._stepper.recording.live.planner.names.roles
         if client not in parties:
             raise WrongUse(f'unknown {noun} "{client}"{did_you_mean(str(client), parties)}')
 

@@ -58,14 +58,15 @@ class Stepper:
     def rebuild(self) -> None:
         """Rebuild the simulation after its future faults have changed, and replay it up to now."""
         before = self.simulation.recorder.digest()
-        clients = self.simulation.clients
+        clients = self.simulation.clients, self.simulation.world.joined
         # A new fault makes the replay simulate the round that is being held back.
         holds_round = self.simulation.world.skipper.empty_blocks.is_running
         self.simulation.release_child()
         self._build()
         if self.now_us >= 0:
             self.simulation.world.run(self.now_us)
-        has_new_client = self.simulation.clients != clients  # whose boot is in the digest
+        # The boot of a client is in the digest.
+        has_new_client = (self.simulation.clients, self.simulation.world.joined) != clients
         assert self.simulation.recorder.digest() == before or has_new_client or holds_round, (
             "the replay diverged: the test changed a replica, or the protocol is nondeterministic"
         )

@@ -10,7 +10,8 @@ from chainsim.exit_codes import Refused
 from scenarios.expect_spec import Expect
 from scenarios.faults import Fault
 from scenarios.places.sites import simulated_sites
-from scenarios.schema import Scenario, ledger_nodes, own_values
+from scenarios.plan.newcomers import all_ledger_nodes
+from scenarios.schema import Scenario, own_values
 from scenarios.validation.fault_budget import is_foreseen
 
 MAX_VALIDATORS: Final = 32
@@ -38,7 +39,7 @@ def possible(scenario: Scenario, *, skip_faults: bool) -> Scenario:
         raise Impossible(obstacle)
     consensus = msgspec.structs.replace(scenario.consensus, signatures="ed25519")
     scenario = msgspec.structs.replace(scenario, consensus=consensus)
-    count = len(ledger_nodes(scenario))
+    count = len(all_ledger_nodes(scenario))
     if count > MAX_VALIDATORS:
         raise Impossible(
             f"{count} validators are too many for one machine: --real runs at most "

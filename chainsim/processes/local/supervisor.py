@@ -28,7 +28,8 @@ from chainsim.processes.local.commands import REPORT_US, Prepare, Start
 from chainsim.processes.local.merge import Merge
 from chainsim.trace.records import NodeChanged, Record
 from consensus.types import NodeId
-from scenarios.schema import Scenario, ledger_nodes
+from scenarios.plan.newcomers import all_ledger_nodes
+from scenarios.schema import Scenario
 
 SILENT_US: Final = 300_000_000
 """A child that reports nothing for this long has failed, however busy the machine is."""
@@ -81,7 +82,7 @@ class Supervisor:
 
     def launch(self, groups: Iterable[tuple[NodeId, ...]]) -> None:
         """Starts a process for each group of nodes."""
-        for node in ledger_nodes(self._scenario):
+        for node in all_ledger_nodes(self._scenario):
             self._sockets[node.id] = socket.create_server((LOOPBACK, 0), backlog=socket.SOMAXCONN)
         for nodes in groups:
             self._spawn(nodes)

@@ -86,6 +86,7 @@ class RealWorld(World):
         for machine in self.machines.values():
             machine.first = setup.genesis.committee
         ordered = {it.party for it, place in zip(setup.plan, setup.places, strict=True) if place}
+        ordered.update(step.party for step in setup.plan if step.verb)  # it awaits results
         for step in setup.plan:
             if step.at_us <= setup.scenario.duration and step.party not in ordered:
                 machine = self.machines[setup.nodes.client_of(step.party)]

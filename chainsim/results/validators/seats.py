@@ -9,7 +9,8 @@ import msgspec
 from chainsim.checks.context import NodeStatus, RunEnd
 from chainsim.results.summary import NodeLine, Term
 from consensus.types import Committee, NodeId, Sequence
-from scenarios.schema import Scenario, Validator, ledger_nodes
+from scenarios.plan.newcomers import all_ledger_nodes
+from scenarios.schema import Scenario, Validator
 
 
 def lines(
@@ -17,7 +18,7 @@ def lines(
 ) -> tuple[tuple[NodeLine, ...], tuple[NodeLine, ...]]:
     """Summary rows with the final state of each past or present validator, in joining order, and
     of each other node that keeps a ledger."""
-    known, members = {node.id: node for node in ledger_nodes(scenario)}, terms(epochs)
+    known, members = {node.id: node for node in all_ledger_nodes(scenario)}, terms(epochs)
 
     def line(id_: NodeId) -> NodeLine:
         # A script can add a validator that runs no node.

@@ -1,0 +1,63 @@
+"""Starts a newcomer's client or node when its step is due.
+
+The verbs of a file and typed verbs share this path, and nothing at the start of a run mentions a
+newcomer. So a run takes a typed verb as it goes, and its saved scenario has the same digest.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Final
+
+from chainsim.checks.roster import Roster
+from chainsim.runs.setup import Setup
+from chainsim.simulation.dispatch.steps import Step
+from consensus.types import NodeId
+from nodes.ledger.transactions import ValidatorUpdate
+from scenarios.plan.order import body_of
+
+
+class Joining:
+    """Adds the nodes that a step needs to a running world, and to the roster of its checks."""
+
+    def __init__(self, setup: Setup, roster: Roster, add_user: Callable[[NodeId], None]) -> None:
+        """``add_user`` is called with a client whose absence is an outage from now on."""
+        self._setup: Final = setup
+        self._roster: Final = roster
+        self._add_user: Final = add_user
+
+    def on_due(self, now_us: int, step: Step) -> None:
+        """Prepare the world for a step, which the dispatcher has not seen yet."""
+        plan, world = step.plan, self._setup.world
+        if step.client not in self._setup.clients:
+            self._start_client(now_us, plan.party)
+        party = (plan.verb.spec.onboard or plan.verb.spec.admit) if plan.verb else None
+        if party in world.latecomers:
+            self._start_client(now_us, party)
+        if plan.is_typed or step.client in world.joined:
+            self._add_user(step.client)
+        # A script states its own keys, and runs no node for them.
+        if plan.type == "VALIDATOR_UPDATE" and (plan.verb or plan.fault is not None):
+            match body_of(plan):
+                case ValidatorUpdate(change="add", validator=node, public_key=key):
+                    self._prepare_node(now_us, node, key)
+
+    def _start_client(self, now_us: int, party: str) -> None:
+        setup = self._setup
+        if setup.nodes.client_of(party) in setup.clients:
+            return
+        spec = setup.nodes.client_spec(setup.world, party)
+        setup.clients[spec.id] = party
+        self._roster.add_client(spec.id, party, spec.entry_nodes)
+        setup.world.join(now_us, spec)
+
+    def _prepare_node(self, now_us: int, node: NodeId, public_key: bytes | None) -> None:
+        """Start the node of a new validator, or restart a former one's with a new key."""
+        world, nodes = self._setup.world, self._setup.nodes
+        if node not in nodes.key_rings:
+            self._roster.add_node(node)
+            world.join(now_us, nodes.node_spec(nodes.newcomers.nodes[node]))
+        if nodes.key_rings[node].is_next(public_key):
+            host = world.network.hosts[node]
+            host.promised.may_crash = True  # no fault has announced this restart
+            world.faults.processes.rotate_key(now_us, host)
