@@ -14,6 +14,7 @@ from nodes.byzantine import BEHAVIOURS
 from scenarios.errors import ScenarioError, ScenarioErrors, nearest, quoted
 from scenarios.faults import FAULTS, Fault, client
 from scenarios.notation import Notation, written
+from scenarios.plan.newcomers import newcomers, without_business
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import Converter
 from scenarios.syntax.overrides import parse_value, split_values
@@ -60,7 +61,7 @@ def read_fault_line(text: str, scenario: Scenario, now_us: int) -> Fault:
     errors = converter.errors
     if not errors:
         expect = msgspec.structs.replace(scenario.expect, safety="ignore")
-        alone = msgspec.structs.replace(scenario, faults=(fault,), workload=(), expect=expect)
+        alone = msgspec.structs.replace(without_business(scenario), faults=(fault,), expect=expect)
         errors = [error for error in problems(alone) if error.path.startswith("faults")]
     if errors:
         kind = table["kind"]
@@ -114,6 +115,7 @@ def positions_of(scenario: Scenario) -> dict[str, str]:
     """The ``positions`` of a loaded scenario."""
     taken = [node.id for node in (*scenario.validators, *scenario.observers)]
     taken += (party.id for party in scenario.genesis.parties)
+    taken += newcomers(scenario).parties
     return positions([node.id for node in scenario.validators], taken)
 
 

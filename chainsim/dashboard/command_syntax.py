@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from typing import Final
+from typing import Any, Final
 
 from chainsim.exit_codes import Refused
 from chainsim.runs.setup import Setup
@@ -13,11 +13,20 @@ from scenarios.faults.membership import LASTING
 from scenarios.loader import FAMILIES
 from scenarios.syntax.conversion import Converter
 from scenarios.syntax.overrides import parse_value
-from scenarios.verbs.spec import FIELDS, Verb
+from scenarios.verbs.spec import FIELDS, GOVERNANCE, Verb
 
 COMMANDS: Final = (*FIELDS, "heal", *(kind for kind in FAULTS if kind not in LASTING))
-SYNONYMS: Final = {"send": "pay", "transfer": "pay", "split": "partition", "kill": "crash"}
-VERB_FIELD: Final = re.compile(r"\s(from|to|for|by|price|rate|reference|at)(?:\s*=|(?=\s|$))")
+SYNONYMS: Final = {
+    "licence": "license",
+    "reinstate": "license",
+    "send": "pay",
+    "transfer": "pay",
+    "split": "partition",
+    "kill": "crash",
+}
+VERB_FIELD: Final = re.compile(
+    r"\s(from|to|for|by|price|rate|reference|as|country|city|at)(?:\s*=|(?=\s|$))"
+)
 
 
 def read_verb(kind: str, text: str) -> Verb:
@@ -32,6 +41,11 @@ def read_verb(kind: str, text: str) -> Verb:
         table[field] = value.strip().removeprefix("amount=").strip("\"'")
     if "price" in table:
         table["price"] = parse_value(table["price"])
+    return verb_from(table)
+
+
+def verb_from(table: dict[str, Any]) -> Verb:
+    """Converts the fields of a typed verb. Raises ``Refused``."""
     converter = Converter(FAMILIES)
     verb = converter.struct(Verb, table, "")
     if converter.errors:
@@ -55,7 +69,7 @@ def words_after(run: Setup, text: str) -> list[str]:
         return nodes + fields if text.endswith(" ") else nodes
     if kind not in FIELDS or last in ("pay", "issue", "sell", "redeem", "for"):
         return []
-    if last in ("from", "to", "by", "freeze", "unfreeze"):
+    if last in ("from", "to", "by", "freeze", "unfreeze", *GOVERNANCE[1:]):
         return parties + [account.id for account in genesis.accounts]
     required, optional = FIELDS[kind]
     fields = [field.rstrip("_") for field in required + optional]
@@ -69,6 +83,9 @@ def examples(run: Setup, text: str) -> list[str]:
     lines = _verb_examples(run) if run.world.KIND == "simulated" else {}
     lines["partition"] = f"groups={','.join(ids[: max(1, len(ids) // 2)])}"
     lines["crash"] = f"node={ids[-1]} for=10s"
+    if run.world.KIND == "simulated":
+        lines |= {"onboard": "NAME as exchange", "admit": "NAME", "expel": ids[-1]}
+        lines |= dict.fromkeys(("license", "suspend", "revoke"), "EXCHANGE")
     lines["heal"] = ""
     kind = text.strip().partition(" ")[0]
     shown = [kind] if kind in lines else ["pay", "partition", "crash", "heal"]

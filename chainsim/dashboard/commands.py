@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from chainsim.dashboard.command_syntax import COMMANDS, SYNONYMS, read_verb
+from chainsim.dashboard.command_syntax import COMMANDS, SYNONYMS, read_verb, verb_from
 from chainsim.dashboard.facts import BlockRow
 from chainsim.dashboard.live_faults import FaultSwitch, kind_of
 from chainsim.dashboard.live_run import LiveRun
@@ -12,19 +12,19 @@ from chainsim.exit_codes import Refused
 from chainsim.runs.live_verbs import SentVerb
 from chainsim.runs.recording import ended
 from chainsim.text.transactions import refusal_line
-from chainsim.text.verbs import remark, stop_reason
+from chainsim.text.verbs import remark, stop_reason, unfinished_change
 from nodes.byzantine import BEHAVIOURS
 from nodes.ledger.codes import E_DUP
 from nodes.ledger.transactions import decode
 from scenarios.by_hand import changed_by_hand
 from scenarios.errors import ScenarioErrors, did_you_mean, quoted
-from scenarios.fault_line import positions_of, read_fault_line
-from scenarios.faults.membership import LASTING
+from scenarios.fault_line import fault_table, positions_of, read_fault_line, with_ids
+from scenarios.faults.membership import LASTING, VERB_OF, verb_table
 from scenarios.market.implied import with_workloads
 from scenarios.schema import Scenario
 from scenarios.validation.rules import problems
 from scenarios.verbs.outcome import VerbOutcome
-from scenarios.verbs.spec import FIELDS, VerbError
+from scenarios.verbs.spec import FIELDS, Verb, VerbError
 from scenarios.workload.verbs import Verbs
 
 
@@ -34,12 +34,14 @@ def execute(run: LiveRun, line: str, leader: str | None) -> str:
     kind, message = SYNONYMS.get(word.lower(), word.lower()), ""
     if run.REAL and run.over:
         raise Refused("the run is over")
-    if kind in LASTING:
+    if kind in LASTING and kind not in VERB_OF:
         raise Refused(f"{kind} is planned before the run begins: start the run with --fault")
-    if kind not in (*COMMANDS, *BEHAVIOURS):
+    if kind not in (*COMMANDS, *BEHAVIOURS, *VERB_OF):
         raise Refused(f"unknown command {quoted(word)}{did_you_mean(word, COMMANDS)}")
     if kind in FIELDS:
-        message = _send(run, kind, rest)
+        message = _send(run, read_verb(kind, rest))
+    elif kind in VERB_OF:
+        message = _send(run, _verb_of_fault(run, f"{kind} {rest}", leader))
     elif kind == "heal":
         message = _heal(run, rest.strip())
     else:
@@ -48,13 +50,27 @@ def execute(run: LiveRun, line: str, leader: str | None) -> str:
     return message
 
 
-def _send(run: LiveRun, kind: str, text: str) -> str:
+def _verb_of_fault(run: LiveRun, line: str, leader: str | None) -> Verb:
+    ids = positions_of(run.scenario) | ({"primary": leader} if leader else {})
+    try:
+        fields = with_ids(fault_table(line, "", []), ids)
+        if not fields.get("at"):
+            fields.pop("at", None)
+        return verb_from(verb_table(fields.pop("kind"), fields))
+    except ScenarioErrors as error:
+        raise Refused(str(error.errors[0])) from None
+    except VerbError as error:
+        raise Refused(str(error)) from None
+
+
+def _send(run: LiveRun, typed: Verb) -> str:
+    kind = typed.kind
     if run.REAL:
         raise Refused(f"with --real, the prompt takes only faults and heal; {kind} in a simulation")
-    if not run.simulation.genesis.accounts:
+    if not (typed.is_governance or run.simulation.genesis.accounts):
         raise Refused("this scenario has no accounts; chainsim run --live opens a market")
     try:
-        verb = run.recording.as_added(run.next_us, read_verb(kind, text))
+        verb = run.recording.as_added(run.next_us, typed)
     except VerbError as error:
         raise Refused(str(error)) from None
     scenario = run.continued()
@@ -131,6 +147,8 @@ def receipts(run: LiveRun, count: int, *, is_paused: bool) -> tuple[tuple[str, s
 
 def _result(run: LiveRun, sent: SentVerb, *, is_paused: bool) -> tuple[str, str]:
     outcome, original = sent.outcome, sent.original
+    if original.run and original.run.taking_effect:
+        return f"WAITING: {unfinished_change(sent.verb)}", "warn"
     if outcome is None and not run.over:
         done = original.run.succeeded if original.run else 0
         due_us = original.submissions[min(done, len(original.submissions) - 1)].at_us

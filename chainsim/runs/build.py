@@ -29,6 +29,7 @@ from chainsim.runs.legacy import CURRENT, Legacy
 from chainsim.runs.setup import MakeWorld, Setup
 from chainsim.simulation.dispatch.censored import Censored
 from chainsim.simulation.dispatch.dispatcher import Dispatcher
+from chainsim.simulation.dispatch.permissions import Permissions
 from chainsim.simulation.dispatch.steps import Step
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.simulation.status import BaselineProgress, Progress, awaits_election, holds_requests
@@ -50,6 +51,7 @@ from scenarios.plan.attackers import hostile_parties
 from scenarios.plan.clients import active_parties
 from scenarios.schema import Scenario, seats
 from scenarios.validation.fault_budget import clocks_apart
+from scenarios.verbs.register import Register
 from scenarios.workload.base import Submission
 
 SETTLING_MESSAGES: Final = 500_000
@@ -172,9 +174,12 @@ class Simulation(Setup):
         for index, (item, place) in enumerate(zip(self.plan, self.places, strict=True)):
             yield Step(client_of(item.party), item, index, place)
 
-    def new_dispatcher(self) -> Dispatcher:
-        """A dispatcher that keeps the order of ``new_steps``."""
+    def new_dispatcher(self, *, has_nodes: bool = True) -> Dispatcher:
+        """A dispatcher that keeps the order of ``new_steps``; see ``Permissions.has_nodes``."""
         context = self.context
+        permissions = Permissions(Register.of(self.genesis), has_nodes=has_nodes)
+        if has_nodes and not any(self.places):
+            return Dispatcher(self.world.settings, permissions=permissions)
         parties = {it.party for it, place in zip(self.plan, self.places, strict=True) if place}
         if any(step.cut_off_us for step in self.plan):  # Such a step waits for unordered ones too.
             parties = {step.party for step in self.plan}
@@ -185,6 +190,7 @@ class Simulation(Setup):
             context.clients,
             context.delay_us,
             context.link_recovery_us,
+            permissions=permissions,
         )
 
     def _schedule_plan(self) -> None:
@@ -196,18 +202,20 @@ class Simulation(Setup):
             world.recorder.subscribe(Offered, self._on_offered)
 
     def _keep_order(self) -> None:
-        """If any step may wait for another, let the dispatcher follow network and ledger."""
+        """Let the dispatcher follow the ledger, and the network too if any step has an order."""
         world, context = self.world, self.context
-        if any(self.places) and self.FOLLOWS_PLAN:
+        if not self.FOLLOWS_PLAN:
+            return
+        if any(self.places):
             availability = context.availability(world.faults.fault)
             world.dispatch.keep_order(
-                self.new_dispatcher(),
                 availability,
                 Censored(availability.voting, world.faults.fault, self.plan, context.clients),
                 self.recorder,
                 context.block_limit,
                 world.faults.interpreter.count_withheld,
             )
+        world.dispatch.follow_ledger(self.new_dispatcher(), context.honest, self.recorder)
 
     def _inform_standbys(self) -> None:
         standbys = self.world.faults.standbys

@@ -19,7 +19,7 @@ from chainsim.trace import records
 from nodes.ledger.receipts import Receipt
 from scenarios.market.implied import with_workloads
 from scenarios.plan.submissions import context_of
-from scenarios.verbs.outcome import MAY_LAPSE, VerbOutcome, judge
+from scenarios.verbs.outcome import MAY_LAPSE, VerbOutcome, judge, with_seat
 from scenarios.verbs.spec import PlannedVerb, Verb, VerbError
 from scenarios.verbs.typed import amounts_of, plain_verb, price_warning
 from scenarios.workload.base import Submission
@@ -156,7 +156,8 @@ class LiveVerbs:
             receipts = [self._receipt(step) for step in run.steps]
             receipts += [None] * (run.verb.length - len(receipts))
             clean_up = list(filter(None, map(self._receipt, run.clean_up)))
-            sent.outcome = judge(receipts, clean_up, run.stop)
+            outcome = judge(receipts, clean_up, run.stop, run.skipped)
+            sent.outcome = with_seat(outcome, run.verb.spec, run.seat)
         if sent.on_done and sent.outcome:
             sent.on_done(sent.outcome)
 

@@ -134,7 +134,9 @@ def _parties(scenario: Scenario) -> str:
 
 def _coalitions(scenario: Scenario) -> Iterator[RenderableType]:
     for sitting in sittings(scenario):
-        when = f" (ordered at {show_duration(sitting.from_us)})" if sitting.change else ""
+        when = (
+            f" (ordered at {show_duration(round(sitting.from_us, -3))})" if sitting.change else ""
+        )
         yield committee_view(scenario, sitting.members, f"{sitting.change}{when}")
 
 

@@ -25,9 +25,9 @@ from chainsim.results.transactions.request_log import Ticket
 from chainsim.runs.recording import Recording, ended
 from chainsim.runs.settings import world_settings
 from chainsim.testing import black_box, verdict
-from chainsim.testing.errors import WrongUse
+from chainsim.testing.errors import WrongUse, as_wrong_use
 from chainsim.testing.events import EVENTS, Watch
-from chainsim.testing.faults import check_fault, read_fault
+from chainsim.testing.faults import check_fault, read_fault, read_table
 from chainsim.testing.orders import Labels, Order
 from chainsim.testing.party import Controls, PartySession, SimulatedParty
 from chainsim.testing.predicates import Predicates, name_of
@@ -38,6 +38,7 @@ from nodes.byzantine.users import Attack
 from nodes.ledger.transactions import Transaction
 from scenarios.errors import did_you_mean
 from scenarios.faults import Fault
+from scenarios.faults.membership import VERB_OF, verb_table
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
 from scenarios.units import UnitError, parse_duration, show_duration
@@ -69,7 +70,7 @@ class Injected:
     def __init__(self, cluster: Cluster, index: int) -> None:
         self._cluster: Final = cluster
         self.index: Final = index
-        """The fault's index in the scenario, as in trace records."""
+        """The fault's index in the scenario, as in trace records; -1 if it has become a verb."""
 
     def heal(self) -> None:
         """End the fault now; does nothing if it has already ended."""
@@ -129,7 +130,7 @@ class Cluster(Readings):
             self._labels.sent[self._add_step(order.client, order.transaction)] = label, order
 
     def party(self, id_: str, *, timeout: Duration = "30s") -> SimulatedParty:
-        """A party of genesis, with the interface of ``chainsim.Party`` and the six verbs."""
+        """A party, with the interface of ``chainsim.Party`` and the verbs."""
         return SimulatedParty(self._session(id_), duration_us(timeout))
 
     def _session(self, party: str) -> PartySession:
@@ -185,15 +186,20 @@ class Cluster(Readings):
         """Inject a fault, given as in scenario files: ``c.fault("link", to="r1", loss=0.5)``.
 
         Without ``at`` or ``when`` it begins now; without ``for_`` or ``until`` it lasts until
-        it is healed. Raises ``WrongUse``.
+        it is healed. ``add-validator``, ``remove-validator`` and ``revoke-licence`` begin the verbs
+        ``admit``, ``expel`` and ``revoke``, and don't heal. Raises ``WrongUse``.
         """
+        if kind in VERB_OF:
+            with as_wrong_use():
+                self._send_verb(read_table(Verb, verb_table(kind, fields), kind))
+            return Injected(self, -1)
         at_us = self._stepper.now_us + 1
-        return self._inject(read_fault(self._recording.base, kind, fields, at_us))
+        return self._inject(read_fault(self._recording.whole(), kind, fields, at_us))
 
     def schedule(self, *faults: Fault) -> None:
         """Add faults with their own start times, which must not be in the past."""
         for fault in faults:
-            check_fault(self._recording.base, fault, self._stepper.now_us + 1)
+            check_fault(self._recording.whole(), fault, self._stepper.now_us + 1)
         self._inject(*faults)
 
     def isolate(self, *nodes: str, **fields: Any) -> Injected:
@@ -242,7 +248,7 @@ class Cluster(Readings):
         faults = self._recording.faults
         indices = [each.index for each in injected] or range(len(faults))
         now_us = self._stepper.now_us + 1
-        healed = {index: ended(faults[index], now_us) for index in indices}
+        healed = {index: ended(faults[index], now_us) for index in indices if index >= 0}
         changes = {index: fault for index, fault in healed.items() if fault is not None}
         in_place = [self._recording.end_fault(index, fault) for index, fault in changes.items()]
         if not all(in_place):

@@ -13,6 +13,7 @@ from chainsim.testing.errors import WrongUse, as_wrong_use
 from scenarios.faults import Fault
 from scenarios.faults.membership import LASTING
 from scenarios.loader import FAMILIES
+from scenarios.plan.newcomers import without_business
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import Converter
 from scenarios.validation.rules import problems
@@ -56,7 +57,7 @@ def check_fault(base: Scenario, fault: Fault, now_us: int) -> None:
             f"{fault.kind} changes the committee by transactions that are planned before the "
             "run: write it into a scenario"
         )
-    alone = msgspec.structs.replace(base, faults=(fault,), workload=(), duration=_FAR_US)
+    alone = msgspec.structs.replace(without_business(base), faults=(fault,), duration=_FAR_US)
     wrong = [str(error) for error in problems(alone) if error.path.startswith("faults")]
     if wrong:
         raise WrongUse("; ".join(wrong).replace("faults[0]", fault.kind))

@@ -18,6 +18,7 @@ from chainsim.trace import records
 from nodes.ledger.kinds import REFERENCE
 from nodes.ledger.receipts import Receipt
 from nodes.ledger.transactions import decode
+from scenarios.verbs.spec import CATCH_UP_US
 from scenarios.workload import Submission
 
 
@@ -132,7 +133,10 @@ class PendingVerb(Pending):
     def __init__(self, stepper: Stepper) -> None:
         recording = stepper.recording
         sent = recording.sent[-1]
-        super().__init__(stepper, str(recording.verbs[-1]), sent.submissions[-1].at_us)
+        due_us = sent.submissions[-1].at_us
+        if sent.verb.spec.admit:  # A time-out must not hide that the node has failed to catch up.
+            due_us += CATCH_UP_US
+        super().__init__(stepper, str(recording.verbs[-1]), due_us)
         self._index: Final = len(recording.verbs) - 1
         self._ticket: Ticket | None = None
         if len(sent.submissions) == 1 and sent.run and sent.run.steps[0].state == "sent":
@@ -161,7 +165,7 @@ def verb_result(stepper: Stepper, sent: SentVerb) -> Result:
     assert run is not None
     step = run.steps[outcome.position]
     intent = _intent(stepper, step.plan.operation)
-    if run.stop and not outcome.ok:
+    if (run.stop or run.seat) and not outcome.ok:
         reason = stop_reason(outcome, run.verb, step.plan)
         result = Result(code=outcome.code, detail=reason)
         if not run.verb.first:

@@ -101,7 +101,7 @@ class Stepper:
             kinds += (MessageMoved,)
         for kind in kinds:
             recorder.subscribe(kind, self._on_record)
-        for kind in (records.Final, records.Refused, records.Dropped):
+        for kind in (records.Final, records.Refused, records.Dropped, records.SeatDecided):
             recorder.subscribe(kind, self._on_answer)
         self.simulation = build(self.recording.whole(), recorder, memoise=self._memoise)
         self.simulation.measurement.forks.logs.expect_faults()

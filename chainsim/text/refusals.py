@@ -45,7 +45,7 @@ REFUSALS: Final = {
     codes.E_NO_REGULATION: "the regulations were not in force yet",
     codes.E_PAUSED: "the ledger was paused",
     codes.E_PRICE: "the price or rate was not acceptable",
-    codes.E_QUORUM: "too few validators had signed",
+    codes.E_QUORUM: "too few validators had signed or would remain",
     codes.E_REVEAL: "the reveal was too early or did not match the seal",
     codes.E_ROLE: "the sender was not authorised",
     codes.E_SCHEMA: "the rules in force had no such transaction",
@@ -68,4 +68,6 @@ def refusal(code: str, detail: str = "") -> str:
     match decode_refusal(detail):
         case details.Detail(details.PAST_DEADLINE | details.WRONG_KEY):  # the phrase says as much
             return reason
+        case details.Detail(details.TOO_FEW_REMAIN):
+            return "four validators must remain, so first `admit` another"
     return f"{reason}: {detail}" if detail else reason

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
-from nodes.ledger.codes import E_DUP
+from nodes.ledger.codes import E_DUP, E_UNVERIFIED
+from nodes.ledger.governance.validators import FEWEST
 from scenarios.verbs.outcome import Remainder, VerbOutcome
 from scenarios.verbs.spec import PlannedVerb
 from scenarios.workload.base import Submission
@@ -19,17 +20,45 @@ _REMAINDERS: Final = {
     Remainder.OPEN_OFFER: "the offer stays open",
     Remainder.RESERVED_ORDER: "the offer stays unsettled, and the buyer's cash stays reserved",
 }
+_SEATS: Final = {
+    ("admit", "taken"): "{} has caught up, and votes",
+    ("admit", "unused"): "`expel {}` takes the seat back",
+    ("admit", "lost"): "{} has lost the seat again",
+    ("expel", "lost"): "{} no longer votes",
+    ("expel", "kept"): "{} has been admitted again",
+    ("revoke", "lost"): "{} has lost its seat too",
+    ("revoke", "kept"): (
+        f"{{}} keeps its seat, since {FEWEST} validators must remain; it goes when you `admit` "
+        "another"
+    ),
+    ("revoke", "untouched"): "{} keeps its seat, since it had no full licence; `expel` takes that",
+    ("revoke", "none"): "{} had no seat",
+}
+"""By verb and its effect on a seat: the clause that says so, with a place for the subject."""
 
 
 def stop_reason(outcome: VerbOutcome, verb: PlannedVerb, step: Submission) -> str:
     """Why a verb ended at ``step`` although the ledger has not refused that."""
     if outcome.code == E_DUP and verb.first:
         return f'the reference belongs to "{verb.first.spec}"'
+    if outcome.code == E_UNVERIFIED:
+        return f"the onboarding of {' or '.join(verb.newcomers)} has not succeeded"
+    if outcome.seat == "unused":
+        return f"{verb.spec.subject} has a seat, but has not caught up, so it can't vote"
     return f"the {step.type} of {step.party} had not succeeded after 24 hours"
 
 
+def unfinished_change(verb: PlannedVerb) -> str:
+    """What a verb still lacks although the ledger has accepted its change of seats."""
+    if verb.spec.admit:
+        return f"the seat is granted, but {verb.spec.admit} can't vote yet"
+    return "the removal of the seat is ordered, but not in force yet"
+
+
 def remark(outcome: VerbOutcome, verb: PlannedVerb) -> str:
-    """A clause on the deal that a failed verb leaves, or on an unpaid `price`; else empty."""
+    """A clause on the deal that a failed verb leaves, on a seat, or on an unpaid `price`."""
+    if outcome.seat:
+        return _SEATS.get((verb.spec.kind, outcome.seat), "").format(verb.spec.subject)
     if outcome.remainder:
         until = " until the pause ends" if outcome.awaits_unpause else ""
         return _REMAINDERS[outcome.remainder] + until

@@ -19,6 +19,7 @@ from consensus.types import Digest, NodeId, Sequence, View
 from nodes.block import Block, Header
 from nodes.ledger.receipts import Posting
 from nodes.touched import Deeds
+from scenarios.verbs.spec import Seat
 
 
 class Record(msgspec.Struct, frozen=True, tag_field="record"):
@@ -186,9 +187,18 @@ class Dropped(Record, frozen=True, tag="dropped"):
     step: int | msgspec.UnsetType
     """The step's position in the plan; unset for a verb that a test has added."""
     code: str
-    """Why the verb ended: a refusal's code, a client's reason for giving up, or REPEAT."""
+    """Why the verb ended: a refusal's code, a client's reason for giving up, or REPEAT. With
+    NEEDLESS, the verb goes on."""
     is_cause: bool = False
-    """Whether the verb ended at this step: by its deadline, or because its reference is taken."""
+    """Whether the verb ended here: by its deadline, a taken reference or a failed onboarding."""
+
+
+class SeatDecided(Record, frozen=True, tag="seat"):
+    """An ``admit``, ``expel`` or ``revoke`` of the client ``node`` has taken effect."""
+
+    step: int | msgspec.UnsetType
+    """The position of its last step in the plan; unset for a verb that a test has added."""
+    seat: Seat
 
 
 class Refused(Record, frozen=True, tag="refused"):
@@ -550,7 +560,18 @@ _Milestone = (
     | Moved
     | Accused
 )
-_Note = Offered | Held | Awaited | Deferred | Dropped | Refused | Violation | Skipped | Routed
+_Note = (
+    Offered
+    | Held
+    | Awaited
+    | Deferred
+    | Dropped
+    | SeatDecided
+    | Refused
+    | Violation
+    | Skipped
+    | Routed
+)
 AnyRecord = _Milestone | _Note | MessageMoved
 
 MILESTONES: tuple[type[Record], ...] = get_args(_Milestone)

@@ -26,6 +26,7 @@ class Fields(msgspec.Struct, frozen=True):
     name: str = ""
     """The account, party or federal asset that the detail names."""
     bid: int = 0
+    count: int = 0
 
 
 class Template(msgspec.Struct, frozen=True):
@@ -42,10 +43,19 @@ class Template(msgspec.Struct, frozen=True):
         return "{amount}" in self.wording
 
     def text(
-        self, amount: int = 0, other: int = 0, *, asset: str = "", name: str = "", bid: int = 0
+        self,
+        amount: int = 0,
+        other: int = 0,
+        *,
+        asset: str = "",
+        name: str = "",
+        bid: int = 0,
+        count: int = 0,
     ) -> str:
         """Format the refusal's detail text as the receipt stores it."""
-        return self.wording.format(amount=amount, other=other, asset=asset, name=name, bid=bid)
+        return self.wording.format(
+            amount=amount, other=other, asset=asset, name=name, bid=bid, count=count
+        )
 
     def in_major_units(self, fields: Fields, units: Units, asset: str) -> str:
         """Format the detail for people, with amounts of ``asset``."""
@@ -88,6 +98,7 @@ WRONG_LEGS: Final = Template("the delivery is of a series, the payment of a curr
 NO_DEBT: Final = Template("{asset} is no bond or bill")
 NO_EXCHANGE: Final = Template("{name} is no exchange")
 NO_CLIENT: Final = Template("{name} is not a client's account at an exchange")
+TOO_FEW_REMAIN: Final = Template("{count} validators would remain, 4 are needed")
 
 TEMPLATES: Final = tuple(it for it in globals().values() if isinstance(it, Template))
 

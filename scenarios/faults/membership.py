@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, Final, Literal
+from collections.abc import Mapping
+from typing import Any, ClassVar, Final, Literal
 
 from scenarios.faults.base import Fault, NodeFault, Selector, by_kind
 from scenarios.faults.primitives import NewKey, Primitive, RecoverNext
 from scenarios.units import Duration, show_duration
+from scenarios.verbs.spec import VerbError
 
 Change = Literal["add", "remove", "rotate"]
 
@@ -155,3 +157,18 @@ class RevokeLicence(CommitteeChange, frozen=True, kw_only=True, tag="revoke-lice
 FAMILY: Final = (AddValidator, RemoveValidator, RotateKey, ProactiveRecovery, RevokeLicence)
 LASTING: Final = frozenset(by_kind(FAMILY))
 """Fault kinds that permanently change the committee or a licence and must be planned up front."""
+VERB_OF: Final = {"add-validator": "admit", "remove-validator": "expel", "revoke-licence": "revoke"}
+"""The verb that each of these faults means in a network that is already running."""
+
+
+def verb_table(kind: str, fields: Mapping[str, Any]) -> dict[str, Any]:
+    """The fields of the verb that a fault of ``VERB_OF`` means. Raises ``VerbError``."""
+    verb = VERB_OF[kind]
+    keys = {"node": verb, "proposer": "by", "by": "by", "city": "city"}
+    meaning = f"in a running network, {kind} means `{verb}`"
+    if "node" not in fields:
+        raise VerbError("node", f"{meaning}; name one `node`")
+    for key in fields:
+        if key not in keys:
+            raise VerbError(key, f"{meaning}, which begins at once and takes no `{key}`")
+    return {keys[key]: value for key, value in fields.items()}

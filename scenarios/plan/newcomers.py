@@ -10,6 +10,8 @@ from collections.abc import Iterator
 from operator import attrgetter
 from typing import Final, NamedTuple, cast
 
+from msgspec.structs import replace
+
 from scenarios.market.genesis_merge import merged
 from scenarios.market.genesis_spec import PARTY_ROLES, plain_role
 from scenarios.places.cities import client_cities, default_city, latency_cities
@@ -87,3 +89,9 @@ def _node_role(party_role: str | None) -> Role:
 def all_ledger_nodes(scenario: Scenario) -> list[Validator]:
     """The nodes that keep a ledger from the start, and then those that ``admit`` starts."""
     return [*ledger_nodes(scenario), *newcomers(scenario).nodes.values()]
+
+
+def without_business(scenario: Scenario) -> Scenario:
+    """The scenario with no workload but its verbs of governance, which a fault may rely on."""
+    verbs = tuple(governance_verbs(scenario))
+    return replace(scenario, workload=(Verbs(steps=verbs),) if verbs else ())

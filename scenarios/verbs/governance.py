@@ -37,7 +37,9 @@ class Governance:
         self.changes: Final[list[PlannedChange]] = []
         """The changes of the register that all workloads and faults plan, in order of time."""
         for change in sorted(surroundings.changes, key=attrgetter("at_us")):
-            self.note(change)
+            # Steps of one instant race, so a verb can rely only on an earlier registration.
+            delay_us = 1 if isinstance(change.body, tx.PartyRegister) else 0
+            self.note(change._replace(at_us=change.at_us + delay_us))
 
     def note(self, change: PlannedChange) -> None:
         """Take account of a planned transaction, unless its sender can't have the right."""
@@ -63,7 +65,9 @@ class Governance:
             may_succeed = False
         for part in parts:
             # Later verbs may name a party whose onboarding fails, and then fail too.
-            if may_succeed or isinstance(part.body, tx.PartyRegister | tx.AccountOpen):
+            if isinstance(part.body, tx.PartyRegister | tx.AccountOpen):
+                self.note(PlannedChange(max(at_us, part.at_us), part.sender, part.body))
+            elif may_succeed:
                 self.note(PlannedChange(at_us, part.sender, part.body, f"`{verb}`"))
 
     def _predict(self, at_us: int) -> Register:

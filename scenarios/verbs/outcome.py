@@ -7,12 +7,14 @@ from enum import Enum, auto
 from typing import Final
 
 import msgspec
+from msgspec.structs import replace
 
 from nodes.ledger.codes import E_DEADLINE, E_DUP, E_PAUSED, E_STATE, OK
 from nodes.ledger.deals import ENDINGS, step_of, types_of
 from nodes.ledger.issuance.offer_settlement import lapse_codes
 from nodes.ledger.receipts import Receipt
 from nodes.ledger.references import first_result
+from scenarios.verbs.spec import Seat, Verb
 
 MAY_LAPSE: Final = types_of("auction", "offer", effect="settles")
 """The transactions that are accepted even if they deliver nothing."""
@@ -39,7 +41,8 @@ _LEAVES: Final = {
 
 
 class Stop(msgspec.Struct, frozen=True):
-    """The end of a verb that no receipt explains: its deadline, or a reference that is taken."""
+    """The end of a verb that no receipt explains: its deadline, a reference that is taken, or a
+    party whose onboarding has failed."""
 
     position: int
     """The index, among the verb's transactions, of the one that was given up."""
@@ -58,6 +61,8 @@ class VerbOutcome(msgspec.Struct, frozen=True):
     remainder: Remainder | None = None
     awaits_unpause: bool = False
     """Whether the remainder is cleaned up once the ledger's pause ends."""
+    seat: Seat | None = None
+    """What ``admit``, ``expel`` or ``revoke`` did to the seat; None until that is in force."""
 
     @property
     def ok(self) -> bool:
@@ -72,14 +77,20 @@ class VerbOutcome(msgspec.Struct, frozen=True):
 
 
 def judge(
-    receipts: Sequence[Receipt | None], clean_up: Sequence[Receipt] = (), stop: Stop | None = None
+    receipts: Sequence[Receipt | None],
+    clean_up: Sequence[Receipt] = (),
+    stop: Stop | None = None,
+    skipped: Sequence[int] = (),
 ) -> VerbOutcome:
     """The outcome of a verb, given the receipt, or None, of each of its transactions in order, and
-    the receipts of its clean-up. The first transaction that has not succeeded decides it."""
+    the receipts of its clean-up. The first transaction that has not succeeded decides it.
+    ``skipped`` are the positions of the transactions that were needless."""
     position, code = len(receipts) - 1, OK
     for index, receipt in enumerate(receipts):
-        if (own := _code(receipt)) != OK:
-            position, code = index, own
+        if index in skipped:
+            continue
+        position = index
+        if (code := _code(receipt)) != OK:
             break
     last = receipts[-1]
     if last and last.code == E_DUP and (first := first_result(last.detail)):
@@ -91,6 +102,17 @@ def judge(
     if stop:  # The transaction that was given up may still have got a result afterwards.
         return VerbOutcome(stop.code, stop.position, None, remainder, is_paused)
     return VerbOutcome(code, position, receipts[position], remainder, is_paused)
+
+
+def with_seat(outcome: VerbOutcome, verb: Verb, seat: Seat | None) -> VerbOutcome:
+    """Complete the outcome of a verb whose receipt only promises a change of seats."""
+    if not outcome.ok:
+        return outcome
+    if seat == "unused":
+        return VerbOutcome(E_DEADLINE, outcome.position, seat=seat)
+    if seat is None and (verb.admit or verb.expel):
+        return replace(outcome, code="")
+    return replace(outcome, seat=seat)
 
 
 def is_harmless(type_: str, code: str) -> bool:

@@ -125,12 +125,14 @@ class Planner:
             length=len(untimed),
             binding=_binding(untimed),
             parties=self._parties(verb),
-            newcomers=self._newcomers(verb, untimed, at_us),
             commodity=self._commodity(untimed),
         )
+        timed = self._timed(planned, untimed, at_us)
+        if self.names.joins_us:
+            planned = replace(planned, newcomers=self._newcomers(verb, timed))
         if verb.is_governance:
-            self.governance.on_planned(verb, untimed, at_us)
-        return Expansion(planned, self._timed(planned, untimed, at_us))
+            self.governance.on_planned(verb, timed, at_us)
+        return Expansion(planned, timed)
 
     def _parts(self, verb: Verb, id_: str, at_us: int) -> list[Part]:
         if verb.is_governance:
@@ -188,11 +190,9 @@ class Planner:
         named = filter(None, (verb.from_, verb.to, verb.freeze, verb.unfreeze))
         return tuple(dict.fromkeys(self.names.owner(name, "") for name in named))
 
-    def _newcomers(self, verb: Verb, expanded: list[Part], at_us: int) -> tuple[str, ...]:
+    def _newcomers(self, verb: Verb, expanded: list[Part]) -> tuple[str, ...]:
         """The newcomers that a verb needs. Raises ``VerbError`` if one of them can't take part."""
         joins_us = self.names.joins_us
-        if not joins_us:
-            return ()
         signers = [part.sender for part in expanded]
         if not (verb.admit or verb.expel):  # whose co-signers are only candidates
             signers += (party for part in expanded for party in part.cosigners)
@@ -200,7 +200,7 @@ class Planner:
         if isinstance(first := expanded[0].body, tx.PartyRegister):
             needed.pop(first.id, None)
         for party in needed:
-            if joins_us[party] > at_us:
+            if joins_us[party] > expanded[0].at_us:
                 raise VerbError("", f"{party} is registered only later; move this verb after that")
             if party in signers and party in self.names.keyless:
                 remedy = "register it with `onboard`, or without a public_key"

@@ -111,8 +111,17 @@ class Register:
                 self._set_licence(body.party, body.state)
             case tx.ValidatorUpdate():
                 self._update(body.change, body.validator)
-        while self._leaving and len(self.members) > self._fewest:
-            self._update("remove", self._leaving.pop(0))
+        self._remove_revoked()
+
+    def reseat(self, members: Iterable[str]) -> None:
+        """Take over the validators that the ledger has put in force. They may differ from the
+        prediction if a quorum's change has overtaken the removal of a revoked firm."""
+        self.members[:] = members
+        self._remove_revoked()
+
+    def _remove_revoked(self) -> None:
+        for firm in self._leaving:
+            self._update("remove", firm)
 
     def _set_licence(self, firm: str, state: Licence) -> None:
         if self._genesis and state not in EDGES[self.licence(firm)]:

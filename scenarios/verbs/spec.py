@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Final, NamedTuple
+from typing import Annotated, Final, Literal, NamedTuple
 
 import msgspec
 
@@ -13,6 +13,9 @@ from scenarios.units import Percent, Price, Time
 
 ANY_CODE: Final = "any"
 """The ``expect_code`` that accepts every outcome."""
+
+NEEDLESS: Final = "NEEDLESS"
+"""The code of a step that its verb passes over, because the ledger already has its effect."""
 
 DEADLINE_US: Final = 24 * 3_600_000_000
 """The maximum wait of a verb for an absent party. It is fixed, because the duration of a run may
@@ -49,6 +52,11 @@ NEW_ROLES: Final[dict[str, Role]] = {
 
 CATCH_UP_US: Final = 60_000_000
 """The time that ``admit`` waits for a node to catch up, once its seat is in force."""
+
+Seat = Literal["taken", "unused", "lost", "kept", "untouched", "none"]
+"""What a verb has done to its subject's seat. A seat is ``unused`` if it is in force, but its node
+has not caught up; it is ``kept`` against the verb's aim, and ``untouched`` by the lapse of a
+no-objection certificate."""
 
 Country = Annotated[
     str, msgspec.Meta(pattern="^[A-Z]{2}$", description='two capital letters, like "AE"')

@@ -38,6 +38,7 @@ _PARENT_RECORDS: Final = (
     records.Awaited,
     records.Deferred,
     records.Dropped,
+    records.SeatDecided,
     records.FaultChanged,
     records.FaultTouched,
     records.Held,

@@ -12,12 +12,12 @@ from chainsim.results.transactions.request_log import RequestRow
 from chainsim.results.transactions.requests import Requests
 from chainsim.text.receipts import Refusals
 from chainsim.text.refusals import refusal
-from chainsim.text.verbs import remark, stop_reason
+from chainsim.text.verbs import remark, stop_reason, unfinished_change
 from nodes.ledger.codes import OK
 from nodes.ledger.receipts import Receipt
 from scenarios.schema import Scenario
-from scenarios.verbs.outcome import Stop, VerbOutcome, judge
-from scenarios.verbs.spec import ANY_CODE, PlannedVerb
+from scenarios.verbs.outcome import Stop, VerbOutcome, judge, with_seat
+from scenarios.verbs.spec import ANY_CODE, NEEDLESS, PlannedVerb
 from scenarios.workload import Submission
 
 
@@ -30,6 +30,7 @@ class _Verbs:
             if row.plan and row.plan.verb:
                 self.steps[row.plan.verb].append(row)
         self._stops: Final = requests.stops
+        self._seats: Final = requests.seats
         self._clean_up: Final[dict[int | None, list[RequestRow]]] = defaultdict(list)
         for row in requests.rows if self.steps else ():
             if row.cleans_up is not None:
@@ -47,7 +48,10 @@ class _Verbs:
             clean_up += filter(None, map(receipt_of, self._clean_up.get(row.step, ())))
             if row.step is not None and row.step in self._stops:
                 stop = Stop(position, self._stops[row.step])
-        return judge([receipt_of(row) for row in rows], clean_up, stop)
+        skipped = [position for position, row in enumerate(rows) if row.reason == NEEDLESS]
+        outcome = judge([receipt_of(row) for row in rows], clean_up, stop, skipped)
+        last = rows[-1].step
+        return with_seat(outcome, verb.spec, None if last is None else self._seats.get(last))
 
 
 def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
@@ -83,6 +87,8 @@ def _result(outcome: VerbOutcome, verb: PlannedVerb, step: Submission, details: 
         reason = stop_reason(outcome, verb, step)
     elif outcome.receipt is None:
         code, reason = "no result", f"the {step.type} of {step.party} was not executed"
+    elif not code and verb.spec.is_governance:
+        code, reason = "no result", unfinished_change(verb)
     elif not code:
         code = "no delivery"
     elif outcome.receipt.code == OK:

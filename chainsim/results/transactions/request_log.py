@@ -24,6 +24,7 @@ from chainsim.trace.records import (
     Offered,
     Reached,
     Refused,
+    SeatDecided,
     Signed,
     Submitted,
 )
@@ -33,6 +34,7 @@ from nodes.ledger.codes import E_DUP, ENVELOPE, OK
 from nodes.ledger.receipts import Receipt
 from nodes.ledger.references import shown_code
 from scenarios.plan.probe import user_receipts
+from scenarios.verbs.spec import Seat
 from scenarios.workload import Submission
 
 Ticket = tuple[NodeId, int]
@@ -124,6 +126,7 @@ class RequestLog:
         """The latest request of each step of the plan, by the step's position."""
         self.held: Final[dict[int, Held]] = {}
         """The steps that are due and that their clients haven't got yet, by position."""
+        self.seats: Final[dict[int, Seat]] = {}
         self.dropped: Final[dict[int, Dropped]] = {}
         """The steps of the verbs that have ended without them, by position."""
         self.deferred: Final[dict[int, NodeId]] = {}
@@ -150,6 +153,7 @@ class RequestLog:
     def listen(self, recorder: Recorder) -> None:
         recorder.subscribe(Offered, self._on_offered)
         recorder.subscribe(Held, self._on_held)
+        recorder.subscribe(SeatDecided, self._on_seat)
         recorder.subscribe(Dropped, self._on_dropped)
         recorder.subscribe(Deferred, self._on_deferred)
         recorder.subscribe(Awaited, self._on_deferred)
@@ -198,6 +202,10 @@ class RequestLog:
 
     def _on_held(self, record: Held) -> None:
         self.held[record.step] = record
+
+    def _on_seat(self, record: SeatDecided) -> None:
+        if record.step is not msgspec.UNSET:
+            self.seats[record.step] = record.seat
 
     def _on_dropped(self, record: Dropped) -> None:
         if record.step is not msgspec.UNSET:

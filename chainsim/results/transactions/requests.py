@@ -29,6 +29,7 @@ from chainsim.results.transactions.request_log import (
 from consensus.lazy import lazy
 from consensus.types import Digest, NodeId
 from nodes.ledger.receipts import Receipt
+from scenarios.verbs.spec import Seat
 from scenarios.workload import Submission
 
 Outcome = Literal["final", "open", "never-sent", "executed", "no-result", "held", "not-due"]
@@ -73,6 +74,8 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """Like ``deferred``, but also with the steps that the plan did not skip."""
     stops: Mapping[int, str] = {}
     """The steps at which verbs ended without a refusal by the ledger, each with the code."""
+    seats: Mapping[int, Seat] = {}
+    """By last step: what each verb that has taken effect did to its subject's seat."""
     probes: frozenset[Digest] = frozenset()
     """The requests with which the central bank tested the network. They have no rows."""
     later: Mapping[Ticket, RequestRow] = {}
@@ -283,6 +286,7 @@ def read_requests(
         deferred=dict(log.deferred),
         absent=dict(log.absent),
         stops={n: it.code for n, it in log.dropped.items() if it.is_cause},
+        seats=dict(log.seats),
         probes=frozenset(row.digest for row in log.probes if row.digest),
         later=later,
         window=window,

@@ -25,6 +25,8 @@ One that lacked funds is held until no earlier step is under way, and is sent ag
 shows that the steps planned before it have brought them.
 ``verbs`` executes verbs: ``verb_run`` sends a step only after the previous one has succeeded, or
 else cleans up, and ``verb_order`` keeps verbs in order while a party is absent.
+``permissions`` follows the ledger's parties, licences and seats. ``governance_order`` makes verbs
+wait for changes of those, and ``seat_changes`` ends a verb once its change of seats is in force.
 ``censored`` finds the clients whose requests a coalition keeps out.
 ``newcomers`` keeps the steps whose signer is not registered yet.
 ``closing`` decides when an auction or offer closes, and ``auctions`` on what terms an auction does.

@@ -20,6 +20,7 @@ from chainsim.simulation.dispatch.interface import (
     Appended,
     Due,
     Effect,
+    EpochEntered,
     Event,
     Netted,
     Submit,
@@ -27,6 +28,7 @@ from chainsim.simulation.dispatch.interface import (
 )
 from chainsim.simulation.dispatch.newcomers import Newcomers
 from chainsim.simulation.dispatch.patience import Patience
+from chainsim.simulation.dispatch.permissions import Permissions
 from chainsim.simulation.dispatch.resending import Resending
 from chainsim.simulation.dispatch.steps import CleanUp, Probe, Queues, Sender, Step
 from chainsim.simulation.dispatch.verbs import Verbs
@@ -38,6 +40,7 @@ from consensus.types import NodeId
 from nodes.ledger.codes import OK
 from nodes.ledger.genesis import Genesis
 from scenarios.plan.order import Holding, opens_day
+from scenarios.verbs.register import Register
 
 
 class Dispatcher:
@@ -51,10 +54,13 @@ class Dispatcher:
         honest: Collection[NodeId] = (),
         link_us: int = 0,
         reconnect_us: int = 0,
+        *,
+        permissions: Permissions | None = None,
     ) -> None:
         """``senders`` are the clients that have ordered steps, and ``honest`` all honest clients.
         ``link_us`` is the delay of the slowest link without faults, and ``reconnect_us`` the time
-        that links may need after a fault. A plan without ordered steps needs only ``settings``."""
+        that links may need after a fault. A plan without ordered steps needs only ``settings``
+        and ``permissions``."""
         self._settings: Final = settings
         self._link_us: Final = link_us
         self._patience: Final = Patience(
@@ -65,7 +71,8 @@ class Dispatcher:
         self._queues: Final = Queues()
         self._funds: Final = Funds(genesis.balances if genesis else ())
         self._day_end: Final = DayEnd()
-        self._newcomers: Final = Newcomers(genesis)
+        self._permissions: Final = permissions or Permissions(Register((), genesis))
+        self._newcomers: Final = Newcomers(self._permissions.register)
         self._auctions: Final = Auctions(genesis, settings.answer_us) if genesis else None
         self._arrears: Final = (
             Arrears(genesis) if genesis and genesis.rules.intraday_credit else None
@@ -81,7 +88,13 @@ class Dispatcher:
         resending = Resending()
         self._waiting: Final = Waiting(self._senders, resending, self._effects)
         self._verbs: Final = Verbs(
-            self._senders, self._waiting, resending, self._funds, self._effects
+            self._senders,
+            self._waiting,
+            resending,
+            self._funds,
+            self._effects,
+            permissions=self._permissions,
+            patience_us=settings.patience_us,
         )
         self._attempts: Final = Attempts(
             senders=self._senders,
@@ -97,8 +110,8 @@ class Dispatcher:
 
     @property
     def held(self) -> int:
-        """The number of steps that are due, and wait to be sent."""
-        return self._waiting.held + len(self._verbs.held)
+        """The number of steps that are due, and wait to be sent or to take effect."""
+        return self._waiting.held + len(self._verbs.held) + len(self._verbs.seats.pending)
 
     def handle(self, event: Event) -> list[Effect]:
         """Apply an event, and return the effects in the order in which to carry them out."""
@@ -111,16 +124,13 @@ class Dispatcher:
             self._verbs.on_answer(event)
             if self._senders:
                 self._on_answer(now_us, event)
+        elif isinstance(event, EpochEntered):
+            self._verbs.seats.on_epoch(event.node, event.height)
+            self._verbs.review_seats(now_us)
+        elif isinstance(event, (Appended, Netted)):
+            self._on_block(now_us, event)
         elif not self._senders:
             return []
-        elif isinstance(event, (Appended, Netted)):
-            if event.is_full:
-                self._congested_until_us = now_us + self._settings.patience_us
-            if isinstance(event, Appended):
-                self._attempts.on_block(now_us, event.block)
-                self._waiting.unexamined.extend(self._newcomers.on_block(event.block))
-            else:
-                self._attempts.on_netted(now_us, event)
         else:
             self._waiting.is_disturbed |= bool(now_us and (event.offline or event.impaired))
             self._attempts.doubts_receipts = event.doubts_receipts
@@ -146,6 +156,18 @@ class Dispatcher:
         """Take over the free balances that plain payments have changed outside any block."""
         self._funds.set_balances(free)
 
+    def _on_block(self, now_us: int, event: Appended | Netted) -> None:
+        if event.is_full:
+            self._congested_until_us = now_us + self._settings.patience_us
+        if isinstance(event, Netted):
+            self._attempts.on_netted(now_us, event)
+            return
+        if self._senders:
+            self._attempts.on_block(now_us, event.block)
+        if self._permissions.on_block(now_us, event.block):
+            self._waiting.unexamined.extend(self._newcomers.released())
+            self._verbs.review_seats(now_us)
+
     def _set_alarms(self, now_us: int) -> None:
         if self._waiting.unexamined and not self._will_examine:
             self._will_examine = True
@@ -170,6 +192,8 @@ class Dispatcher:
             self._review_unordered(now_us, alarm.step)
         elif alarm.timer == "deadline":
             self._verbs.on_deadline(now_us)
+        elif alarm.timer == "catch-up":
+            self._verbs.review_seats(now_us)
         elif alarm.step is not None:
             self._attempts.on_result(now_us, alarm.step, OK)
 
@@ -328,7 +352,8 @@ class Dispatcher:
         offered = Offered(now_us, client, ticket, index, planned_us, step.waited_for, is_probe)
         if isinstance(step, CleanUp):
             offered = Offered(now_us, client, ticket, cleans_up=index)
-        self._effects.extend((offered, Submit(client, step.operation, plan.cosigners)))
+        cosigners = self._permissions.cosigners(step)
+        self._effects.extend((offered, Submit(client, step.operation, cosigners)))
 
     # Answers of clients
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from typing import Final, Protocol
 
 from msgspec.structs import replace
@@ -16,6 +16,7 @@ from chainsim.simulation.dispatch.interface import (
     Appended,
     Conditions,
     Due,
+    EpochEntered,
     Event,
     Note,
     Submit,
@@ -25,7 +26,7 @@ from chainsim.simulation.dispatch.steps import Step
 from chainsim.simulation.dispatch.verb_run import VerbRun
 from chainsim.trace.availability import Availability
 from chainsim.trace.recorder import Recorder
-from chainsim.trace.records import Executed, Offered, Record
+from chainsim.trace.records import Executed, Offered, Reached, Record
 from consensus.messages import Batch
 from consensus.types import NodeId
 
@@ -73,6 +74,7 @@ class DispatchDriver:
         self._world: Final = world
         self._dispatcher = Dispatcher(world.settings)
         self._availability: Availability | None = None
+        self._honest: Collection[NodeId] = ()
         self._censored: Censored | None = None
         self._block_limit: Callable[[Batch], str] = lambda _batch: ""
         self._on_withheld: Callable[[int, NodeId], None] = lambda _now_us, _client: None
@@ -87,20 +89,29 @@ class DispatchDriver:
         """The number of steps that are still to be handed to their clients."""
         return 0 if self._world.closed else self._planned + self._dispatcher.held
 
+    def follow_ledger(
+        self, dispatcher: Dispatcher, honest: Collection[NodeId], recorder: Recorder
+    ) -> None:
+        """Use ``dispatcher``, and show it the blocks of the ``honest`` nodes and the epochs of all.
+        Call it before the run, and after ``keep_order``."""
+        self._dispatcher = dispatcher
+        self._honest = honest
+        recorder.subscribe(Executed, self.on_executed)
+        recorder.subscribe(Reached, self._on_epoch, ("epoch-entered",))
+
     def keep_order(
         self,
-        dispatcher: Dispatcher,
         availability: Availability,
         censored: Censored,
         recorder: Recorder,
         block_limit: Callable[[Batch], str],
         on_withheld: Callable[[int, NodeId], None],
     ) -> None:
-        """Use ``dispatcher`` for a plan with ordered steps, and tell it what ``recorder`` shows of
-        the network and the ledger. Call it before the run. ``block_limit`` names the limit that a
+        """For a plan with ordered steps, also tell the dispatcher what ``recorder`` shows of the
+        network. Call it before the run. ``block_limit`` names the limit that a
         full block has reached, and ``on_withheld`` learns when an offline client holds a step."""
         self._block_limit, self._on_withheld = block_limit, on_withheld
-        self._dispatcher, self._availability = dispatcher, availability
+        self._availability = availability
         self._censored = censored
         availability.subscribe(recorder, self._on_record)
 
@@ -137,11 +148,13 @@ class DispatchDriver:
 
     def on_executed(self, record: Executed) -> None:
         """Show the dispatcher each block once, when an honest validator first executes it."""
-        honest = self._availability.voting.honest if self._availability else ()
-        if record.sequence > self._height and record.block and record.node in honest:
+        if record.sequence > self._height and record.block and record.node in self._honest:
             self._height = record.sequence
             is_full = bool(self._block_limit(record.block.batch))
             self.handle(Appended(record.at_us, record.block, is_full))
+
+    def _on_epoch(self, record: Reached) -> None:
+        self.handle(EpochEntered(record.at_us, record.node, record.sequence))
 
     def _on_due(self, now_us: int, event_id: int, step: Step) -> None:
         self._world.scheduler.bring_near(event_id)
@@ -161,8 +174,6 @@ class DispatchDriver:
         if availability.follow(record):
             self._censored.on_conditions()
             self._report_conditions(record.at_us)
-        if isinstance(record, Executed):
-            self.on_executed(record)
 
     def _report_conditions(self, at_us: int) -> None:
         assert self._availability is not None

@@ -15,12 +15,14 @@ from nodes.block import Block
 from nodes.ledger.plain_payments import PlainPayment
 
 Timer = Literal[
-    "examine", "patience", "extension", "resume", "reply", "cut-off", "verb", "deadline"
-]
+    "examine", "patience", "extension", "resume", "reply", "cut-off", "verb", "deadline",
+    "catch-up",
+]  # fmt: skip
 """``examine`` sends the next free step, and ``patience`` looks for absent clients. ``extension``
 reviews the held closes, ``resume`` the steps that wait for others to come back, and ``reply`` the
 wait for the reply to a step that has succeeded. ``cut-off`` ends the wait for late payments.
-``verb`` reviews a verb's step that has no order, and ``deadline`` ends the waits of verbs."""
+``verb`` reviews a verb's step that has no order, and ``deadline`` ends the waits of verbs.
+``catch-up`` looks for admitted nodes that have not caught up."""
 
 
 class Due(msgspec.Struct, frozen=True, gc=False):
@@ -53,6 +55,14 @@ class Appended(msgspec.Struct, frozen=True):
     block: Block
     is_full: bool = False
     """Whether it reached a size limit, and so may have left requests waiting."""
+
+
+class EpochEntered(msgspec.Struct, frozen=True):
+    """A node has the state of block ``height``, and follows the validators that it names."""
+
+    at_us: int
+    node: NodeId
+    height: int
 
 
 class Netted(msgspec.Struct):
@@ -91,9 +101,16 @@ class Withheld(msgspec.Struct, frozen=True):
 
 Answer = records.Submitted | records.Final | records.Refused
 """A client has signed a submission, has its result, or has given it up."""
-Note = records.Offered | records.Held | records.Deferred | records.Awaited | records.Dropped
+Note = (
+    records.Offered
+    | records.Held
+    | records.Deferred
+    | records.Awaited
+    | records.Dropped
+    | records.SeatDecided
+)
 """A record to add to the trace."""
 
-Event = Due | Answer | Conditions | Appended | Netted | Alarm
+Event = Due | Answer | Conditions | Appended | EpochEntered | Netted | Alarm
 Effect = Submit | Alarm | Withheld | VerbRun | Note
 """A ``VerbRun`` reports that a verb has begun or ended, or that its clean-up has."""

@@ -8,42 +8,31 @@ from __future__ import annotations
 from typing import Final
 
 from chainsim.simulation.dispatch.steps import Step
-from nodes.block import Block
-from nodes.ledger.codes import OK
-from nodes.ledger.genesis import Genesis
-from nodes.ledger.transactions import PartyRegister, Transaction, decode
+from scenarios.verbs.register import Register
 
 
 class Newcomers:
-    """The parties that were registered during the run, and the steps that wait for others."""
+    """The steps outside verbs that wait for a registration. A verb fails instead, once no
+    registration is under way."""
 
-    def __init__(self, genesis: Genesis | None) -> None:
-        self._genesis: Final = genesis
-        self._registered: Final[set[str]] = set()
+    def __init__(self, register: Register) -> None:
+        self._register: Final = register
         self.awaited: Final[dict[Step, str]] = {}
         """The party for whose registration each step waits."""
 
     def wait(self, step: Step) -> str:
         """Make a step wait for a signer that is not registered; return that party, if any."""
-        if self._genesis is None:
+        if step.plan.verb:
             return ""
         for party in (step.plan.party, *step.plan.cosigners):
-            if party not in self._genesis.roles and party not in self._registered:
+            if not self._register.has_party(party):
                 self.awaited[step] = party
                 return party
         return ""
 
-    def on_block(self, block: Block) -> list[Step]:
-        """Note a block's registrations; return the steps that waited for them."""
-        known = len(self._registered)
-        for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
-            if receipt.type == "PARTY_REGISTER" and receipt.code == OK:
-                match decode(request.operation):
-                    case Transaction(body=PartyRegister(id=party)):
-                        self._registered.add(party)
-        if len(self._registered) == known:
-            return []
-        released = [step for step, party in self.awaited.items() if party in self._registered]
+    def released(self) -> list[Step]:
+        """Remove and return the steps whose signer is registered by now."""
+        released = [step for step, it in self.awaited.items() if self._register.has_party(it)]
         for step in released:
             del self.awaited[step]
         return released

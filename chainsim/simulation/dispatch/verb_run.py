@@ -1,6 +1,6 @@
 """The progress of one verb: its steps, its failure and its clean-up.
 
-running ──> succeeded
+running ──> taking effect (only a change of seats) ──> succeeded
    │ a refusal, or the deadline
    v
 cleaning ──> failed
@@ -18,7 +18,7 @@ from chainsim.trace import records
 from consensus.types import NodeId
 from nodes.ledger.codes import E_PAUSED, E_STATE, OK
 from scenarios.verbs.outcome import Stop, is_harmless, shows_trade_ended
-from scenarios.verbs.spec import PlannedVerb
+from scenarios.verbs.spec import PlannedVerb, Seat
 from scenarios.workload.base import Submission
 
 
@@ -41,6 +41,17 @@ class VerbRun:
         """Whether the deadline has passed."""
         self.earlier: Final[dict[Step, list[tuple[VerbRun, Step]]]] = {}
         """For each step, the steps of other verbs that it follows during an absence."""
+        self.prerequisites: list[VerbRun] = []
+        """The verbs of governance that must end before it begins."""
+        self.registrations: list[Step] = []
+        """Likewise, the steps outside verbs that register its parties or open their accounts."""
+        self.skipped: Final[list[int]] = []
+        """The positions of the steps that were needless. They count as succeeded."""
+        self.had_seat = False
+        """Whether the subject of a verb of governance was a validator at its last step."""
+        self.taking_effect: Step | None = None
+        """Stands for the wait until its change of seats is in force; it is never sent."""
+        self.seat: Seat | None = None
         self.clean_up: Final[list[Step]] = []
         """The transactions of the clean-up so far."""
         self.cleaning: Step | None = None
@@ -53,7 +64,7 @@ class VerbRun:
         """Whether the verb has succeeded, or has failed and released all that it can for now."""
         if self.failure:
             return self.cleaning is None and not self._may_have_settled()
-        return self.succeeded == self.verb.length
+        return self.succeeded == self.verb.length and not self.taking_effect
 
     def _may_have_settled(self) -> bool:
         """Whether a sale was given up at its last step, but the ledger had closed the trade. That

@@ -21,19 +21,25 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.simulation.dispatch.funds import Funds
+from chainsim.simulation.dispatch.governance_order import GovernanceOrder
 from chainsim.simulation.dispatch.interface import Alarm, Answer, Effect
+from chainsim.simulation.dispatch.permissions import Permissions, changes_seats
 from chainsim.simulation.dispatch.resending import Resending
+from chainsim.simulation.dispatch.seat_changes import SeatChanges
 from chainsim.simulation.dispatch.steps import CleanUp, Sender, Step
 from chainsim.simulation.dispatch.verb_order import VerbOrder
 from chainsim.simulation.dispatch.verb_run import VerbRun
 from chainsim.simulation.dispatch.waiting import Waiting
 from chainsim.trace import records
 from consensus.types import NodeId
-from nodes.ledger.codes import E_DEADLINE, E_DUP, E_PAUSED, OK
+from nodes.ledger.codes import E_DEADLINE, E_DUP, E_PAUSED, E_STATE, E_UNVERIFIED, OK
 from nodes.ledger.references import REPEAT
 from nodes.ledger.transactions import type_of
+from scenarios.plan.order import body_of
 from scenarios.plan.remedies import has_reference
-from scenarios.verbs.spec import DEADLINE_US
+from scenarios.verbs.governance import is_needless
+from scenarios.verbs.register import REGISTERED_TYPES
+from scenarios.verbs.spec import DEADLINE_US, NEEDLESS, Seat
 
 _OPENING: Final = ("DAY_OPEN", "FX_FIX", "PRICE_FIX")
 """The steps of other workloads without which an issue may be refused."""
@@ -49,7 +55,15 @@ class Verbs:
         resending: Resending,
         funds: Funds,
         effects: list[Effect],
+        *,
+        permissions: Permissions,
+        patience_us: int,
     ) -> None:
+        self._permissions: Final = permissions
+        self.seats: Final = SeatChanges(permissions, patience_us, effects, self._on_seat_decided)
+        self._governance: Final = GovernanceOrder()
+        self._queued: Final[dict[Step, None]] = {}
+        """The changes of seats that wait until the ledger can take another."""
         self._senders: Final = senders
         self._waiting: Final = waiting
         self._resending: Final = resending
@@ -83,13 +97,18 @@ class Verbs:
         if verb is None:
             if step.place and step.plan.type in _OPENING:
                 self._opening[step] = None
+            self._governance.on_due(step)
             return
         if (run := self._runs.get(verb.id)) is None:
             run = self._runs[verb.id] = VerbRun(verb)
             self._effects.append(run)
+            self._governance.enter(run)
             if not self._deadlines:
                 self._effects.append(Alarm(now_us + DEADLINE_US, "deadline"))
             self._deadlines.append((now_us + DEADLINE_US, verb.id))
+        elif run.skipped and run.steps[-1].state == "done":
+            # The verb has passed over its steps so far, and others have begun to wait for it since.
+            step.followers = run.steps[-1].followers
         run.steps.append(step)
         run.earlier[step] = self._order.enter(run, step)
         if step.place:
@@ -110,10 +129,17 @@ class Verbs:
         if run.verb.first:  # A repetition stands for its own wait, since the first may not be due.
             has_outcome = run.verb.is_conflict or run.verb.first.id in self._concluded
             return None if has_outcome else step
+        if run.verb.spec.expel:
+            self.seats.abandon(now_us, run.verb.spec.expel)
         awaited = list(self._unfinished_before(run, step))
         for earlier in awaited:
             _follow(earlier, step)
         if not awaited:
+            if not all(map(self._permissions.register.has_party, run.verb.newcomers)):
+                self._give_up(now_us, run, E_UNVERIFIED)  # It fails with the onboarding.
+            elif changes_seats(step) and self._permissions.is_changing:
+                self._queued[step] = None
+                return step
             return None
         earlier = next((it for it in awaited if it.absent), awaited[0])
         if 0 <= earlier.index < step.index:
@@ -127,6 +153,8 @@ class Verbs:
             # An issue outside the plan's order still needs its business day.
             yield from (it for it in self._opening if it.plan.at_us <= step.plan.at_us)
         if not run.is_overdue:
+            if step is run.steps[0]:
+                yield from self._governance.unfinished_before(run)
             for other, earlier in run.earlier[step]:
                 if other.cleaning:
                     yield other.cleaning
@@ -158,12 +186,29 @@ class Verbs:
             run.give_up(E_DUP if run.verb.is_conflict else REPEAT)
             self._note_dropped(now_us, step, run.failure, is_cause=True)
             self._conclude(now_us, run)
+        elif not run.failure and self._is_needless(run, step):
+            self._note_dropped(now_us, step, NEEDLESS)
+            run.skipped.append(run.succeeded)
+            run.succeeded += 1
+            if run.succeeded == run.verb.length:
+                self._on_succeeded(now_us, run)
         elif not run.failure or isinstance(step, CleanUp):
             return False
         elif step is not run.current:  # which was recorded when it was given up
             self._note_dropped(now_us, step, run.failure)
         step.state = "done"
         return True
+
+    def _is_needless(self, run: VerbRun, step: Step) -> bool:
+        if step.plan.type not in REGISTERED_TYPES or (body := body_of(step.plan)) is None:
+            return False
+        if step.place and step.wait_in_queues(may_overlap=False):
+            return False  # Earlier steps may still change the register; it is examined again.
+        register = self._permissions.register
+        run.had_seat = run.verb.spec.subject in register.members
+        is_last = run.succeeded == run.verb.length - 1
+        is_begun = run.succeeded > len(run.skipped)
+        return is_needless(register, body, is_last=is_last, is_begun=is_begun)
 
     def _note_dropped(self, now_us: int, step: Step, code: str, *, is_cause: bool = False) -> None:
         index = step.index if step.index >= 0 else UNSET
@@ -192,9 +237,18 @@ class Verbs:
         if (step := client.on_result(answer)) is None:
             return
         code = answer.code if isinstance(answer, records.Final) else ""
+        if step.plan.type in REGISTERED_TYPES:
+            if code == OK:
+                party = step.plan.party
+                self._permissions.on_accepted(answer.at_us, party, answer.number, step.operation)
+            if step.place is None and step.plan.verb is None:
+                self.on_done(answer.at_us, step)
         if step.plan.verb:
             step.answer = answer
-            if step.place is None:
+            if code == E_STATE and self._was_overtaken(step):
+                step.code = code
+                self._hold(answer.at_us, step)
+            elif step.place is None:
                 step.code, step.state = code, "done"
                 self.on_done(answer.at_us, step)
         elif self._runs and code == OK and type_of(step.operation) == "UNPAUSE":
@@ -203,10 +257,22 @@ class Verbs:
                 self._clean_up(answer.at_us, run)
             self._paused.clear()
 
+    def _was_overtaken(self, step: Step) -> bool:
+        """Whether a fault or a revocation changed the seats while a verb's change was under way."""
+        return changes_seats(step) and self._permissions.ordered_us > step.sent_us
+
+    def _hold(self, now_us: int, step: Step) -> None:
+        if step.place is None:
+            self.held.add(step)
+            self._review(now_us, [step])
+        else:
+            self._waiting.hold(step)
+
     def on_done(self, now_us: int, step: Step) -> None:
         """Go on after a step that has its last result, or was dropped."""
         if step.plan.verb is None:
             self._opening.pop(step, None)
+            self._governance.on_done(step)
         elif isinstance(step, CleanUp):
             self._on_cleaned(now_us, self._run_of(step), step)
         else:
@@ -224,9 +290,18 @@ class Verbs:
                 self._on_failed(now_us, run)
             elif run.failure and run.undo and not run.clean_up:
                 self._clean_up(now_us, run)
-            elif run.succeeded == run.verb.length or (run.stop and not run.cleaning):
+            elif run.succeeded == run.verb.length:
+                self._on_succeeded(now_us, run)
+            elif run.stop and not run.cleaning:
                 self._conclude(now_us, run)
         self._forget_if_over(run)
+
+    def _on_succeeded(self, now_us: int, run: VerbRun) -> None:
+        spec = run.verb.spec
+        if (spec.admit or spec.expel or spec.revoke) and self._permissions.has_nodes:
+            self.seats.begin(now_us, run)
+        else:
+            self._conclude(now_us, run)
 
     def _on_failed(self, now_us: int, run: VerbRun) -> None:
         self._review(now_us, run.steps[run.succeeded :])
@@ -239,10 +314,33 @@ class Verbs:
             self._review(now_us, self._repetitions.pop(run.verb.id, ()))
 
     def _forget_if_over(self, run: VerbRun) -> None:
-        if not run.unfinished and not run.undo:
-            del self._runs[run.verb.id]
+        if not (run.unfinished or run.undo or run.taking_effect):
+            self._runs.pop(run.verb.id, None)
+            self._governance.leave(run)
             self._order.leave(run)
             run.earlier.clear()  # or else each verb would keep all before it in memory
+
+    # Seats
+
+    def review_seats(self, now_us: int) -> None:
+        """Go on after a change of the register, a node's new epoch, or a wait for one."""
+        self.seats.review(now_us)
+        for run in self.seats.pending:
+            if run.taking_effect and run.taking_effect.absent:
+                self._review(now_us, run.taking_effect.followers or ())
+        self._review(now_us, self._queued)
+        self._queued.clear()
+
+    def _on_seat_decided(self, now_us: int, run: VerbRun, seat: Seat) -> None:
+        wait = run.taking_effect
+        assert wait is not None
+        run.taking_effect = None
+        run.seat = seat
+        index = wait.index if wait.index >= 0 else UNSET
+        self._effects.append(records.SeatDecided(now_us, wait.client, index, seat))
+        self._conclude(now_us, run)
+        self._review(now_us, wait.followers or ())
+        self._forget_if_over(run)
 
     # Cleaning up
 
@@ -255,12 +353,9 @@ class Verbs:
         plan = replace(run.undo[0], at_us=now_us)
         step = run.cleaning = CleanUp(run.client_of(plan.party), plan, failed)
         run.clean_up.append(step)
-        if step.place is None:
-            self.held.add(step)
-            self._review(now_us, [step])
-        else:
+        self._hold(now_us, step)
+        if step.place:
             self._senders[step.client].steps[step] = None
-            self._waiting.hold(step)
             step.rejoin_queues()
 
     def _on_cleaned(self, now_us: int, run: VerbRun, step: Step) -> None:
@@ -299,10 +394,10 @@ class Verbs:
             return True
         return step.state == "parked" or self._senders[step.client].is_absent
 
-    def _give_up(self, now_us: int, run: VerbRun) -> None:
+    def _give_up(self, now_us: int, run: VerbRun, code: str = E_DEADLINE) -> None:
         assert run.current is not None
-        run.give_up(E_DEADLINE)
-        self._note_dropped(now_us, run.current, E_DEADLINE, is_cause=True)
+        run.give_up(code)
+        self._note_dropped(now_us, run.current, code, is_cause=True)
         self._on_failed(now_us, run)
 
 

@@ -59,7 +59,7 @@ class Market:
             setup.genesis, None, setup.verifier, context.protocol, has_roots=False
         )
         self._chain: Final = BareChain(self.ledger, setup.keys)
-        self._dispatcher: Final = setup.new_dispatcher()
+        self._dispatcher: Final = setup.new_dispatcher(has_nodes=False)
         self._steps: Final = list(setup.new_steps())
         self._logged = self._steps
         """The steps that have rows in the table of requests."""

@@ -29,6 +29,7 @@ from nodes.ledger.codes import (
     Refused,
 )
 from nodes.ledger.context import TxContext
+from nodes.ledger.details import TOO_FEW_REMAIN
 from nodes.ledger.kinds import COMMITTEE, CONFIGURATION, REMOVALS, VALIDATOR_KEY
 from nodes.ledger.records import Configuration, Removals
 
@@ -78,7 +79,7 @@ def update(ctx: TxContext, body: ValidatorUpdate) -> None:
         raise Refused(E_STATE, f"{IN_PROGRESS} {current.scheduled.effective}")
     members = _changed(ctx, current.members, body)
     if len(members) < FEWEST:
-        raise Refused(E_QUORUM, f"{len(members)} validators would remain, {FEWEST} are needed")
+        raise Refused(E_QUORUM, TOO_FEW_REMAIN.text(count=len(members)))
     _schedule(ctx, current, members)
 
 

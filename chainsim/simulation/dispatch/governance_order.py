@@ -1,0 +1,107 @@
+"""Finds the governance that a verb waits for, even with ``wait = false``.
+
+- Every verb follows the onboarding and the licensing of the parties that it needs.
+- The changes of one licence keep their order.
+- ``admit`` and ``expel`` keep their order, because each decides whether the next leaves a quorum.
+
+Nothing else waits, so an absent licensor delays no expulsion, and a suspension comes unannounced.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator
+from typing import Final
+
+from chainsim.simulation.dispatch.steps import Step
+from chainsim.simulation.dispatch.verb_run import VerbRun
+from nodes.ledger.transactions import AccountOpen, PartyRegister
+from scenarios.plan.order import body_of
+from scenarios.verbs.spec import PlannedVerb
+
+
+class GovernanceOrder:
+    """The verbs of governance, and the other registrations, that are due and have not ended."""
+
+    def __init__(self) -> None:
+        self._by_subject: Final[dict[str, list[VerbRun]]] = defaultdict(list)
+        self._of_seats: Final[list[VerbRun]] = []
+        self._registrations: Final[dict[str, dict[Step, None]]] = defaultdict(dict)
+        """By party: the steps outside verbs that register it, or open an account for it."""
+
+    def enter(self, run: VerbRun) -> None:
+        """Note that a verb begins, and give it its ``prerequisites`` and ``registrations``."""
+        verb, spec = run.verb, run.verb.spec
+        for party in dict.fromkeys((*verb.parties, *verb.newcomers)):
+            earlier = self._by_subject.get(party, ())
+            run.prerequisites += (other for other in earlier if _follows(verb, other.verb))
+            if party in verb.newcomers:
+                run.registrations += self._registrations.get(party, ())
+        if spec.admit or spec.expel:
+            if self._of_seats and _replaces(verb, self._of_seats[-1].verb):
+                self._of_seats.pop()
+            run.prerequisites += (it for it in self._of_seats if _may_wait_for(verb, it.verb))
+            self._of_seats.append(run)
+        if spec.is_governance:
+            self._by_subject[spec.subject].append(run)
+
+    def leave(self, run: VerbRun) -> None:
+        """Forget a verb that is over."""
+        for runs in (self._of_seats, self._by_subject.get(run.verb.spec.subject, [])):
+            if run in runs:
+                runs.remove(run)
+        run.prerequisites.clear()
+
+    def on_due(self, step: Step) -> None:
+        """Note a step outside verbs."""
+        if party := _party_served(step):
+            self._registrations[party][step] = None
+
+    def on_done(self, step: Step) -> None:
+        """Forget a step outside verbs."""
+        if party := _party_served(step):
+            self._registrations[party].pop(step, None)
+
+    def unfinished_before(self, run: VerbRun) -> Iterator[Step]:
+        """Yield the steps for whose end a verb's first step still waits."""
+        for step in run.registrations:
+            if step in self._registrations[_party_served(step)]:
+                yield step
+        for other in run.prerequisites:
+            if other.taking_effect:
+                yield other.taking_effect
+            elif not other.failure and other.unfinished:
+                yield other.steps[-1]
+
+
+def _follows(verb: PlannedVerb, earlier: PlannedVerb) -> bool:
+    """Whether a verb waits for an earlier verb of governance about one of its parties."""
+    spec = earlier.spec
+    if spec.expel or not _may_wait_for(verb, earlier):
+        return False
+    if spec.admit:  # Only with a second transaction does it register its party.
+        return earlier.length > 1 and not (verb.spec.admit or verb.spec.expel)
+    if spec.onboard:
+        return True
+    return not verb.spec.expel and (bool(spec.license) or verb.spec.is_governance)
+
+
+def _may_wait_for(verb: PlannedVerb, earlier: PlannedVerb) -> bool:
+    """A verb with ``wait = false`` is never deferred, so the whole market would wait behind an
+    ordered verb that followed it. Only a newcomer's verb can't do without."""
+    return verb.wait is False or earlier.wait is not False or earlier.spec.subject in verb.newcomers
+
+
+def _replaces(verb: PlannedVerb, earlier: PlannedVerb) -> bool:
+    """Whether another validator proposes the same change, as it would if the first were cut off."""
+    return str(verb.spec) == str(earlier.spec) and verb.owner != earlier.owner
+
+
+def _party_served(step: Step) -> str:
+    """The party that a step registers, or opens an account for; empty for any other step."""
+    if step.plan.type not in ("PARTY_REGISTER", "ACCOUNT_OPEN"):
+        return ""
+    match body_of(step.plan):
+        case PartyRegister(id=party) | AccountOpen(owner=party):
+            return party
+    return ""

@@ -1,0 +1,78 @@
+"""Follows the ledger's own register of parties, licences and seats."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from chainsim.simulation.dispatch.steps import Step
+from consensus.limits import MAX_COSIGNATURES
+from consensus.types import NodeId, Sequence
+from nodes.block import Block
+from nodes.ledger.codes import OK
+from nodes.ledger.receipts import EPOCH_END, VALIDATOR_REMOVAL
+from nodes.ledger.transactions import ValidatorUpdate, decode
+from scenarios.verbs.register import REGISTERED_TYPES, Register
+
+
+def changes_seats(step: Step) -> bool:
+    """Whether a step is the transaction with which ``admit`` or ``expel`` orders its change."""
+    return step.plan.verb is not None and step.plan.type == "VALIDATOR_UPDATE"
+
+
+class Permissions:
+    """The changes that the ledger has accepted, and the seats that are in force."""
+
+    def __init__(self, register: Register, *, has_nodes: bool = True) -> None:
+        self.has_nodes: Final = has_nodes
+        """False in a screened run. No validator fills its epochs, so nothing may wait for one."""
+        self.register: Final = register
+        self.seated: dict[NodeId, Sequence] = dict.fromkeys(register.members, 0)
+        """The validators in force, each with the block after which its term began."""
+        self.ordered_us = -1
+        """When the latest change of the validators became known."""
+        self._is_scheduled = False
+        self._entered: Final[set[tuple[str, int, bytes]]] = set()
+
+    @property
+    def is_changing(self) -> bool:
+        """Whether a change of the validators is not in force yet, so that the ledger would refuse
+        another."""
+        is_pending = self._is_scheduled or self.register.members != list(self.seated)
+        return is_pending and self.has_nodes
+
+    def on_accepted(self, now_us: int, sender: str, number: int, operation: bytes) -> None:
+        """Enter an accepted transaction once. A real client may report it before its block does."""
+        transaction = decode(operation)
+        if transaction is None or (sender, number, operation) in self._entered:
+            return
+        self._entered.add((sender, number, operation))
+        self.register.enter(transaction.body)
+        if isinstance(transaction.body, ValidatorUpdate):
+            self._is_scheduled = True
+            self.ordered_us = now_us
+
+    def on_block(self, now_us: int, block: Block) -> bool:
+        """Enter the changes of a block, and return whether it has any."""
+        has_changes = False
+        for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
+            if receipt.type in REGISTERED_TYPES and receipt.code == OK:
+                self.on_accepted(now_us, receipt.client, receipt.number, request.operation)
+                has_changes = True
+        for receipt in block.system_receipts:
+            if receipt.type == VALIDATOR_REMOVAL:
+                self._is_scheduled = True
+                self.ordered_us = now_us
+            elif receipt.type == EPOCH_END:
+                _epoch, *members = receipt.data
+                height = block.header.height
+                self.seated = {node: self.seated.get(node, height) for node, _key in members}
+                self.register.reseat(self.seated)
+                self._is_scheduled = False
+                has_changes = True
+        return has_changes
+
+    def cosigners(self, step: Step) -> tuple[str, ...]:
+        """The co-signers of a step. Of a verb's candidates, those sign that have a seat now."""
+        if not changes_seats(step):
+            return step.plan.cosigners
+        return tuple(it for it in step.plan.cosigners if it in self.seated)[:MAX_COSIGNATURES]

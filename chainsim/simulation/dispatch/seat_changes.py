@@ -1,0 +1,94 @@
+"""Follows ``admit``, ``expel`` and ``revoke`` from their last receipt until they take effect.
+
+The ledger takes one change of the validators at a time, and puts it in force some blocks later. A
+newcomer can vote only once it has also fetched the state. If the next change went ahead before
+that, the network would briefly tolerate one failure less.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Final
+
+from chainsim.simulation.dispatch.interface import Alarm, Effect
+from chainsim.simulation.dispatch.permissions import Permissions
+from chainsim.simulation.dispatch.steps import Step
+from chainsim.simulation.dispatch.verb_run import VerbRun
+from consensus.types import NodeId, Sequence
+from scenarios.verbs.spec import CATCH_UP_US, Seat
+
+
+class SeatChanges:
+    """The verbs whose transactions have succeeded, but have not taken effect yet."""
+
+    def __init__(
+        self,
+        permissions: Permissions,
+        patience_us: int,
+        effects: list[Effect],
+        on_decided: Callable[[int, VerbRun, Seat], None],
+    ) -> None:
+        """Alarms are appended to ``effects``."""
+        self._permissions: Final = permissions
+        self._patience_us: Final = patience_us
+        self._effects: Final = effects
+        self._on_decided: Final = on_decided
+        self.pending: Final[dict[VerbRun, int | None]] = {}
+        """The verbs, each with the time since when it waits only for its node to catch up."""
+        self._entered: Final[dict[NodeId, Sequence]] = {}
+        """For each node, the block with which it entered its latest epoch."""
+
+    def begin(self, now_us: int, run: VerbRun) -> None:
+        """Follow a verb whose last transaction has succeeded."""
+        last = run.steps[-1]
+        run.taking_effect = Step(last.client, last.plan, last.index)
+        self.pending[run] = None
+        self.review(now_us)
+
+    def on_epoch(self, node: NodeId, height: Sequence) -> None:
+        self._entered[node] = height
+
+    def review(self, now_us: int) -> None:
+        """End the verbs that have taken effect, or that never will."""
+        for run in list(self.pending):
+            seat = self._admission(now_us, run) if run.verb.spec.admit else self._removal(run)
+            if seat:
+                self._decide(now_us, run, seat)
+
+    def abandon(self, now_us: int, node: NodeId) -> None:
+        """Stop waiting for a newcomer that counts as absent, since it is to be expelled."""
+        for run in list(self.pending):
+            if run.taking_effect and run.taking_effect.absent == node:
+                self._decide(now_us, run, "unused")
+
+    def _decide(self, now_us: int, run: VerbRun, seat: Seat) -> None:
+        del self.pending[run]
+        self._on_decided(now_us, run, seat)
+
+    def _removal(self, run: VerbRun) -> Seat | None:
+        node = run.verb.spec.subject
+        register = self._permissions.register
+        if node in register.members:
+            has_lapsed = run.verb.spec.revoke and register.licence(node) == "LAPSED"
+            return "untouched" if has_lapsed else "kept"
+        if node in self._permissions.seated:
+            return None
+        return "lost" if run.had_seat else "none"
+
+    def _admission(self, now_us: int, run: VerbRun) -> Seat | None:
+        node, permissions = run.verb.spec.subject, self._permissions
+        if node not in permissions.seated:
+            return None if node in permissions.register.members else "lost"
+        if self._entered.get(node, 0) >= permissions.seated[node]:
+            return "taken"
+        since_us = self.pending[run]
+        if since_us is None:
+            self.pending[run] = now_us
+            for wait_us in (self._patience_us, CATCH_UP_US):
+                self._effects.append(Alarm(now_us + wait_us, "catch-up"))
+        elif now_us >= since_us + CATCH_UP_US:
+            return "unused"
+        elif now_us >= since_us + self._patience_us and run.taking_effect:
+            # Changes of seats go on waiting, but the market no longer waits behind them.
+            run.taking_effect.absent = node
+        return None
