@@ -58,8 +58,14 @@ def per_party(ledger: LedgerFacts, tables: Mapping[str, Iterable[NodeId]]) -> Bo
 def per_node(core: Core, tables: Mapping[str, Iterable[str]]) -> Bound:
     """Build a bound that requires each key of ``tables`` to begin with a known node's id."""
     known = {*core.directory, *core.observers, *core.committee.ids, core.id}
+
+    def is_known(key: str) -> bool:
+        # A validator that was admitted during the run is in no directory.
+        node = key.split(" ", maxsplit=1)[0]
+        return node in known or core.membership.is_known(node)
+
     text = "only entries for known nodes"
-    return Bound(tables, text, lambda t: all(k.split(" ")[0] in known for k in set(t) - known))
+    return Bound(tables, text, lambda table: all(map(is_known, set(table) - known)))
 
 
 def in_window(core: Core, tables: Mapping[str, Iterable[Sequence]]) -> Bound:

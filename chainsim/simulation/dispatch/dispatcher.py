@@ -192,6 +192,8 @@ class Dispatcher:
             self._review_unordered(now_us, alarm.step)
         elif alarm.timer == "deadline":
             self._verbs.on_deadline(now_us)
+        elif alarm.timer == "probe" and alarm.step is not None:
+            self._send(now_us, Probe(now_us, alarm.step))
         elif alarm.timer == "catch-up":
             self._verbs.review_seats(now_us)
         elif alarm.step is not None:

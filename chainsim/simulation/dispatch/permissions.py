@@ -40,6 +40,11 @@ class Permissions:
         is_pending = self._is_scheduled or self.register.members != list(self.seated)
         return is_pending and self.has_nodes
 
+    @property
+    def awaits_block(self) -> bool:
+        """Whether the ledger will schedule the removal of a revoked firm with its next block."""
+        return self.is_changing and not self._is_scheduled
+
     def on_accepted(self, now_us: int, sender: str, number: int, operation: bytes) -> None:
         """Enter an accepted transaction once. A real client may report it before its block does."""
         transaction = decode(operation)

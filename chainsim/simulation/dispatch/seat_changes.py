@@ -35,6 +35,8 @@ class SeatChanges:
         self._on_decided: Final = on_decided
         self.pending: Final[dict[VerbRun, int | None]] = {}
         """The verbs, each with the time since when it waits only for its node to catch up."""
+        self.queued: Final[dict[Step, None]] = {}
+        self._probes: Final[set[tuple[NodeId, int]]] = set()
         self._entered: Final[dict[NodeId, Sequence]] = {}
         """For each node, the block with which it entered its latest epoch."""
 
@@ -51,9 +53,22 @@ class SeatChanges:
     def review(self, now_us: int) -> None:
         """End the verbs that have taken effect, or that never will."""
         for run in list(self.pending):
+            self._ask_for_block(now_us, run.steps[-1])
             seat = self._admission(now_us, run) if run.verb.spec.admit else self._removal(run)
             if seat:
                 self._decide(now_us, run, seat)
+
+    def queue(self, now_us: int, step: Step) -> None:
+        """Keep a change of seats until the ledger can take another."""
+        self.queued[step] = None
+        self._ask_for_block(now_us, step)
+
+    def _ask_for_block(self, now_us: int, step: Step) -> None:
+        """An idle network makes no block, so a revoked firm would keep its seat indefinitely."""
+        probe = step.client, self._permissions.ordered_us
+        if self._permissions.awaits_block and probe not in self._probes:
+            self._probes.add(probe)
+            self._effects.append(Alarm(now_us, "probe", step))
 
     def abandon(self, now_us: int, node: NodeId) -> None:
         """Stop waiting for a newcomer that counts as absent, since it is to be expelled."""

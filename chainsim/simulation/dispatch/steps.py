@@ -135,7 +135,8 @@ class Step:
 
 
 class Probe(Step):
-    """A NOOP with which a central bank tests the network before it closes a sale."""
+    """A NOOP with which a central bank tests the network before it closes a sale, or with which a
+    verb gets the block that a change of seats needs."""
 
     __slots__ = ()
 

@@ -62,8 +62,6 @@ class Verbs:
         self._permissions: Final = permissions
         self.seats: Final = SeatChanges(permissions, patience_us, effects, self._on_seat_decided)
         self._governance: Final = GovernanceOrder()
-        self._queued: Final[dict[Step, None]] = {}
-        """The changes of seats that wait until the ledger can take another."""
         self._senders: Final = senders
         self._waiting: Final = waiting
         self._resending: Final = resending
@@ -138,7 +136,7 @@ class Verbs:
             if not all(map(self._permissions.register.has_party, run.verb.newcomers)):
                 self._give_up(now_us, run, E_UNVERIFIED)  # It fails with the onboarding.
             elif changes_seats(step) and self._permissions.is_changing:
-                self._queued[step] = None
+                self.seats.queue(now_us, step)
                 return step
             return None
         earlier = next((it for it in awaited if it.absent), awaited[0])
@@ -328,8 +326,8 @@ class Verbs:
         for run in self.seats.pending:
             if run.taking_effect and run.taking_effect.absent:
                 self._review(now_us, run.taking_effect.followers or ())
-        self._review(now_us, self._queued)
-        self._queued.clear()
+        self._review(now_us, self.seats.queued)
+        self.seats.queued.clear()
 
     def _on_seat_decided(self, now_us: int, run: VerbRun, seat: Seat) -> None:
         wait = run.taking_effect
