@@ -31,6 +31,7 @@ def faults_of(scene: Scene, node: NodeProbe | None) -> list[str]:
     states |= {
         "frozen": node.paused,
         "cut off": node.id in scene.cut_off,
+        "not caught up": node.id in scene.model.catching_up,
         "losing writes": node.loses_fsyncs,
         f"slow (x{node.slow})": node.slow > 1,
         f"slow to write (x{node.slow_disk})": node.slow_disk > 1 and node.slow <= 1,

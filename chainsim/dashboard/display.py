@@ -80,12 +80,17 @@ class Display:
     def _node(self) -> str:
         if self._shows_market and self._party:
             return self._party
-        return self.run.model.info.nodes[self._selected].id
+        return self.run.model.info.nodes[self._selected_row].id
+
+    @property
+    def _selected_row(self) -> int:
+        # After a rewind, a selected newcomer may not exist yet.
+        return min(self._selected, len(self.run.model.info.nodes) - 1)
 
     def select(self, step: int) -> None:
         """Selects the next (1) or previous (-1) validator or party."""
         if not self._shows_market:
-            self._selected = (self._selected + step) % len(self.run.model.info.nodes)
+            self._selected = (self._selected_row + step) % len(self.run.model.info.nodes)
         elif clients := list(self.scene().market.parties):
             self._party = clients[(clients.index(self._party) + step) % len(clients)]
 
@@ -221,7 +226,7 @@ class Display:
             read_market=lambda: self._collector.market(run).for_frame(is_idle=is_idle),
             shows_market=self._shows_market,
             party=self._party,
-            selected=-1 if self._shows_market else self._selected,
+            selected=-1 if self._shows_market else self._selected_row,
             chosen=self._chosen,
             fork=self._collector.fork(run, is_idle=is_idle),
             kept_out=tuple(run.simulation.measurement.service.censors.kept_out()),

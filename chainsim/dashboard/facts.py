@@ -20,7 +20,8 @@ from scenarios.faults.network import Partition
 from scenarios.market.genesis import has_assets
 from scenarios.market.genesis_merge import merged
 from scenarios.market.party_names import distinct_names, obscured_names
-from scenarios.schema import Validator, ledger_nodes
+from scenarios.plan.newcomers import all_ledger_nodes
+from scenarios.schema import Validator
 
 MAX_NAME_CELLS: Final = 24
 """A validator with a longer name is shown by its id, because the table has no room for it."""
@@ -95,16 +96,18 @@ def run_info(simulation: Simulation, given: int) -> RunInfo:
     """Collects a run's participants, settings and faults for display. Faults from index ``given``
     on were injected from the dashboard."""
     scenario, context = simulation.scenario, simulation.context
+    known = {node.id: node for node in all_ledger_nodes(scenario)}
+    nodes = tuple(known[host.id] for host in simulation.world.validators)
     # Panels translate whole rows, so a term that is also an id must stay as it is.
-    ids = {*(node.id for node in ledger_nodes(scenario)), *context.clients.values()}
+    ids = {*(node.id for node in nodes), *context.clients.values()}
     words = {term: own for term, own in context.protocol.words.items() if term not in ids}
-    names = distinct_names({node.id: node.name for node in ledger_nodes(scenario) if node.name})
+    names = distinct_names({node.id: node.name for node in nodes if node.name})
     return RunInfo(
         scenario=scenario.name,
         seed=scenario.seed,
         duration_us=scenario.duration,
         clock=clock_of(scenario),
-        nodes=tuple(ledger_nodes(scenario)),
+        nodes=nodes,
         committee=context.committee,
         protocol=msgspec.structs.replace(context.protocol, words=words),
         faults=planned(scenario.faults, given),

@@ -23,8 +23,9 @@ from nodes.byzantine import BEHAVIOURS, Behaviour
 from scenarios.faults import FAULTS, Fault
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Partition
+from scenarios.plan.selectors import corruptible
 from scenarios.rng import PPM
-from scenarios.schema import Scenario, declared, seats
+from scenarios.schema import Scenario, declared
 from scenarios.validation.fault_budget import committees, hostile_count
 from scenarios.validation.rules import selectable_cities
 
@@ -129,7 +130,7 @@ class FaultSwitch:
             raise Refused("the run is over")
         fault = choice.make(f"city:{choice.city}" if choice.city else node, at_us)
         name = city_name(choice.city) or shown_node(node)
-        if isinstance(fault, ByzantineFault) and all(v.id != node for v in seats(run.scenario)):
+        if isinstance(fault, ByzantineFault) and node not in corruptible(run.scenario):
             raise Refused(f"{node} can't be made Byzantine: it began as an observer")
         index, when = self._running(fault), run.model.info.clock.at(at_us, exact=True)
         if index is not None:

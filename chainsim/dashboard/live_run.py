@@ -185,6 +185,8 @@ class LiveRun:
             near = min(max(wanted_us, self._rate_us // 4), self._rate_us * 2)
             self._rate_us = min(max(near, MIN_SLICE_US), MAX_SLICE_US)
         world = self.simulation.world
+        if len(world.validators) > len(self.model.info.nodes):  # a newcomer has started
+            self.model.info = run_info(self.simulation, len(self.given))
         heap = world.scheduler.heap
         past = not heap or heap[0][0] > self.scenario.duration
         if self._settled or (self.now_us >= self.scenario.duration and past):

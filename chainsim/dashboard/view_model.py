@@ -11,11 +11,12 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from chainsim.checks.context import CheckContext
-from chainsim.dashboard import highlights
+from chainsim.dashboard import highlights, notices
 from chainsim.dashboard.ballots import ACCEPTED, BLOCKS_KEPT, COMMITTED, Ballots
 from chainsim.dashboard.facts import BlockRow, RunInfo
 from chainsim.dashboard.money import Money
 from chainsim.results.history import ViewChange
+from chainsim.results.permissions import LicenceChanges, licence_steps, reconfigurations
 from chainsim.results.transactions.request_log import RequestLog, refusals_in
 from chainsim.text.amounts import Units
 from chainsim.text.subjects import Subjects
@@ -32,6 +33,7 @@ from chainsim.trace.records import (
     Violation,
 )
 from consensus.types import Committee, NodeId, Sequence
+from nodes.block import Block
 
 MILESTONES: Final = (ACCEPTED, "prepared", COMMITTED)
 """The ``Reached`` events of normal voting."""
@@ -48,6 +50,13 @@ class ViewModel:
         self.info = info
         self.history: Final = log.history
         self._copies: Final = log.copies
+        self._requests: Final = log
+        self._plan: Final = context.plan
+        self._licences: Final = LicenceChanges()
+        self._announced = 0
+        """The number of changes of the validator set that the event log has."""
+        self.catching_up: set[NodeId] = set()
+        """The admitted validators that can't vote yet."""
         self.ballots: Final = Ballots(log.history, context)
         self.blocks: Final[deque[BlockRow]] = deque(maxlen=BLOCKS_KEPT)
         self.height: Sequence = 0
@@ -103,6 +112,8 @@ class ViewModel:
             self.ballots.on_milestone(record)
         elif event in ("view-change-started", "new-view-entered"):
             self._on_view(record)
+        elif event == "epoch-entered":
+            self._on_epoch(record)
         elif event == "checkpoint-stable":
             if record.sequence > self.stable:
                 self.stable = record.sequence
@@ -118,6 +129,28 @@ class ViewModel:
         if change is not None:
             first = change.entered if is_entered else change.callers
             (self._mark_notable if first == {record.node} else self.news.append)(record)
+
+    def _on_epoch(self, record: Reached) -> None:
+        """Announces a new validator set when the first node enters it, and when a newcomer does."""
+        changes = list(reconfigurations(self.history))
+        for change in changes[self._announced :]:
+            self._mark_notable(notices.of_seats(change, self.info))
+        self._announced = len(changes)
+        behind: set[NodeId] = set()
+        for change in changes:
+            behind = behind.difference(change.left).union(change.not_caught_up or ())
+        if record.node in self.catching_up - behind and record.node in self.committee:
+            self._mark_notable(notices.Notice(record.at_us, record.node, "has caught up"))
+        self.catching_up = behind
+
+    def _announce_licences(self, at_us: int, block: Block) -> None:
+        for receipt, body in licence_steps(block):
+            index = self._requests.step_of(block.batch.requests[receipt.index].digest)
+            step = None if index is None else self._plan[index]
+            stage = self._licences.add(at_us, receipt, body, step)
+            if stage and (outdated := notices.of_licence(stage, self.info)) in self.news:
+                self.news.remove(outdated)
+            self._mark_notable(notices.of_licence(self._licences.changes[-1], self.info))
 
     def _on_executed(self, record: Executed) -> None:
         self.executions += 1
@@ -138,6 +171,7 @@ class ViewModel:
             refused = refusals_in(block, self._copies)
             self.money.on_block(block, self._copies)
             self.subjects.learn_block(block)
+            self._announce_licences(record.at_us, block)
             if name := highlights.of_block(block, self.money.issued):
                 self._highlight(record.at_us, name)
         row = BlockRow(

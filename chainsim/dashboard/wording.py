@@ -7,6 +7,7 @@ from collections.abc import Callable, Sequence
 from typing import Any, Final
 
 from chainsim.dashboard.facts import RunInfo
+from chainsim.dashboard.notices import Notice
 from chainsim.text.moments import Clock
 from chainsim.text.names import shown_node
 from chainsim.text.quantities import plural
@@ -61,6 +62,7 @@ _FORMATS: Final[dict[type[Record], tuple[str, str, Callable[[Any], str]]]] = {
     NodeChanged: ("!", "fault", lambda r: _STATES.get(r.state, r.state)),
     records.Moved: ("!", "warn", lambda r: f"moves to its other site, in {r.city}"),
     records.Routed: ("→", "", lambda r: f"sends through {r.via}"),
+    Notice: ("•", "warn", lambda r: r.text),
     Accused: ("‼", "bad", lambda r: f"proves that {shown_node(r.culprit)} misbehaved: {r.kind}"),
     Violation: ("✗", "bad", lambda r: f"VIOLATED {r.check}: {with_names(r.detail)}"),
 }

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from itertools import pairwise
 from typing import get_args
 
 from msgspec import UNSET
@@ -19,6 +18,7 @@ from chainsim.results.money.movement import Movement
 from chainsim.results.money.summary.obligations import BREACHES, Kind
 from chainsim.results.money.summary.setbacks import Portion, ground_of, portions
 from chainsim.results.money.table import SettlementTable
+from chainsim.results.permissions import LicenceChanges, licence_steps, reconfigurations
 from chainsim.results.run_result import RunResult
 from chainsim.results.service.periods import OUTAGE_STATES
 from chainsim.results.spans import Spans
@@ -29,9 +29,9 @@ from chainsim.results.summary_parts.highlight_values import (
     Divergence,
     Frozen,
     Highlights,
+    LicenceChange,
     Move,
     OpenRequest,
-    Reconfiguration,
     Tally,
 )
 from chainsim.results.transactions.request_log import RequestRow
@@ -74,13 +74,14 @@ def highlights_of(result: RunResult) -> Highlights:
     return Highlights(
         receipts=tuple(Tally(*key, count) for key, count in results.items()),
         licences=_licences(steps),
+        licence_changes=tuple(_licence_changes(result)) or UNSET,
         frozen=_frozen(steps, table),
         abandoned=_abandoned(steps),
         moved=_moved(table),
         nettings=sum(int(dict(receipt.data)["payments"]) > 1 for receipt in nettings),
         attacks=attacks,
         culprits=result.culprits,
-        reconfigurations=tuple(_reconfigurations(history)),
+        reconfigurations=tuple(reconfigurations(history, result.end.untraced)),
         repairs={event: tuple(nodes) for event, nodes in history.repairs.items()},
         tolerated=history.committee.max_byzantine,
         completion=completion,
@@ -216,19 +217,17 @@ def _attacks(result: RunResult, steps: Sequence[RequestRow]) -> Iterator[Attack]
         yield Attack(client, counts[client, True], counts[client, False])
 
 
-def _reconfigurations(history: History) -> Iterator[Reconfiguration]:
-    for old, new in pairwise(history.epochs.all()):
-        if new.epoch not in history.entered:  # it is decided, but not yet in force
-            continue
-        changed = (member.id for member in new.members if member not in old.members)
-        yield Reconfiguration(
-            at_us=history.entered[new.epoch],
-            joined=tuple(id_ for id_ in new.ids if id_ not in old),
-            left=tuple(id_ for id_ in old.ids if id_ not in new),
-            rekeyed=tuple(id_ for id_ in changed if id_ in old),
-            size=new.n,
-            quorum=new.quorum,
-        )
+def _licence_changes(result: RunResult) -> list[LicenceChange]:
+    requests, licences = result.measures.tables.requests, LicenceChanges()
+    rows = {row.position: row for row in requests.rows if row.type == "LICENCE_SET"}
+    if not rows:
+        return []
+    for block in result.chain:
+        for receipt, body in licence_steps(block):
+            row = rows.get((receipt.height, receipt.index))
+            if row and row.batch and row.batch.executed_us is not None:
+                licences.add(row.batch.executed_us, receipt, body, row.plan)
+    return licences.changes
 
 
 def _completion(result: RunResult) -> tuple[Completion, bool]:

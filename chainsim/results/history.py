@@ -122,6 +122,8 @@ class History:
         self._first: Final = committee
         self._follows: Final[dict[NodeId, Committee]] = {}
         """The committee of each node that has left the first epoch."""
+        self._entries: Final[set[tuple[NodeId, int]]] = set()
+        """Each node with each later epoch that it has entered."""
         self._place: Place = (committee.epoch, 0, 0)
         self._first_term: Place | None = None
         self._proposer: NodeId | None = ""
@@ -150,6 +152,12 @@ class History:
             subscribe(Signed, self._on_message)
 
     # Queries
+
+    def has_caught_up(self, node: NodeId, admitted: int) -> bool:
+        """Whether a node has entered an epoch of its term that began with epoch ``admitted``."""
+        later = (committee for committee in self.epochs.all() if committee.epoch >= admitted)
+        term = takewhile(lambda committee: node in committee, later)
+        return any((node, committee.epoch) in self._entries for committee in term)
 
     def is_honest(self, node: NodeId) -> bool:
         return self._honest is None or node in self._honest
@@ -303,6 +311,7 @@ class History:
 
     def _on_epoch(self, record: Reached) -> None:
         committee = self._follows[record.node] = self.epochs.at(record.sequence + 1)
+        self._entries.add((record.node, committee.epoch))
         if self.is_honest(record.node):
             self.entered.setdefault(committee.epoch, record.at_us)
         views = self.views.get(record.node)

@@ -39,6 +39,8 @@ class ForkFinder:
         self._suite: Final = suite
         self._divergences: Final = divergences
         self._nodes: Final = [node.id for node in ledger_nodes(scenario)]
+        self._nodes.extend(sorted(self.tree.honest.difference(self._nodes)))  # real newcomers
+        suite.cluster.context.roster.on_join.append(self._nodes.append)
         self._on_switch: Final = on_switch
         self._tolerated_lead = 1
         """The number of blocks by which a rival may be ahead of the chain during the run."""

@@ -14,7 +14,6 @@ from chainsim.results.money.summary.setbacks import COLLECTIVE
 from chainsim.results.money.summary.values import Settlements
 from chainsim.results.outcome import Outcome
 from chainsim.results.story.alarms import breaks_only_users_rules, has_only_false_receipts
-from chainsim.results.story.names import Names
 from chainsim.results.summary import RunSummary
 from chainsim.results.summary_parts.highlight_values import Highlights
 from chainsim.text.prose import MAX_NAMED, first_few, listed
@@ -187,14 +186,9 @@ def _tax(money: Settlements) -> str:
     return f"{listed(amounts)} of tax was withheld"
 
 
-def rulings(summary: RunSummary, names: Names) -> Iterator[str]:
+def rulings(summary: RunSummary) -> Iterator[str]:
     """Yield clauses on the acts that settle nothing, and on the steps that the ledger refused."""
     highlights = summary.highlights or Highlights()
-    revoked = highlights.licences.get("REVOKED", ())
-    suspended = [id_ for id_ in highlights.licences.get("SUSPENDED", ()) if id_ not in revoked]
-    for verb, firms in (("suspended", suspended), ("revoked", revoked)):
-        if firms:
-            yield f"the regulator {verb} the licence of {names.of(firms)}"
     done = {tally.type: tally.count for tally in highlights.receipts if tally.code == OK}
     if acts := [counted(done[type_], noun) for type_, noun in _ACTS.items() if type_ in done]:
         yield f"the ledger recorded {listed(acts)}"

@@ -26,6 +26,7 @@ from chainsim.results.story.membership_votes import vote_clauses
 from chainsim.results.story.names import Names, party_names, party_of
 from chainsim.results.story.network import aftermath, defences
 from chainsim.results.story.parties import PartyTable, party_tables
+from chainsim.results.story.permissions import licences
 from chainsim.results.story.recovery import Recovery, interruptions, recovery_of
 from chainsim.results.story.setbacks import named_setbacks
 from chainsim.results.story.sites import (
@@ -143,7 +144,7 @@ def story_of(
         alarms=tuple(alarms(summary, outcome)),
         is_cut_short=summary.is_cut_short,
         business=tuple(settled(summary, outcome)),
-        rulings=tuple(rulings(summary, names)),
+        rulings=(*licences(summary, names), *rulings(summary)),
         reversals=tuple(reversals(summary)),
         faults=tuple(clause for _, clause in events),
         links=unreliable_links(scenario),

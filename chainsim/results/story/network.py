@@ -9,10 +9,11 @@ from chainsim.results.outcome import Outcome, gravely_censored
 from chainsim.results.story.business import counted, noun_of
 from chainsim.results.story.faults import moment
 from chainsim.results.story.names import Names
+from chainsim.results.story.permissions import membership
 from chainsim.results.summary import FaultLine, RunSummary
-from chainsim.results.summary_parts.highlight_values import Highlights, Reconfiguration
+from chainsim.results.summary_parts.highlight_values import Highlights
 from chainsim.results.validators.tolerance import shielding, voters_of, worst_coalition
-from chainsim.text.prose import MAX_NAMED, first_few, listed
+from chainsim.text.prose import first_few, listed
 from chainsim.text.quantities import long_duration, plural
 from chainsim.text.rejections import rejected
 from nodes.byzantine import traits_of
@@ -76,7 +77,7 @@ def _attacks(summary: RunSummary, highlights: Highlights, names: Names) -> Itera
 def aftermath(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[str]:
     """Yield clauses on repairs, on changes of the validator set, and on the state at the end."""
     highlights = summary.highlights or Highlights()
-    yield from _membership(summary, highlights.reconfigurations, names)
+    yield from membership(summary, names)
     if not summary.fork:  # or else each branch has its own answer
         yield from _fate_of_censored(summary, names)
     if "safety" in outcome.violated:  # little else of the record could be relied on
@@ -158,24 +159,6 @@ def _age_of_proofs(summary: RunSummary, names: Names) -> Iterator[str]:
         if watcher.outdated:
             accounts = listed(first_few(watcher.outdated))
             yield f"its proven balances of {accounts} are out of date"
-
-
-def _membership(
-    summary: RunSummary, changes: tuple[Reconfiguration, ...], names: Names
-) -> Iterator[str]:
-    moves = [change for change in changes if change.joined or change.left]
-    for change in moves[:MAX_NAMED]:
-        sides = {"joined": change.joined, "left": change.left}
-        what = listed([f"{names.of(ids)} {verb}" for verb, ids in sides.items() if ids])
-        yield (
-            f"at {moment(summary, change.at_us)}, {what} the validators, so that decisions "
-            f"needed {change.quorum} of {change.size}"
-        )
-    if moves[MAX_NAMED:]:
-        yield f"{plural(len(moves) - MAX_NAMED, 'further change')} of the validators followed"
-    if rotations := [change for change in changes if change.rekeyed]:
-        who = names.of(id_ for change in rotations for id_ in change.rekeyed)
-        yield f"by {moment(summary, rotations[-1].at_us)}, {who} had changed keys"
 
 
 def _pace(summary: RunSummary) -> Iterator[str]:

@@ -50,6 +50,17 @@ class Reconfiguration(msgspec.Struct, frozen=True, kw_only=True):
     rekeyed: tuple[str, ...]
     size: int
     quorum: int
+    not_caught_up: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
+    """Those of ``joined`` that could not vote by the end of their term or the run; else unset."""
+
+
+class LicenceChange(msgspec.Struct, frozen=True):
+    """One decision on a firm's licence, whose last transaction was executed at ``at_us``."""
+
+    at_us: int
+    party: str
+    before: str
+    state: str
 
 
 class MembershipVote(msgspec.Struct, frozen=True, kw_only=True):
@@ -189,3 +200,5 @@ class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     """The changes that Byzantine validators opposed or had to sign; unset if there were none."""
     completion_omits_blocked: bool | msgspec.UnsetType = msgspec.UNSET
     """True if an order blocked a settlement on a day that ``completion`` judges; else unset."""
+    licence_changes: tuple[LicenceChange, ...] | msgspec.UnsetType = msgspec.UNSET
+    """In the order of the chain. Unset if there were none, and up to release 0.12.0."""

@@ -177,6 +177,11 @@ class RequestLog:
         """The request that a client sent under this number."""
         return self._sent.get((client, number))
 
+    def step_of(self, request: Digest) -> int | None:
+        """The position of an open ``request`` in the plan, if it has one."""
+        row = self._by_digest.get(request)
+        return None if row is None else row.step
+
     def planned_us(self, request: Digest) -> int | None:
         """The time for which the scenario planned ``request``, if it did."""
         row = self._by_digest.get(request)

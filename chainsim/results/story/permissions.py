@@ -1,0 +1,84 @@
+"""Says who was licensed, suspended, admitted or expelled."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from itertools import groupby
+from typing import Final
+
+from chainsim.results.story.faults import moment
+from chainsim.results.story.names import Names, party_of
+from chainsim.results.summary import RunSummary
+from chainsim.results.summary_parts.highlight_values import (
+    Highlights,
+    LicenceChange,
+    Reconfiguration,
+)
+from chainsim.text.prose import listed
+from chainsim.text.quantities import plural
+
+MAX_SENTENCES: Final = 8
+"""Further changes of licences, or of validators, are only counted."""
+_DECISIONS: Final = {
+    "NOC_GRANTED": "the regulator gave {} a no-objection certificate",
+    "APPLIED": "the regulator recorded the licence application of {}",
+    "LICENSED": "the regulator licensed {}",
+    "SUSPENDED": "the regulator suspended the licence of {}",
+    "REVOKED": "the regulator revoked the licence of {}",
+    "LAPSED": "the regulator let the no-objection certificate of {} lapse",
+}
+
+
+def licence_template(change: LicenceChange) -> str:
+    """A clause on a change of licence, with a placeholder for the firms."""
+    if (change.before, change.state) == ("SUSPENDED", "LICENSED"):
+        return "the regulator reinstated the licence of {}"
+    return _DECISIONS[change.state]
+
+
+def seats_clause(change: Reconfiguration, name: Callable[[Iterable[str]], str]) -> str:
+    """A clause on who joined or left the validators; ``name`` lists nodes."""
+    sides = {"joined": change.joined, "left": change.left}
+    what = listed([f"{name(ids)} {verb}" for verb, ids in sides.items() if ids])
+    return f"{what} the validators"
+
+
+def licences(summary: RunSummary, names: Names) -> Iterator[str]:
+    """Yield clauses on the changes of licences. Like changes in a row share one."""
+    highlights = summary.highlights or Highlights()
+    if not highlights.licence_changes:  # up to release 0.12.0, a run stored only the states
+        revoked = highlights.licences.get("REVOKED", ())
+        suspended = [id_ for id_ in highlights.licences.get("SUSPENDED", ()) if id_ not in revoked]
+        for state, firms in (("SUSPENDED", suspended), ("REVOKED", revoked)):
+            if firms:
+                yield _DECISIONS[state].format(names.of(firms))
+        return
+    # The paragraph on the faults tells these revocations.
+    faults = (fault for fault in summary.effective_faults if fault.kind == "revoke-licence")
+    told = {(party_of(node), "REVOKED") for fault in faults for node in fault.nodes}
+    changes = (each for each in highlights.licence_changes if (each.party, each.state) not in told)
+    groups = [(template, list(group)) for template, group in groupby(changes, licence_template)]
+    for template, group in groups[:MAX_SENTENCES]:
+        when = f"{'by' if len(group) > 1 else 'at'} {moment(summary, group[-1].at_us)}"
+        yield f"{when}, {template.format(names.of(change.party for change in group))}"
+    if rest := sum(len(group) for _, group in groups[MAX_SENTENCES:]):
+        yield f"{plural(rest, 'further change')} of licences followed"
+
+
+def membership(summary: RunSummary, names: Names) -> Iterator[str]:
+    """Yield clauses on the changes of the validator set, each with its new quorum."""
+    changes = (summary.highlights or Highlights()).reconfigurations
+    moves = [change for change in changes if change.joined or change.left]
+    for change in moves[:MAX_SENTENCES]:
+        yield (
+            f"at {moment(summary, change.at_us)}, {seats_clause(change, names.of)}, so that "
+            f"decisions needed {change.quorum} of {change.size}"
+        )
+        if change.not_caught_up:
+            who = names.of(change.not_caught_up)
+            yield f"once admitted, {who} never caught up with the ledger, and so could not vote"
+    if moves[MAX_SENTENCES:]:
+        yield f"{plural(len(moves) - MAX_SENTENCES, 'further change')} of the validators followed"
+    if rotations := [change for change in changes if change.rekeyed]:
+        who = names.of(id_ for change in rotations for id_ in change.rekeyed)
+        yield f"by {moment(summary, rotations[-1].at_us)}, {who} had changed keys"

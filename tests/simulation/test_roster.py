@@ -1,0 +1,173 @@
+"""Checks, story and dashboard follow who takes part in a run, and who is still honest."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+
+from chainsim.dashboard.app import App
+from chainsim.dashboard.commands import execute
+from chainsim.dashboard.notices import Notice
+from chainsim.runs.build import Simulation, build
+from chainsim.runs.hostility import hostile_validators
+from consensus.common.ballot import Ballot
+from scenarios.loader import load_text
+from tests.mutants.edits import table
+from tests.unit.dashboard.support import arrive, finish, live, screen, small, until, unwatched
+
+MARKET = """
+schema = 5
+name = "roster"
+duration = "60s"
+consensus = {{ signatures = "fast", checkpoint_interval = 1, window = 8 }}
+validators = [{{ id = "ministry" }}, {{ id = "bank" }}, {{ id = "north" }}, {{ id = "south" }}]
+steps = [{steps}]
+faults = [{faults}]
+
+[genesis]
+include = "none"
+currencies = ["USD"]
+parties = [
+  {{ id = "ministry", role = "ministry" }},
+  {{ id = "bank", role = "central-bank" }},
+  {{ id = "regulator", role = "licensor" }},
+  {{ id = "registrar", role = "registrar" }},
+  {{ id = "north", role = "exchange", balance = ["1000.00 USD"] }},
+  {{ id = "south", role = "exchange", balance = ["1000.00 USD"] }},
+]
+"""
+ADMIT = '{ admit = "east" },'
+ONBOARD = '{ onboard = "east", as = "exchange", country = "SG" },'
+PAY = '{ at = "5s", pay = "1.00 USD", from = "north", to = "south" },'
+TWO_VOTES = '{ kind = "byzantine", node = "north", behaviour = "conflicting-votes", at = "4s" },'
+
+
+def market(steps, faults=""):
+    return load_text(MARKET.format(steps=steps, faults=faults))
+
+
+def planted(owner, method, old, new):
+    return table(1, [("edited", "safety", ((owner, method, old, new),))])[1].apply()
+
+
+def overlooks_conflicts(node):
+    test = "known.digest !="
+    return planted(Ballot, "take", f"if {test}", f"if core.id != {node!r} and {test}")
+
+
+def failures(result):
+    return {check.name: check.findings[0].node for check in result.checks if not check.ok}
+
+
+def checked(scenario):
+    return build(scenario, plain=True, further=("specification",)).run()
+
+
+def test_a_newcomer_that_overlooks_conflicting_votes_is_caught():
+    scenario = market(ADMIT + PAY * 3, TWO_VOTES)
+    assert failures(checked(scenario)) == {}
+    with overlooks_conflicts("east"):
+        assert failures(checked(scenario)) == {"liveness": "east"}
+
+
+def test_a_typed_byzantine_fault_switches_on_the_check_of_reports():
+    with overlooks_conflicts("south"):
+        run = live(market(PAY * 3))
+        until(run, 4_000_000)
+        execute(run, "byzantine node=north behaviour=conflicting-votes", None)
+        assert failures(finish(run)) == {"liveness": "south"}
+
+
+@pytest.mark.parametrize(
+    "fault", ["behaviour=equivocate", "node=v2 behaviour=twins", "nodes=v1,v2 behaviour=split-brain"]
+)
+def test_a_typed_byzantine_fault_gives_the_result_of_its_file_in_one_execution(fault):
+    run = live()
+    until(run, 2_500_000)
+    execute(run, f"byzantine {fault}", None)
+    typed, saved = finish(run), unwatched(run.scenario)
+    assert run.executions == 1
+    for field in ("digest", "checks", "fork", "faults", "culprits", "exit_code"):
+        assert getattr(typed, field) == getattr(saved, field), field
+
+
+LATER_PRIMARY = '[[faults]]\nkind = "byzantine"\nbehaviour = "silent"\nnode = "primary"\nat = "0.5s"'
+
+
+def test_a_fault_of_a_later_primary_costs_no_further_execution(monkeypatch):
+    monkeypatch.delattr(Simulation, "_dry_run")
+    run = live(small(LATER_PRIMARY))
+    until(run, 100_000)
+    execute(run, "pay 1 USD from bank-a to bank-b", None)
+    assert finish(run).digest == unwatched(run.scenario).digest
+    assert run.executions == 1
+
+
+def test_the_dry_run_stops_once_it_knows_the_byzantine_validators():
+    scenario, stops_us = small(LATER_PRIMARY), []
+
+    def dry_run(recorder, is_resolved):
+        world = build(scenario, recorder).world
+        world.run(scenario.duration, stop=is_resolved)
+        stops_us.append(world.now_us)
+
+    assert hostile_validators(build(scenario).world, scenario, dry_run) == {"v0"}
+    assert stops_us[0] < 600_000
+
+
+def story_and_notices(scenario):
+    run = live(scenario)
+    story = " ".join(sentences_of(story_of(summarise(finish(run)), scenario)))
+    notices = [record.text for record in run.model.news if isinstance(record, Notice)]
+    return story, [text for text in notices if text != "has caught up"]
+
+
+def test_each_change_of_permission_is_told_once():
+    steps = ONBOARD + '{ license = "east" },' + ADMIT
+    steps += '{ suspend = "east" }, { license = "east" }, { revoke = "south" }'
+    story, notices = story_and_notices(market(steps))
+    assert notices == [
+        "the regulator licensed east",
+        "east joined the validators: quorum 4 of 5",
+        "the regulator suspended the licence of east",
+        "the regulator reinstated the licence of east",
+        "the regulator revoked the licence of south",
+        "south left the validators: quorum 3 of 4",
+    ]
+    assert re.findall(r"the regulator [^.]*", story) == [it for it in notices if "regulator" in it]
+    assert story.count("east joined the validators, so that decisions needed 4 of 5") == 1
+    assert story.count("south left the validators, so that decisions needed 3 of 4") == 1
+    assert "never caught up" not in story
+
+
+def test_a_certificate_and_a_later_licence_are_two_changes():
+    steps = ONBOARD + '{ license = "east", as = "noc" }, { license = "east" }'
+    assert story_and_notices(market(steps))[1] == [
+        "the regulator gave east a no-objection certificate",
+        "the regulator licensed east",
+    ]
+
+
+def test_a_revocation_by_a_fault_is_told_once():
+    fault = '{ kind = "revoke-licence", node = "south", at = "6s" }'
+    story, notices = story_and_notices(market(PAY, fault))
+    assert notices == ["the regulator revoked the licence of south"]
+    assert story.count("licence") == 1
+
+
+def test_a_newcomer_that_never_catches_up_is_told_as_such():
+    scenario = market(ADMIT + PAY, '{ kind = "pause", node = "east", at = "0s", for = "1h" }')
+    assert "east never caught up with the ledger" in story_and_notices(scenario)[0]
+    app = App(live(scenario), 1_000)
+    until(app.run, 4_000_000)
+    assert "east is frozen and not caught up" in screen(app, 160, 50)
+
+
+def test_the_dashboard_lists_a_newcomer_only_once_it_has_started():
+    run = live(market('{ at = "1s", admit = "east" },' + PAY))
+    until(run, 4_000_000)
+    assert run.model.info.ids[-1] == "east"
+    run.go_to(500_000)
+    arrive(run)
+    assert "east" not in run.model.info.ids
