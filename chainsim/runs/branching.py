@@ -54,7 +54,7 @@ def shares_beginning(scenario: Scenario) -> bool:
 def _matters_from_the_start(fault: Fault) -> bool:
     """Whether a fault changes how a run is built or followed, even before the fault begins."""
     if fault.makes_hostile() or isinstance(fault, ClientFault):
-        return True  # checks and figures leave out Byzantine nodes for the whole run
+        return True  # the checks of such a run collect other evidence from its start
     if isinstance(fault, CommitteeChange | ProactiveRecovery):
         return True  # these add transactions and keys to the plan
     # The remaining ones count events or follow messages from time 0.

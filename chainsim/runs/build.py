@@ -132,7 +132,7 @@ class Simulation(Setup):
         self.measurement.listen(recorder)
         self._keep_order()
         users = self.measurement.service.absences.users
-        self.world.dispatch.on_due = Joining(self, self.context.roster, users.add).on_due
+        self.world.dispatch.on_due = Joining(self, self.context, users.add).on_due
         if self.world.faults.standbys.hosts:
             self.world.faults.standbys.availability = self.context.availability(
                 self.world.faults.fault
@@ -148,7 +148,12 @@ class Simulation(Setup):
 
     def _on_fault(self, record: FaultChanged) -> None:
         if record.active and turns_validators(self.scenario, self.world.faults.fault(record.index)):
+            were_arrivals_recorded = bool(self.recorder.arriving)
             self.context.roster.turn(record.at_us, record.nodes)
+            if self.recorder.arriving and not were_arrivals_recorded:
+                # A check now follows messages, which the senders' cached routes would bypass.
+                for host in self.world.network.hosts.values():
+                    host.forget_latencies()
 
     def can_add(self, fault: Fault) -> bool:
         """Whether the checks and the plan of this run stay valid with a further, future fault."""

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from functools import partial
-from typing import Final
+from typing import Any, Final
+
+from msgspec.structs import force_setattr
 
 from chainsim.checks import CheckContext
 from chainsim.checks.context import Watching
@@ -59,13 +61,32 @@ def _own_settings(scenario: Scenario) -> dict[tuple[NodeId, str], str]:
     return found
 
 
+def _delays(setup: Setup) -> dict[str, Any]:
+    """The fields of the context that depend on the places and machines of the present nodes."""
+    world, is_simulated = setup.world, setup.world.KIND == "simulated"
+    machines = [host.machine for host in world.validators]
+    voters = setup.genesis.committee.n + sum(host.id in world.joined for host in world.validators)
+    return {
+        "delay_us": world.network.longest_us(),
+        "link_recovery_us": world.network.recovery_us(),
+        "fsync_us": max(2 * it.disk.fsync for it in machines) if is_simulated else REAL_FSYNC_US,
+        "cpu_us": max(it.cpu.sign + voters * it.cpu.verify + it.cpu.execute for it in machines),
+        "execute_us": {it.id: it.machine.cpu.execute for it in world.validators if is_simulated},
+    }
+
+
+def update_delays(context: CheckContext, setup: Setup) -> None:
+    """Lets the checks allow for a newcomer, which may be farther away or slower than the others."""
+    for field, value in _delays(setup).items():
+        force_setattr(context, field, value)  # every check holds this context
+
+
 def check_context(setup: Setup, clients: Mapping[NodeId, str]) -> CheckContext:
     """Builds the checks' context, given the honest clients."""
     scenario = setup.scenario
     committee = setup.genesis.committee
     is_simulated = setup.world.KIND == "simulated"
     has_clock_times = setup.FOLLOWS_PLAN and scenario.calendar.day == CLOCK_DAY_US
-    machines = [host.machine for host in setup.world.validators]
     entry_nodes = {client: setup.spec.entry_nodes.of(party) for client, party in clients.items()}
     watching = {}
     for observer in light_observers(scenario):
@@ -84,12 +105,8 @@ def check_context(setup: Setup, clients: Mapping[NodeId, str]) -> CheckContext:
         client_retry_us=max_retry_us(setup.parameters),
         within_us=scenario.expect.within,
         lossless=is_simulated,
-        delay_us=setup.world.network.longest_us(),
         loss_ppm=0 if is_simulated and not setup.spec.declared.opaque else scenario.network.loss,
-        link_recovery_us=setup.world.network.recovery_us(),
-        fsync_us=max(2 * it.disk.fsync for it in machines) if is_simulated else REAL_FSYNC_US,
-        cpu_us=max(it.cpu.sign + committee.n * it.cpu.verify + it.cpu.execute for it in machines),
-        execute_us={it.id: it.machine.cpu.execute for it in setup.world.validators if is_simulated},
+        **_delays(setup),
         client_settings=setup.spec.clients,
         block_room=block_room(setup.parameters, _largest_request(setup)),
         clock_error_us=total_clock_error_us(scenario),

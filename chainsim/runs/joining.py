@@ -9,7 +9,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
-from chainsim.checks.roster import Roster
+from chainsim.checks.context import CheckContext
+from chainsim.runs.check_context import update_delays
 from chainsim.runs.setup import Setup
 from chainsim.simulation.dispatch.steps import Step
 from consensus.types import NodeId
@@ -20,10 +21,12 @@ from scenarios.plan.order import body_of
 class Joining:
     """Adds the nodes that a step needs to a running world, and to the roster of its checks."""
 
-    def __init__(self, setup: Setup, roster: Roster, add_user: Callable[[NodeId], None]) -> None:
+    def __init__(
+        self, setup: Setup, context: CheckContext, add_user: Callable[[NodeId], None]
+    ) -> None:
         """``add_user`` is called with a client whose absence is an outage from now on."""
         self._setup: Final = setup
-        self._roster: Final = roster
+        self._context: Final = context
         self._add_user: Final = add_user
 
     def on_due(self, now_us: int, step: Step) -> None:
@@ -48,15 +51,17 @@ class Joining:
             return
         spec = setup.nodes.client_spec(setup.world, party)
         setup.clients[spec.id] = party
-        self._roster.add_client(spec.id, party, spec.entry_nodes)
+        self._context.roster.add_client(spec.id, party, spec.entry_nodes)
         setup.world.join(now_us, spec)
+        update_delays(self._context, setup)
 
     def _prepare_node(self, now_us: int, node: NodeId, public_key: bytes | None) -> None:
         """Start the node of a new validator, or restart a former one's with a new key."""
         world, nodes = self._setup.world, self._setup.nodes
         if node not in nodes.key_rings:
-            self._roster.add_node(node)
+            self._context.roster.add_node(node)
             world.join(now_us, nodes.node_spec(nodes.newcomers.nodes[node]))
+            update_delays(self._context, self._setup)
         if nodes.key_rings[node].is_next(public_key):
             host = world.network.hosts[node]
             host.promised.may_crash = True  # no fault has announced this restart

@@ -45,9 +45,9 @@ def _changes_past(run: Simulation, scenario: Scenario, added: list[Submission]) 
     if any(it.cut_off_us for it in run.plan) and any(it.party not in senders for it in added):
         return True  # a cut-off waits for the senders of the plan
     for fault in scenario.faults:
-        is_named = set(fault.selectors()) <= set(run.genesis.committee.ids)
-        if fault.makes_hostile() and (fault.when or not is_named):
-            return True  # it may now hit a validator that the checks take for honest
+        is_fixed = fault.when is None and "primary" not in fault.selectors()
+        if run.session is not None and fault.makes_hostile() and not is_fixed:
+            return True  # it may now hit another node than the external protocol was told
         if isinstance(fault, ByzantineFault) and fault.traits.CENSORS:
             parties = run.context.clients.values()
             if stops_all(fault, run.plan, parties) != stops_all(fault, run.plan + added, parties):

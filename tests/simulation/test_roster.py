@@ -9,9 +9,13 @@ import pytest
 from chainsim.dashboard.app import App
 from chainsim.dashboard.commands import execute
 from chainsim.dashboard.notices import Notice
+from chainsim.results.story.facts import story_of
+from chainsim.results.story.wording import sentences_of
 from chainsim.runs.build import Simulation, build
 from chainsim.runs.hostility import hostile_validators
+from chainsim.runs.recorded import summarise
 from consensus.common.ballot import Ballot
+from consensus.pbft.normal_case import NormalCase
 from scenarios.loader import load_text
 from tests.mutants.edits import table
 from tests.unit.dashboard.support import arrive, finish, live, screen, small, until, unwatched
@@ -71,6 +75,25 @@ def test_a_newcomer_that_overlooks_conflicting_votes_is_caught():
         assert failures(checked(scenario)) == {"liveness": "east"}
 
 
+def prepares_too_early(node):
+    quorum = "core.committee.quorum - 1"
+    return planted(NormalCase, "_check_prepared", quorum, f"1 if core.id == {node!r} else {quorum}")
+
+
+@pytest.mark.parametrize("node", ["east", "north"], ids=["newcomer", "before-it-turns"])
+def test_a_validator_that_prepares_without_a_quorum_is_caught(node):
+    with prepares_too_early(node):
+        assert failures(checked(market(ADMIT + PAY, TWO_VOTES)))["specification"] == node
+
+
+def test_the_checks_allow_for_the_distance_of_a_newcomer():
+    text = MARKET.format(steps='{ admit = "east", city = "london" }', faults="")
+    simulation = build(load_text(text))
+    before_us = simulation.context.delay_us
+    assert failures(simulation.run()) == {}
+    assert simulation.context.delay_us > before_us
+
+
 def test_a_typed_byzantine_fault_switches_on_the_check_of_reports():
     with overlooks_conflicts("south"):
         run = live(market(PAY * 3))
@@ -80,7 +103,7 @@ def test_a_typed_byzantine_fault_switches_on_the_check_of_reports():
 
 
 @pytest.mark.parametrize(
-    "fault", ["behaviour=equivocate", "node=v2 behaviour=twins", "nodes=v1,v2 behaviour=split-brain"]
+    "fault", ["behaviour=equivocate", "node=v2 behaviour=twins", "nodes=v1,v2 behaviour=collude"]
 )
 def test_a_typed_byzantine_fault_gives_the_result_of_its_file_in_one_execution(fault):
     run = live()
@@ -92,14 +115,16 @@ def test_a_typed_byzantine_fault_gives_the_result_of_its_file_in_one_execution(f
         assert getattr(typed, field) == getattr(saved, field), field
 
 
-LATER_PRIMARY = '[[faults]]\nkind = "byzantine"\nbehaviour = "silent"\nnode = "primary"\nat = "0.5s"'
+LATER_PRIMARY = (
+    '[[faults]]\nkind = "byzantine"\nbehaviour = "silent"\nnode = "primary"\nat = "0.5s"'
+)
 
 
 def test_a_fault_of_a_later_primary_costs_no_further_execution(monkeypatch):
     monkeypatch.delattr(Simulation, "_dry_run")
     run = live(small(LATER_PRIMARY))
     until(run, 100_000)
-    execute(run, "pay 1 USD from bank-a to bank-b", None)
+    execute(run, "pay 1 PKR from dealer-a to dealer-b", None)
     assert finish(run).digest == unwatched(run.scenario).digest
     assert run.executions == 1
 
@@ -118,7 +143,7 @@ def test_the_dry_run_stops_once_it_knows_the_byzantine_validators():
 
 def story_and_notices(scenario):
     run = live(scenario)
-    story = " ".join(sentences_of(story_of(summarise(finish(run)), scenario)))
+    story = " ".join(sentences_of(story_of(summarise(scenario, finish(run), 0), scenario)))
     notices = [record.text for record in run.model.news if isinstance(record, Notice)]
     return story, [text for text in notices if text != "has caught up"]
 

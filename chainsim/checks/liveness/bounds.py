@@ -45,16 +45,6 @@ class Bounds:
         self.min_timeout_us: Final = min(timeouts)
         self.timeout_us: Final = max(timeouts)
         """The longer of the two configured time-outs."""
-        self.repair_us: Final = (
-            CATCH_UP_INTERVALS * self._parameters.status_interval_us
-            + 2 * context.client_retry_us
-            + context.link_recovery_us
-            + (context.conduct.max_lead_us or 0)
-        )
-        """Time for links to recover, for retransmissions to bring all nodes up to date, and for
-        clocks to reach the time of the last block."""
-        self.shortest_us: Final = 4 * self.timeout_us + self.repair_us
-        """The progress bound under ideal conditions."""
         self._delays: dict[tuple[NodeId, Queue], list[tuple[int, int, int]]] = {}
         """The recorded delays of each queue as (until, since, delay), sorted by ``until``."""
         self._link_faults = [(-1, 0, 0)]
@@ -62,6 +52,22 @@ class Bounds:
         self._shared_faults = [(-1, 0, 0)]
         """Like ``_link_faults``, without the links of clients that the faults select."""
         self._lost = Lost(-1, "", 0)
+
+    @property
+    def repair_us(self) -> int:
+        """Time for links to recover, for retransmissions to bring all nodes up to date, and for
+        clocks to reach the time of the last block."""
+        return (
+            CATCH_UP_INTERVALS * self._parameters.status_interval_us
+            + 2 * self._context.client_retry_us
+            + self._context.link_recovery_us
+            + (self._context.conduct.max_lead_us or 0)
+        )
+
+    @property
+    def shortest_us(self) -> int:
+        """The progress bound under ideal conditions."""
+        return 4 * self.timeout_us + self.repair_us
 
     def delayed(self, record: Delayed) -> None:
         known = self._delays.setdefault((record.node, record.queue), [])
