@@ -180,11 +180,9 @@ class AttackedMarket:
         steps = [step for step in self.plan if step.at_us < before_us and step is not without]
         if len(steps) > MAX_CONTEXT:
             steps = [step for step in steps if not self._is_bulk(step)]
-        script = tuple(
-            step_of(step, self._keys)
-            for step in steps
-            if step.verb is None and not self.changes_validators(step)
-        )
+        # The answers are for the first validators. A verb that loses a step is left out whole.
+        steps = [step for step in steps if not self.changes_validators(step)]
+        script = tuple(step_of(step, self._keys) for step in steps if step.verb is None)
         return Excerpt(script, at_us, tuple(_whole_verbs(steps)))
 
     def _is_bulk(self, step: Submission) -> bool:

@@ -30,8 +30,11 @@ def _selected(scenario: Scenario, who: Sequence[str]) -> set[str]:
     for argument in who:
         words = [argument] if argument in known else argument.split(",")
         for word in map(str.strip, words):
-            if ids := selected(scenario, word):
-                nodes.update(ids)
+            ids = selected(scenario, word) or []
+            if first := set(known).intersection(ids):
+                nodes.update(first)
+            elif ids:
+                errors.append(f'"{word}" joins during the run; attacks use the first validators')
             else:
                 errors.append(f'"{word}" selects no validator{did_you_mean(word, known)}')
     if errors:

@@ -18,6 +18,7 @@ from chainsim.simulation.dispatch.verb_run import VerbRun
 from chainsim.trace import records
 from nodes.ledger.receipts import Receipt
 from scenarios.market.implied import with_workloads
+from scenarios.plan.opposition import as_signed
 from scenarios.plan.submissions import context_of
 from scenarios.verbs.outcome import MAY_LAPSE, VerbOutcome, judge, with_seat
 from scenarios.verbs.spec import PlannedVerb, Verb, VerbError
@@ -88,7 +89,10 @@ class LiveVerbs:
         assert verb.wait is False, "the order of the plan is fixed before the run"
         world, nodes = self._simulation.world, self._simulation.nodes
         is_party = verb.admit in self.planner.names.roles
-        submissions = submissions_of(self.planner, verb)
+        # A coalition doesn't sign the expulsion of a member, even if its fault was typed.
+        scenario, validators = self._simulation.scenario, self._simulation.genesis.committee.ids
+        intended = submissions_of(self.planner, verb)
+        submissions = [as_signed(scenario, step, validators) for step in intended]
         if verb.admit and is_party and nodes.client_of(verb.admit) == verb.admit:
             raise NeedsNewPlan("", f'the client "{verb.admit}" must give up its name to the node')
         self._check_later_steps(verb.at, submissions)

@@ -114,9 +114,11 @@ class NodeFactories:
         self._operators: Final = set(spec.directory)
         """The parties that run a node or may get one, so that their clients need another name."""
 
-    def add_to(self, world: World, plan: Iterable[Submission]) -> dict[NodeId, str]:
+    def add_to(
+        self, world: World, plan: Iterable[Submission], *, starts_all: bool
+    ) -> dict[NodeId, str]:
         """Adds the nodes that a run starts with to ``world``: validators, one client per active
-        party, and light observers. ``joining`` adds the others.
+        party, and light observers. ``joining`` adds the others, unless ``starts_all`` is set.
 
         Returns client id -> party. Raises ``Refused`` if there are too many nodes.
         """
@@ -128,15 +130,13 @@ class NodeFactories:
             if node.id in self._ledger_nodes:
                 world.add_node(self.node_spec(node))
         foreseen = tuple(step for step in plan if not step.is_typed)
-        parties = [
-            it for it in active_parties(scenario, foreseen) if it not in self.newcomers.parties
-        ]
-        everybody = dict.fromkeys(
-            (*parties, *self.newcomers.parties, *(step.party for step in plan))
-        )
+        late = self.newcomers.parties
+        active = dict.fromkeys((*active_parties(scenario, foreseen), *self.newcomers.nodes))
+        parties = [party for party in active if party not in late]
+        everybody = dict.fromkeys((*parties, *late, *(step.party for step in plan)))
         if problem := room_problem(scenario, len(everybody) + len(self.newcomers.nodes)):
             raise Refused(problem)
-        if not world.MODELS_CONNECTIONS:  # real processes all start at once
+        if starts_all:
             parties = list(everybody)
             world.latecomers.clear()
         if len(everybody) > len(parties) or any(it.verb and it.verb.spec.admit for it in plan):

@@ -77,7 +77,8 @@ class Setup:
         plan: Sequence[Submission] = (),
     ) -> None:
         """``genesis`` is given for a deployed network, whose keys don't derive from the seed.
-        A ``plan`` replaces that of the workloads."""
+        A ``plan`` replaces that of the workloads. Newcomers join only a plain ``World``; any other,
+        such as that of real processes, starts with all of them."""
         if scenario.schedule is not None:
             raise Refused(NO_SIMULATION)
         self.scenario = scenario
@@ -86,8 +87,8 @@ class Setup:
         self.verifier: Final[Verifier] = self.keys.scheme.verifier()
         self.genesis: Final = genesis or make_genesis(scenario, self.keys)
         spec = chain_spec(scenario, self.genesis, self.verifier)
-        if world is not World:
-            # Real processes all start at once, so a later validator is an observer until then.
+        starts_all = world is not World
+        if starts_all:  # a later validator is then an observer until its admission
             later = tuple(newcomers(scenario).nodes)
             spec = replace(
                 spec, directory=spec.directory + later, observers=spec.observers.union(later)
@@ -120,7 +121,7 @@ class Setup:
             self.nodes.observe = self._observe
             if self.session is not None:
                 self.session.exchanges = []
-        self.clients: Final = self.nodes.add_to(self.world, self.plan)
+        self.clients: Final = self.nodes.add_to(self.world, self.plan, starts_all=starts_all)
         """Maps each client node to its party; it grows as newcomers join."""
         self.world.adversary = self._adversary
         self.world.intruder = self._intruder

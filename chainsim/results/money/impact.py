@@ -25,8 +25,9 @@ from chainsim.results.transactions.request_log import RequestRow
 from chainsim.results.transactions.requests import Requests
 from nodes.ledger.currencies import USD
 from scenarios.plan.attackers import client_parties
+from scenarios.plan.newcomers import newcomers
 from scenarios.plan.owners import owners
-from scenarios.schema import Scenario
+from scenarios.schema import Scenario, client_id
 
 
 class _Tally:
@@ -135,8 +136,9 @@ def _absences(requests: Requests, scenario: Scenario) -> Mapping[str, Spans]:
     """When each party was away: its client or one of its validators was down or cut off."""
     validators = owners(scenario)
     away = defaultdict[str, Spans](Spans)
-    for client, party in client_parties(scenario).items():
-        for node in requests.away.keys() & {client, party, *validators.get(party, ())}:
+    for party in (*client_parties(scenario).values(), *newcomers(scenario).parties):
+        desk = client_id(party, (party,))
+        for node in requests.away.keys() & {desk, party, *validators.get(party, ())}:
             away[party] |= requests.away[node]
     return away
 

@@ -10,7 +10,7 @@ from chainsim.checks.context import NodeStatus, RunEnd
 from chainsim.results.summary import NodeLine, Term
 from consensus.types import Committee, NodeId, Sequence
 from scenarios.plan.newcomers import all_ledger_nodes
-from scenarios.schema import Scenario, Validator
+from scenarios.schema import Scenario, Validator, ledger_nodes
 
 
 def lines(
@@ -39,7 +39,9 @@ def lines(
             name=node.name,
         )
 
-    return tuple(map(line, members)), tuple(line(id_) for id_ in known if id_ not in members)
+    # A new node whose admission never took effect is no observer: it may not read the ledger.
+    observers = (node.id for node in ledger_nodes(scenario) if node.id not in members)
+    return tuple(map(line, members)), tuple(map(line, observers))
 
 
 def terms(epochs: Iterable[tuple[Sequence, Committee]]) -> dict[NodeId, tuple[Term, ...]]:

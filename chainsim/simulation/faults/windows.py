@@ -201,6 +201,9 @@ class Window:
             self.held_down.add(host.instance)
         if any(self.of(Hostile)) and host in self.hosts and host.kind == "validator":
             self.touched.nodes[host.id] = Deeds(host.id)
+        for action, rule in self.rules:
+            if isinstance(action, Priorities) and rule.ranks and host in self.hit(action.nodes):
+                rule.ranks.order.append(host.instance)  # it starts with the lowest rank
         if not any(self.of(Gate)):
             self.links = None
 

@@ -17,10 +17,11 @@ from chainsim.text.moments import clock_of, parse_time
 from scenarios.errors import did_you_mean
 from scenarios.plan.attackers import client_parties
 from scenarios.plan.clients import active_parties
+from scenarios.plan.newcomers import governance_verbs, newcomers
 from scenarios.plan.openings import hours_of, real_weeks_of
 from scenarios.plan.owners import OWNER, owners
 from scenarios.plan.submissions import plan_of
-from scenarios.schema import Scenario
+from scenarios.schema import Scenario, client_id
 from scenarios.syntax.overrides import parse_value
 from scenarios.syntax.toml_writer import inline
 from scenarios.units import UnitError, parse_duration, show_duration
@@ -35,7 +36,15 @@ _PERIOD: Final = re.compile(r"(.+?)\.\.(.+)/(.+)")
 def _parties(scenario: Scenario) -> list[str]:
     """The clients of the parties. The members of a crowd have no ids that a fault could name."""
     active = set(active_parties(scenario, plan_of(scenario)))
-    return [node for node, party in client_parties(scenario).items() if party in active]
+    late = newcomers(scenario)
+    clients = client_parties(scenario) | {party: party for party in late.parties}
+    return [client_id(node, late.nodes) for node, party in clients.items() if party in active]
+
+
+def _validators(scenario: Scenario) -> list[str]:
+    """The first validators, and those that ``admit`` adds."""
+    admitted = (verb.admit for verb in governance_verbs(scenario) if verb.admit)
+    return list(dict.fromkeys((*(seat.id for seat in scenario.validators), *admitted)))
 
 
 def _cities(scenario: Scenario) -> list[str]:
@@ -47,7 +56,7 @@ def _cities(scenario: Scenario) -> list[str]:
 
 TARGETS: Final[dict[str, Callable[[Scenario], list[str]]]] = {
     "party": _parties,
-    "validator": lambda scenario: [it.id for it in scenario.validators],
+    "validator": _validators,
     "city": _cities,
     "owner": lambda scenario: [OWNER + it for it in owners(scenario)],
 }

@@ -17,9 +17,10 @@ from scenarios.places.cities import node_cities, party_cities
 from scenarios.places.sites import entry_nodes
 from scenarios.plan.attackers import client_parties
 from scenarios.plan.clients import active_parties
+from scenarios.plan.newcomers import newcomers
 from scenarios.plan.owners import ALL_VALIDATORS
 from scenarios.plan.submissions import plan_of
-from scenarios.schema import Scenario, ledger_nodes, light_observers
+from scenarios.schema import Scenario, client_id, ledger_nodes, light_observers
 from scenarios.units import UnitError
 from scenarios.validation.placement import occupied_cities
 
@@ -83,7 +84,9 @@ def _of_kind(market: Scenario, word: str) -> list[str]:
 
 def _ids(market: Scenario) -> Collection[str]:
     nodes = (*ledger_nodes(market), *light_observers(market))
-    return {*(node.id for node in nodes), *client_parties(market)}
+    late = newcomers(market)
+    desks = (client_id(node, late.nodes) for node in late.nodes)
+    return {*(node.id for node in nodes), *client_parties(market), *late.parties, *desks}
 
 
 def _named(market: Scenario, word: str) -> str:

@@ -29,6 +29,7 @@ from chainsim.runs.build import Simulation
 from chainsim.simulation.dispatch.driver import conditions_of
 from chainsim.simulation.dispatch.interface import Conditions
 from chainsim.simulation.faults.selectors import Selection
+from chainsim.simulation.world import World
 from chainsim.stopping import checkpoint
 from chainsim.stress_testing.screening.schedule import DeadLeader, Doubled, Pace, Schedule
 from chainsim.trace.recorder import Recorder
@@ -39,7 +40,9 @@ from nodes.ledger.transactions import Noop
 from scenarios.faults import Fault
 from scenarios.faults.network import Partition
 from scenarios.faults.windows import windows
+from scenarios.plan.newcomers import governance_verbs
 from scenarios.workload.base import Submission
+from scenarios.workload.verbs import Verbs
 
 PHASE_ANSWERS: Final = 40
 """The length of a shortened phase, in times within which a healthy network answers."""
@@ -58,6 +61,10 @@ class Health(NamedTuple):
     pace: Pace
     request_us: int
     """The time that each request of a burst adds to the wait of the last one."""
+
+
+class CompleteWorld(World):
+    """A world that has its newcomers from the start, since one probe stands for any time of day."""
 
 
 class Probe:
@@ -279,7 +286,9 @@ class Probe:
     ) -> tuple[Requests, list[Conditions]]:
         """Run the network while the clients take turns to send a request at each of the times."""
         market, recorder, conditions = self._market, Recorder(), []
-        scenario = replace(market.scenario, workload=(), faults=faults, duration=duration_us)
+        verbs = tuple(governance_verbs(market.scenario))  # not sent; they describe the newcomers
+        workload = (Verbs(steps=verbs),) if verbs else ()
+        scenario = replace(market.scenario, workload=workload, faults=faults, duration=duration_us)
         sent = list(zip(times_us, cycle(self._senders), strict=False))
         never = [(duration_us + 1, party) for party in market.clients.values()]  # creates clients
         plan = [replace(Submission.of(*step, Noop()), ordering="none") for step in sent + never]
@@ -288,6 +297,7 @@ class Probe:
             recorder,
             frozenset(),
             ExecutionMemo(),
+            world=CompleteWorld,
             genesis=market.genesis,
             plan=plan,
             has_checks=False,  # a probe gives no verdict

@@ -17,9 +17,9 @@ from scenarios.faults.network import Isolate, Partition
 from scenarios.faults.process import Crash, Pause
 from scenarios.market.genesis import has_assets
 from scenarios.metrics import MONEY_FIGURES
+from scenarios.plan.newcomers import governance_verbs
 from scenarios.schema import Scenario
 from scenarios.workload.base import HOUR_US
-from scenarios.workload.verbs import Verbs
 
 MAX_BACKLOG_US: Final = 60_000_000
 """A load is near the capacity if a request would wait this long at half of the network's speed."""
@@ -65,8 +65,6 @@ def light_pace(setup: Simulation, health: Health | None) -> Pace:
         raise NotScreenable("this network leaves requests unanswered even without faults")
     done_us = 0
     for step in setup.plan:
-        if step.is_typed and setup.nodes.client_of(step.party) not in setup.clients:
-            raise NotScreenable(f"the client of {step.party} starts only during the run")
         done_us = max(done_us, step.at_us) + 2 * health.request_us
         if done_us - step.at_us > MAX_BACKLOG_US:
             raise NotScreenable(
@@ -85,10 +83,9 @@ def obstacle_in(scenario: Scenario) -> str:
         return 'in days shorter than calendar.day = "24h", latencies decide what is late'
     if is_external(scenario.consensus.protocol):
         return "an external protocol's process can't be shared among its runs"
-    verbs = (verb for it in scenario.workload if isinstance(it, Verbs) for verb in it.steps)
-    for verb in verbs:
-        if verb.onboard or verb.admit or verb.expel or verb.revoke:
-            return f'"{verb}" changes who takes part in the network'
+    for verb in governance_verbs(scenario):
+        if verb.admit or verb.expel:
+            return f'"{verb}" changes the validators'
     for index, fault in enumerate(scenario.faults):
         if obstacle := _fault_obstacle(fault):
             return f"faults[{index}] ({fault.kind}) {obstacle}"

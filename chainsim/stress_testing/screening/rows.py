@@ -12,7 +12,7 @@ from msgspec.structs import replace
 from chainsim.planning.money import Money, ScreeningPath
 from chainsim.planning.variation import Point, Row, screened_row
 from chainsim.runs.baseline import undisturbed
-from chainsim.runs.build import Simulation, build
+from chainsim.runs.build import Simulation
 from chainsim.runs.forks import Forks
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.stopping import checkpoint
@@ -21,7 +21,7 @@ from chainsim.stress_testing.screening.fast_estimates import FastEstimates
 from chainsim.stress_testing.screening.fast_market import FastMarket
 from chainsim.stress_testing.screening.market import Market
 from chainsim.stress_testing.screening.plain_plan import plain_payments
-from chainsim.stress_testing.screening.probe import Probe
+from chainsim.stress_testing.screening.probe import CompleteWorld, Probe
 from chainsim.stress_testing.screening.refusals import (
     NeedsFullRuns,
     NotScreenable,
@@ -29,6 +29,7 @@ from chainsim.stress_testing.screening.refusals import (
     obstacle_in,
 )
 from chainsim.stress_testing.screening.schedule import Pace, Schedule
+from chainsim.trace.recorder import Recorder
 from scenarios.schema import Scenario
 
 Tasks = Mapping[int, tuple[Scenario, Point]]
@@ -52,7 +53,7 @@ class Screening:
 
     def __init__(self, scenario: Scenario) -> None:
         with gc_disabled():
-            self.setup: Final = build(undisturbed(scenario))
+            self.setup: Final = Simulation(undisturbed(scenario), Recorder(), world=CompleteWorld)
             self.probe: Final = Probe(self.setup)
             self._refusal: NotScreenable | None = None
             try:
