@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager
 from functools import cached_property, partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final, Self
+from typing import TYPE_CHECKING, Any, Final, NoReturn, Self
 
 import trio
 
@@ -69,6 +69,14 @@ class _DeployedParty:
         if asset in LATER_CODES and not self._folder.spec.genesis.rules.currency_decimals:
             raise Refused(f"pay: rules version 1 counts {asset} in minor units; {otherwise}")
         return {"source": transfer.source, "target": transfer.target, "amount": transfer.amount}
+
+    def statement(self, after: str | None = None, *, account: str | None = None) -> NoReturn:
+        """Raises ``Refused``, because deployed validators don't answer this query."""
+        raise Refused(
+            "statement() works only in simulation, with the parties of chainsim.testing. For a "
+            f"deployment, run chainsim show FOLDER {account or self.id} on a stopped validator's "
+            "folder or a collected run."
+        )
 
     def _account(self, account: str | None) -> str:
         if account is not None:

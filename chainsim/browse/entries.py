@@ -80,7 +80,8 @@ class Entries:
         return transaction_line(receipt.sender, receipt.body, subjects, is_accepted=is_accepted)
 
     def of(self, receipt: ReceiptRow, *, has_line: bool = True) -> Entry:
-        end = self.outcomes.stages(receipt)[-1]
+        stages = self.outcomes.stages(receipt)
+        end = stages[-1]
         request = self.request(receipt)
         queued_us = None
         if receipt.type in QUEUEING and "queued_us" in end.receipt.data:
@@ -94,7 +95,7 @@ class Entries:
             line=self.line(receipt) if has_line else "",
             outcome=end.outcome,
             code=receipt.code,
-            reason=self._reason(receipt, end),
+            reason=self._reason(receipt, stages),
             hash=receipt.digest,
             height=receipt.height,
             position=receipt.position,
@@ -110,8 +111,8 @@ class Entries:
             return None
         return request
 
-    def _reason(self, receipt: ReceiptRow, end: Stage) -> str:
-        subjects = self.source.subjects
+    def _reason(self, receipt: ReceiptRow, stages: list[Stage]) -> str:
+        subjects, end = self.source.subjects, stages[-1]
         if receipt.code != OK:
             return refusal_line(receipt.code, receipt.detail, receipt.body, subjects)
         if end.code:
@@ -119,11 +120,12 @@ class Entries:
         if end.outcome == "cancelled":
             is_offer = step_of(end.receipt.type).kind == "offer"
             return "the offer was cancelled" if is_offer else self.line(end.receipt)
-        if end.outcome == "settled" and end.receipt.type == "AUCTION_SETTLE":
-            # A bid may be filled in part, and its line states the whole.
-            allotment = self.outcomes.stages(receipt)[-2].amount
-            return f"it was allotted {subjects.units.text(*allotment)}" if allotment else ""
-        return _REASONS.get(end.outcome, "")
+        reason = _REASONS.get(end.outcome, "")
+        # A bid or an order may be filled in part, and its line states the whole.
+        if allotment := self.outcomes.allotment(stages):
+            allotted = f"it was allotted {subjects.units.text(*allotment)}"
+            return f"{allotted}, but {reason}" if reason else allotted
+        return reason
 
     @cached_property
     def unordered(self) -> dict[str, RequestRow]:

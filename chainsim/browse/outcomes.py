@@ -22,7 +22,9 @@ from nodes.ledger.codes import OK
 from nodes.ledger.deals import ENDINGS, step_of, types_of
 from nodes.ledger.issuance.auction_report import bid_result
 from nodes.ledger.issuance.offer_settlement import lapse_codes
+from nodes.ledger.receipts import Posting
 from nodes.ledger.references import REPEAT
+from nodes.ledger.settled_deals import SettledDeal, settled_deals
 
 _OVERRULING: Final = tx.types_with("cancels trades")
 
@@ -48,6 +50,7 @@ class Outcomes:
 
     def __init__(self, source: Source) -> None:
         self._source: Final = source
+        self._fills: Final[dict[tuple[int, int], dict[str, SettledDeal]]] = {}
 
     @cached_property
     def _deals(self) -> dict[tuple[str, str], list[ReceiptRow]]:
@@ -103,6 +106,19 @@ class Outcomes:
         if stages[-1].outcome == "waiting" and self._source.missing_blocks:
             stages[-1] = stages[-1]._replace(outcome="unknown")  # its end may be in the gap
         return stages
+
+    def allotment(self, stages: list[Stage]) -> tuple[int, str] | None:
+        """The minor units and the series that a bid was allotted, or for which an order settled."""
+        own, end = stages[0].receipt, stages[-1].receipt
+        if step_of(own.type).kind != "order" or stages[-1].outcome != "settled":
+            allotting = (each for each in stages if step_of(each.receipt.type).effect == "allots")
+            return next((stage.amount for stage in allotting), None)
+        if (place := (end.height, end.position)) not in self._fills:
+            rows = lookup.postings(self._source.database, height=end.height, position=end.position)
+            sales = settled_deals(end.type, end.data, [Posting(*row[2:]) for row in rows])
+            self._fills[place] = {sale.orderer: sale for sale in sales}
+        sale = self._fills[place][deals.orderer(own.body)]
+        return sale.quantity or 0, sale.asset
 
     def _later(self, receipt: ReceiptRow) -> list[ReceiptRow]:
         return [other for other in self._deals[deal_of(receipt)] if other.order > receipt.order]
@@ -163,8 +179,7 @@ class Outcomes:
 
     def _order(self, order: ReceiptRow) -> Iterator[Stage]:
         """An order in an offer ends with the receipt that takes or releases what it reserved."""
-        field = "securities_account" if isinstance(order.body, tx.Tender) else "cash_account"
-        account = getattr(order.body, field, "")
+        account = deals.orderer(order.body)
         *_, reserved = self._postings(order, account)
         unfilled: Outcome = "unfilled"
         candidates = [*self._later(order), *self._overruling]

@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+import datetime
 from decimal import Decimal
+from typing import Literal
 
 import msgspec
+
+from nodes.ledger.settled_deals import SettledKind
 
 
 class Amount(msgspec.Struct, frozen=True):
@@ -28,6 +32,44 @@ class StatementLine(msgspec.Struct, frozen=True):
     """The change of each partition."""
 
 
+class DealLine(msgspec.Struct, frozen=True, kw_only=True):
+    """The effect of one deal on one balance. The lines of a deal, such as those of a trade's cash
+    and securities, differ only in ``counterparty``, ``account``, ``change`` and ``balance``."""
+
+    id: str
+    """Names the deal, uniquely within the chain."""
+    kind: SettledKind
+    date: datetime.date | None
+    """The ledger's business day; None if none is known to have been open."""
+    height: int
+    time_us: int
+    transaction: str
+    line: str
+    counterparty: str | None
+    asset: str
+    """What the deal is about: the security of a trade or a coupon, or the currency of a payment."""
+    quantity: Amount | None
+    price: Decimal | None
+    """``cash`` for 100 of face value, or else for one unit."""
+    cash: Amount | None
+    """What was paid for the asset or as its income, with accrued interest and before ``tax``."""
+    tax: Amount | None
+    reference: str
+    """The sender's reference, or else the id of any payment, trade, sale or official order."""
+    account: str
+    change: Amount
+    balance: Amount
+
+
+class Reservation(msgspec.Struct, frozen=True):
+    """An amount that an unsettled trade, or an order in an offer, has reserved."""
+
+    kind: Literal["trade", "offer"]
+    reference: str
+    counterparty: str | None
+    amount: Amount
+
+
 class Statement(msgspec.Struct, frozen=True):
     """The history of one asset in one account."""
 
@@ -38,3 +80,7 @@ class Statement(msgspec.Struct, frozen=True):
     closing: Amount
     partitions: dict[str, Amount]
     """The parts of the closing balance."""
+    deals: tuple[DealLine, ...] = ()
+    reservations: tuple[Reservation, ...] | None = None
+    custodian: str | None = None
+    """The firm that keeps the account. It and ``reservations`` need the ledger's state."""

@@ -8,6 +8,7 @@ from typing import TypeVar
 from chainsim.browse.layout import Cell, Link, Section, TableRow
 from chainsim.browse.source import Source
 from chainsim.browse.values import Amount, Entry
+from nodes.ledger.deals import step_of
 
 T = TypeVar("T")
 
@@ -80,8 +81,10 @@ def cut(items: Sequence[T], limit: int | None) -> tuple[Sequence[T], int]:
 
 
 def told(entry: Entry) -> str:
-    """A transaction's line, with the reason if the ledger refused it."""
+    """A transaction's line, with the reason for a refusal, or what a bid or an order got."""
     has_reason = entry.outcome in ("refused", "lapsed")
+    if entry.reason and step_of(entry.type).kind in ("bid", "order"):
+        has_reason |= entry.outcome in ("settled", "waiting")
     return f"{entry.line}: {entry.reason}" if has_reason else entry.line
 
 

@@ -14,6 +14,7 @@ from chainsim.testing.base import make_scenario
 from chainsim.testing.control import Cluster, Duration, duration_us
 from chainsim.testing.party import READ_US, Business, PartySession, Transactions
 from chainsim.testing.pending import Pending
+from chainsim.testing.statements import StatementPage
 from chainsim.testing.task_driver import TaskDriver
 from scenarios.schema import Scenario
 
@@ -98,6 +99,11 @@ class AsyncSimulatedParty(Business[Awaitable[Result]]):
 
     def receipt(self, key: str | int) -> Awaitable[Lookup]:
         return self._driver.tracked(lambda: _read(lambda: self._session.receipt(key)))
+
+    def statement(
+        self, after: str | None = None, *, account: str | None = None
+    ) -> Awaitable[StatementPage]:
+        return self._driver.tracked(lambda: _read(lambda: self._session.statement(after, account)))
 
     async def _results(self, sent: Sequence[Pending]) -> list[Result]:
         for pending in sent:

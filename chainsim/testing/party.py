@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import warnings
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from functools import partial
+from functools import cached_property, partial
 from pathlib import Path
 from typing import Any, Final, Generic, NamedTuple, TypeVar
 
@@ -25,6 +25,7 @@ from chainsim.testing.pending import (
     readable,
     verb_result,
 )
+from chainsim.testing.statements import StatementFeed, StatementPage
 from chainsim.testing.stepper import Stepper
 from nodes.ledger.kinds import PAYMENT
 from nodes.ledger.transactions import Transaction, decode, type_of
@@ -157,6 +158,16 @@ class PartySession:
         state = queries.PaymentState(payment.id, payment.status) if payment else None
         found_by: FoundBy = "reference" if first.content else "number"
         return Lookup(answer.height, result, payment=state, found_by=found_by)
+
+    def statement(self, after: str | None, account: str | None) -> StatementPage:
+        self._validator()  # like any query, it needs a running validator
+        if account is not None:
+            self.balance(account)  # refuses an account that the party may not read
+        return self._feed.page(self.party, account, after)
+
+    @cached_property
+    def _feed(self) -> StatementFeed:
+        return StatementFeed(self._stepper)
 
     def _ask(self, kind: queries.Kind, subject: str) -> queries.Answer:
         question = queries.Question(kind, subject, nonce=b"")
@@ -296,3 +307,9 @@ class SimulatedParty(Business[Result]):
         """The party's own receipt, by reference (a string) or request number (an integer)."""
         self._session.cluster.run_for(READ_US)
         return self._session.receipt(key)
+
+    def statement(self, after: str | None = None, *, account: str | None = None) -> StatementPage:
+        """The deals since the cursor ``after``, and the next cursor; by default of all accounts
+        that the party owns. A custodian may name a client's ``account``."""
+        self._session.cluster.run_for(READ_US)
+        return self._session.statement(after, account)

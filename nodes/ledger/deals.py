@@ -11,7 +11,7 @@ from typing import Final, Literal
 
 from nodes.ledger import kinds, receipts
 from nodes.ledger.bodies import Body, DealEffect, DealKind, DealStep
-from nodes.ledger.transactions import BODIES
+from nodes.ledger.transactions import BODIES, Tender
 
 _NO_STEP: Final = DealStep("none", "advances")
 STEPS: Final[dict[str, DealStep]] = {
@@ -64,3 +64,8 @@ def state_key(type_name: str, data: Mapping[str, str], body: Body | None) -> kin
     if step_of(type_name).kind == "bid" and "number" in data:  # a sealed bid has no number yet
         return kinds.BID, id_, data["number"].zfill(6)
     return (_ENTRIES[kind], id_) if kind in _ENTRIES else None
+
+
+def orderer(order: Body | None) -> str:
+    """The account in which an order reserves, and by which its offer knows it."""
+    return getattr(order, "securities_account" if isinstance(order, Tender) else "cash_account", "")

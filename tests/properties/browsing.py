@@ -22,6 +22,7 @@ from consensus.protocol import declaration_of
 from nodes.ledger.execution import Ledger
 from nodes.ledger.kinds import DVP, PAYMENT
 from nodes.ledger.transactions import decode
+from tests.properties.statements import deals_add_up, deals_agree
 from tests.unit.report.explorer import explorer_agrees
 
 DEALS = ("PAYMENT_QUEUE", "DVP_PROPOSE", "BID", "BID_REVEAL", "SUBSCRIBE", "TENDER")
@@ -31,6 +32,7 @@ def browsing_cases(run: Run) -> Iterator[str]:
     """All comparisons, for a run that this version has just saved."""
     yield from balances_agree(run)
     yield from outcomes_agree(run)
+    yield from deals_agree(run)
     yield from screens_agree(run)
     assert run.folder is not None
     yield from explorer_agrees(run.folder)
@@ -42,6 +44,7 @@ def _equal(found: object, expected: object, what: object) -> str:
 
 def balances_agree(run: Run) -> Iterator[str]:
     """Every statement ends at the stored balance, and holders add up to the supply."""
+    yield from deals_add_up(run)
     stored = Counter[tuple[str, str]]()
     for row in run.balances.rows():
         stored[row["account"], row["asset"]] += row["amount_minor"]

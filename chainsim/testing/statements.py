@@ -1,0 +1,87 @@
+"""Gives a party the lines of its statement that follow a cursor.
+
+A cursor names a chain, a height and the hash of that block. So it outlives the service that stored
+it, and is refused on another branch of a fork, where it would skip or repeat deals.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter, defaultdict
+from typing import Final, NamedTuple
+
+from chainsim.browse.deal_book import DealBook
+from chainsim.browse.statement_values import DealLine
+from chainsim.testing.errors import WrongUse
+from chainsim.testing.stepper import Stepper
+from chainsim.text.subjects import Subjects
+from nodes.block import Block
+from nodes.ledger.succession import opening_balances
+
+_DIGITS: Final = 16
+"""The hexadecimal digits of a hash that a cursor keeps."""
+
+
+class StatementPage(NamedTuple):
+    """The new lines of a statement, and the cursor that the next call takes as ``after``."""
+
+    lines: list[DealLine]
+    cursor: str
+
+
+class StatementFeed:
+    """Follows the longest honest chain of a cluster, and reads each block once."""
+
+    def __init__(self, stepper: Stepper) -> None:
+        self._stepper: Final = stepper
+        self._genesis: Final = stepper.simulation.genesis
+        self._openings: Final[dict[str, Counter[str]]] = defaultdict(Counter)
+        for (account, asset, _), minor in opening_balances(self._genesis).items():
+            self._openings[account][asset] += minor
+        self._reset()
+
+    def _reset(self) -> None:
+        self._book = DealBook(self._genesis, Subjects.of(self._genesis))
+        self._hashes = [self._genesis.hash]
+
+    def page(self, party: str, account: str | None, after: str | None) -> StatementPage:
+        """The lines of one account, or else of all that ``party`` owns."""
+        blocks = self._new_blocks()
+        if blocks and blocks[0].header.parent != self._hashes[-1]:  # another branch is longer
+            self._reset()
+            blocks = self._new_blocks()
+        for block in blocks:
+            self._book.add_block(block)
+            self._hashes.append(block.header.hash)
+        above, height = 0 if after is None else self._height(after), len(self._hashes) - 1
+        if after and above >= height:  # restarted validators may even be behind the cursor
+            return StatementPage([], after)
+        owners = self._book.subjects.owners
+        accounts = [account] if account else [id_ for id_ in owners if owners[id_] == party]
+        lines = self._book.lines({id_: self._openings[id_] for id_ in accounts}, above)
+        return StatementPage(list(lines), self._cursor(height))
+
+    def _new_blocks(self) -> list[Block]:
+        history, honest = self._stepper.history, self._stepper.simulation.context.honest
+        chains = (history.ancestry(node, len(self._hashes) - 1) for node in sorted(honest))
+        return max(chains, key=len)
+
+    def _cursor(self, height: int) -> str:
+        chain, block = (self._hashes[index].hex()[:_DIGITS] for index in (0, height))
+        return f"{chain}:{height}:{block}"
+
+    def _height(self, cursor: object) -> int:
+        chain = self._genesis.hash.hex()[:_DIGITS]
+        parts = re.fullmatch(f"{chain}:([0-9]{{1,18}}):[0-9a-f]{{{_DIGITS}}}", str(cursor))
+        if not parts:
+            raise WrongUse(
+                f"{cursor!r} is no cursor of this chain: pass the one that statement() returned, "
+                "or None for all lines"
+            )
+        height = int(parts[1])
+        if height < len(self._hashes) and cursor != self._cursor(height):
+            raise WrongUse(
+                f"the cursor follows another block {height} than this ledger has, so it is from "
+                "another run or branch of a fork; read all lines again with after=None"
+            )
+        return height
