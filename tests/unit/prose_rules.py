@@ -22,6 +22,8 @@ PARSERS = {
     "dashboard/panels/events.py:_matching": "a filter that the user typed",
     "dashboard/wording.py:with_names": "the node ids in a text of the trace, such as a cause",
     "planning/cost_figures.py:is_between_cities": "a key of lines in the JSON of costs",
+    "proofs/file.py:is_proof": "the field format in the JSON of a proof",
+    "proofs/file.py:read_proof": "the field format in the JSON of a proof",
     "stress_testing/page/heat_map.py:_label_starts": "a time in the notation of scenarios",
     "results/money/ending.py:stored_failure": "the reason of a failed settlement in a summary",
     "results/service/reasons.py:recorded_reason": "the cause of a period in a stored run",

@@ -14,28 +14,12 @@ import chainsim
 from chainsim.browse.layout import Screen, Section, notebook_html, text_lines
 from tests.cases import sized
 from tests.properties.browsing import balances_agree, outcomes_agree
-
-FAST = {"consensus.signatures": "fast"}
-BOND = "PIB-5Y-05MAR2024"
+from tests.unit.browse.scripts import BOND, FAST, payment, scripted
 
 
 @cache
 def gridlock():
     return chainsim.run("gridlock").chain
-
-
-def scripted(*steps):
-    """A run in the market of ``gridlock`` whose steps are (sender, type, body), a second apart."""
-    script = [
-        {"at": f"{second}s", "from": sender, "tx": type_, "body": body}
-        for second, (sender, type_, body) in enumerate(steps, start=1)
-    ]
-    changes = {"workload": [{"kind": "script", "steps": script}], "expect": {"refusals": "ignore"}}
-    return chainsim.run("gridlock", settings=FAST | changes)
-
-
-def payment(source, target, amount):
-    return {"source": f"{source}/cash", "target": f"{target}/cash", "amount": f"{amount} PKR"}
 
 
 def test_screens_of_gridlock(golden):

@@ -14,7 +14,7 @@ from chainsim.text.deals import DEAL_LINES
 from nodes.ledger.settled_deals import SettledKind
 from tests.cases import sized
 from tests.properties.statements import deals_add_up, deals_agree
-from tests.unit.browse.test_chain import BOND, FAST, payment, scripted
+from tests.unit.browse.scripts import BOND, FAST, payment, scripted
 
 MARKET = """
 schema = 6
