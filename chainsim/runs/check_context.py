@@ -90,7 +90,8 @@ def check_context(setup: Setup, clients: Mapping[NodeId, str]) -> CheckContext:
     entry_nodes = {client: setup.spec.entry_nodes.of(party) for client, party in clients.items()}
     watching = {}
     for observer in light_observers(scenario):
-        names, parties = watch_list(observer.watch, setup.genesis, setup.plan)
+        foreseen = (step for step in setup.plan if not step.is_typed)
+        names, parties = watch_list(observer.watch, setup.genesis, foreseen)
         watching[observer.id] = Watching(names, observer.max_age, parties)
     return CheckContext(
         committee=committee,

@@ -109,6 +109,8 @@ class NodeFactories:
         self.observe: Callable[[NodeId, bool, int, Event | None, list[Effect]], None] | None = None
         """An optional callback for each validator event: (node, is twin, time, event, effects)."""
         self._cosigning_keys: Final = defaultdict[str, dict[str, Signer]](dict)
+        self._council_keys: Final[dict[str, Signer]] = {}
+        """The keys with which the validators' parties co-sign proactive key rotations."""
         self._later_terms: Final = later_terms(scenario)
         self.key_rings: Final[dict[NodeId, KeyRing]] = {}
         self._operators: Final = set(spec.directory)
@@ -141,9 +143,9 @@ class NodeFactories:
             world.latecomers.clear()
         if len(everybody) > len(parties) or any(it.verb and it.verb.spec.admit for it in plan):
             world.network.allows_look_ahead = False  # CPUs don't foresee that a step boots a node
+        self._add_services(world, foreseen)
         for step in plan:
             self.supply_keys(step)
-        self._add_services(world, foreseen)
         for party in parties:
             world.add_node(self.client_spec(world, party))
         # Added last, so that observers don't shift the other nodes' random draws.
@@ -157,15 +159,18 @@ class NodeFactories:
         for party, newcomer in self.newcomers.parties.items():
             if newcomer.role != "investor":
                 self._operators.add(party)
-        for step in steps:
-            verb = step.verb.spec if step.verb else None
-            name = verb and (verb.onboard or verb.admit)
-            if verb and name in self.newcomers.parties:
-                client = world.latecomers[self.client_of(name)] = self.client_of(name)
-                # A name means the node, but a typed `admit` can't change what it meant before.
-                if verb.admit and not (verb.typed and name in world.latecomers):
-                    world.latecomers[name] = name
-                world.latecomers.setdefault(name, client)
+        for verb in (step.verb.spec for step in steps if step.verb):
+            if verb.admit:
+                self._council_keys[verb.admit] = self._keys.party(verb.admit)
+            name = verb.onboard or verb.admit
+            if name not in self.newcomers.parties:
+                continue
+            client = self.client_of(name)
+            world.latecomers[client] = client
+            # The name means the node, but a typed `admit` can't change what it has meant so far.
+            if verb.admit and not (verb.typed and name in world.latecomers):
+                world.latecomers[name] = name
+            world.latecomers.setdefault(name, client)
 
     def supply_keys(self, submission: Submission) -> None:
         """Gives a client the further keys that a submission needs, even while the client runs."""
@@ -268,8 +273,9 @@ class NodeFactories:
     def _add_services(self, world: World, plan: tuple[Submission, ...]) -> None:
         """Registers with ``world`` the clients that submit reconfigurations and evidence."""
         if secretary := council_secretary(self._scenario, plan):
-            members = (*self._genesis.committee.ids, *self.newcomers.nodes)
-            self._cosigning_keys[secretary] |= {id_: self._keys.party(id_) for id_ in members}
+            seats = self._genesis.committee.ids
+            self._council_keys.update({id_: self._keys.party(id_) for id_ in seats})
+            self._cosigning_keys[secretary] = self._council_keys
             world.council = Council(secretary, self.client_of(secretary))
         for workload in self._scenario.workload:
             if isinstance(workload, EvidenceDesk):
