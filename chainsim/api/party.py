@@ -22,7 +22,7 @@ from chainsim.processes.deployed.submit import submit
 from scenarios.syntax.minor_units import LATER_CODES
 from scenarios.units import UnitError, parse_duration
 from scenarios.verbs.names import Names
-from scenarios.verbs.spec import VerbError
+from scenarios.verbs.spec import FIELDS, VerbError
 from scenarios.verbs.typed import amounts_of, plain_amount
 
 Place = str | os.PathLike[str]
@@ -43,7 +43,7 @@ class _DeployedParty:
     if not TYPE_CHECKING:  # a type checker would accept every name
 
         def __getattr__(self, name: str) -> object:
-            if name in ("issue", "sell", "redeem", "freeze", "unfreeze"):
+            if name in FIELDS:
                 raise AttributeError(
                     f"only simulated parties can {name}(), because it may sign with other "
                     "parties' keys. Send each party's own transactions with submit()"
@@ -61,14 +61,20 @@ class _DeployedParty:
         otherwise = 'use submit("TRANSFER", ...)'
         try:
             plain = plain_amount(amounts_of(self._names), amount, "pay")
-            _, transfer = self._names.transfer(plain, self.id, to)
+            money = self._names.money(plain, "pay")
+            source = self._names.account(self.id, money.asset, "from").id
+            # An account that was opened later is known only by its full id. A guess from a party's
+            # name could pay whoever has opened an account of that name.
+            target = to if "/" in to else self._names.account(to, money.asset, "to").id
         except VerbError as error:
             remedy = f"For an account or series that is not in the genesis, {otherwise}"
+            if error.field == "to":
+                remedy = "For a party that has joined later, give the full id of its account"
             raise Refused(f"{error.field}: {error}\n{remedy}") from None
-        asset = transfer.amount.asset
+        asset = money.asset
         if asset in LATER_CODES and not self._folder.spec.genesis.rules.currency_decimals:
             raise Refused(f"pay: rules version 1 counts {asset} in minor units; {otherwise}")
-        return {"source": transfer.source, "target": transfer.target, "amount": transfer.amount}
+        return {"source": source, "target": target, "amount": money}
 
     def statement(self, after: str | None = None, *, account: str | None = None) -> NoReturn:
         """Raises ``Refused``, because deployed validators don't answer this query."""

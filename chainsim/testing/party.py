@@ -1,4 +1,4 @@
-"""The parties of a cluster, with the interface of ``chainsim.Party`` and the six verbs."""
+"""The parties of a cluster, with the interface of ``chainsim.Party`` and the verbs."""
 
 from __future__ import annotations
 
@@ -27,10 +27,9 @@ from chainsim.testing.pending import (
 )
 from chainsim.testing.statements import StatementFeed, StatementPage
 from chainsim.testing.stepper import Stepper
-from nodes.ledger.kinds import PAYMENT
+from nodes.ledger.kinds import PARTY, PAYMENT
 from nodes.ledger.transactions import Transaction, decode, type_of
 from nodes.validator import Validator
-from scenarios.verbs.names import Names
 from scenarios.verbs.spec import Verb
 from scenarios.workload import Submission
 
@@ -112,6 +111,7 @@ class PartySession:
 
     def _send(self, order: orders.Order, cosigners: tuple[str, ...]) -> Pending:
         self._check_reference(order.reference)
+        self._check_registered()
         for warning in order.warnings:
             warnings.warn(warning, stacklevel=5)
         signed = _signed(order)
@@ -121,6 +121,14 @@ class PartySession:
         text = f"{transaction.type} of {self.party}"
         return PendingTransaction(self._stepper, text, ticket, signed, order.relative)
 
+    def _check_registered(self) -> None:
+        """Validators don't answer a stranger, which would look like a stall of the network."""
+        if self.party in self._genesis.roles:
+            return
+        validator = self._stepper.most_advanced()
+        if validator and validator.ledger.get(PARTY, self.party) is None:
+            raise WrongUse(f"{self.party} is not registered; wait until its onboarding succeeds")
+
     def _check_reference(self, reference: object) -> None:
         if reference and not self._genesis.rules.envelope_fields:
             raise WrongUse("a reference needs genesis.rules_version = 2 or later")
@@ -128,7 +136,8 @@ class PartySession:
     def balance(self, account: str | None) -> Balance:
         if account is None:
             with as_wrong_use():
-                account = Names(self._genesis).account(self.party, self._genesis.currency, "").id
+                names = self._stepper.recording.live.planner.names
+                account = names.account(self.party, self._genesis.currency, "").id
         answer = self._ask("balance", account)
         if answer.holdings is None:
             raise WrongUse(
@@ -256,6 +265,37 @@ class Business(Generic[R]):
     def unfreeze(self, target: str, *, reference: str | None = None) -> R:
         """Lifts a ``freeze``."""
         return self._verb(unfreeze=target, by=self.id, reference=reference)
+
+    def onboard(
+        self,
+        party: str,
+        *,
+        as_: str | None = None,
+        country: str | None = None,
+        city: str | None = None,
+    ) -> R:
+        """Registers an investor as this party's client, or a bank, exchange or registrar."""
+        return self._verb(onboard=party, by=self.id, as_=as_, country=country, city=city)
+
+    def license(self, exchange: str, *, as_: str | None = None) -> R:
+        """Grants a full licence, or only a ``"noc"``. It also lifts a ``suspend``."""
+        return self._verb(license=exchange, by=self.id, as_=as_)
+
+    def suspend(self, exchange: str) -> R:
+        """Suspends a licence, which also stops the exchange's clients."""
+        return self._verb(suspend=exchange, by=self.id)
+
+    def revoke(self, exchange: str) -> R:
+        """Ends a licence for good. The result's ``detail`` says whether the seat goes too."""
+        return self._verb(revoke=exchange, by=self.id)
+
+    def admit(self, node: str, *, city: str | None = None) -> R:
+        """Proposes a new validator, and is done when that has caught up and can vote."""
+        return self._verb(admit=node, by=self.id, city=city)
+
+    def expel(self, node: str) -> R:
+        """Proposes to remove a validator, and is done when that has no vote."""
+        return self._verb(expel=node, by=self.id)
 
 
 class Sender(Business[Pending]):
