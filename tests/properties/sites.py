@@ -75,7 +75,28 @@ def site_market(
         _add_verbs(Stream(seed, "sites/verbs"), market)
         if market["genesis"].get("rules_version") == 9:
             _add_wheat(Stream(seed, "sites/wheat"), market)
+    if seed % 5 == 3 and not has_verbs:
+        _add_governance(Stream(seed, "sites/governance"), market)
     return market
+
+
+def _add_governance(draw: Stream, market: Table) -> None:
+    """An exchange is licensed, takes a client and a seat, and loses its licence again."""
+    for role in ("licensor", "registrar"):
+        market["genesis"]["parties"].append({"id": role, "role": role, "city": _cities(market)[0]})
+    verbs = [
+        {"onboard": "bourse", "as": "exchange", "city": draw.pick(_cities(market))},
+        {"license": "bourse"},
+        {"onboard": "saver", "by": "bourse"},
+        {"pay": "100.00 EUR", "from": draw.pick(BANKS), "to": "saver"},
+    ]
+    if market["consensus"]["protocol"] != "raft":
+        verbs += {"admit": "bourse"}, {"expel": draw.pick(market["validators"])["id"]}
+    verbs.append({draw.pick(("suspend", "revoke")): "bourse"})
+    minutes = sorted(draw.between(OPENS, CLOSES - 10) for _ in verbs)
+    timed = zip(verbs, minutes, strict=True)
+    steps = [verb | {"at": f"{minute}m", "expect_code": "any"} for verb, minute in timed]
+    market["workload"].append({"kind": "verbs", "steps": steps})
 
 
 def _add_verbs(draw: Stream, market: Table) -> None:

@@ -28,6 +28,8 @@ class Permissions:
         self.register: Final = register
         self.seated: dict[NodeId, Sequence] = dict.fromkeys(register.members, 0)
         """The validators in force, each with the block after which its term began."""
+        self.epoch_height = 0
+        """The block after which those validators took over."""
         self.ordered_us = -1
         """When the latest change of the validators became known."""
         self._is_scheduled = False
@@ -69,7 +71,7 @@ class Permissions:
                 self.ordered_us = now_us
             elif receipt.type == EPOCH_END:
                 _epoch, *members = receipt.data
-                height = block.header.height
+                height = self.epoch_height = block.header.height
                 self.seated = {node: self.seated.get(node, height) for node, _key in members}
                 self.register.reseat(self.seated)
                 self._is_scheduled = False

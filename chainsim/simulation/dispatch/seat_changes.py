@@ -14,7 +14,7 @@ from chainsim.simulation.dispatch.interface import Alarm, Effect
 from chainsim.simulation.dispatch.permissions import Permissions
 from chainsim.simulation.dispatch.steps import Step
 from chainsim.simulation.dispatch.verb_run import VerbRun
-from consensus.types import NodeId, Sequence
+from consensus.types import NodeId, Sequence, quorum_size
 from scenarios.verbs.spec import CATCH_UP_US, Seat
 
 
@@ -86,9 +86,16 @@ class SeatChanges:
         if node in register.members:
             has_lapsed = run.verb.spec.revoke and register.licence(node) == "LAPSED"
             return "untouched" if has_lapsed else "kept"
-        if node in self._permissions.seated:
-            return None
-        return "lost" if run.had_seat else "none"
+        if not run.had_seat:
+            return "none"
+        return "lost" if node not in self._permissions.seated and self._has_taken_over() else None
+
+    def _has_taken_over(self) -> bool:
+        """Whether a quorum is in the latest epoch. Until then, the old validators may still have to
+        sign their last checkpoint, so the one that leaves can't be switched off."""
+        seated, height = self._permissions.seated, self._permissions.epoch_height
+        entered = [node for node in seated if self._entered.get(node, 0) >= height]
+        return len(entered) >= quorum_size(len(seated))
 
     def _admission(self, now_us: int, run: VerbRun) -> Seat | None:
         node, permissions = run.verb.spec.subject, self._permissions

@@ -226,3 +226,14 @@ def test_the_first_frames_show_running_validators_seconds_and_no_rate() -> None:
 
 def test_a_small_payment_leads_the_activity_of_a_short_run() -> None:
     assert "─ 00:00:05 10.00 USD Bank A to Bank B" in command(market(5_000_000), PAY, 1_000_000)
+
+
+def test_stranger_replaces_a_validator_at_the_prompt() -> None:
+    app = market()
+    assert "first `admit` another" in command(app, "expel exchange-b", 1_000_000)
+    command(app, "onboard htx as exchange country SG city dubai")
+    command(app, "add-validator node=htx")
+    assert "exchange-b no longer votes" in command(app, "remove-validator v3", 15_000_000)
+    command(app, "crash exchange-a")
+    assert "✓ final" in command(app, PAY, 1_000_000).rpartition("pay 10")[2]
+    assert_repeats(app)
