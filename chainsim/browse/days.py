@@ -38,9 +38,21 @@ class Days:
         )
         """The run's clock, with the ledger's first day and closed days."""
 
-    def business_day(self, at_us: int) -> datetime.date | None:
+    def _business_day(self, at_us: int) -> datetime.date | None:
         """The day in force, or the first one before it opens; None if no day was ever opened."""
         if not self._openings:
             return None
         opened = bisect_right(self._openings, at_us, key=lambda opening: opening[0])
         return self._openings[max(opened - 1, 0)][1]
+
+    def date_text(self, at_us: int, end_us: int) -> str:
+        """The date at a time, if there is one. The chain is known up to ``end_us``."""
+        clock = self.clock
+        # A deadline may lie after the end, when only the plan knows the day.
+        signed = self._business_day(at_us) if at_us <= end_us else None
+        is_planned = clock.is_real or (not signed and at_us <= 2 * end_us + clock.day_us)
+        planned = clock.date(at_us) if is_planned else None
+        if signed and planned and planned > signed:
+            return f"{planned:%A %Y-%m-%d} (business day {signed})"
+        day = signed or planned
+        return f"{day:%A %Y-%m-%d}" if day else ""

@@ -29,8 +29,6 @@ from chainsim.text.amounts import Units, unit_of
 from chainsim.text.moments import Clock
 from chainsim.text.prose import sentences
 from chainsim.text.subjects import DEFINING, Subjects
-from chainsim.trace.records import Final as FinalRecord
-from chainsim.trace.records import Submitted
 from consensus.declaration import Declaration
 from consensus.protocol import PROTOCOLS, declaration_of
 from nodes.ledger import kinds
@@ -119,11 +117,6 @@ class Source:
             return self.notes
         lack = f"The ledger's state is unknown, because {self._state}."
         return (*self.notes, f"{lack} Licences and later changes of terms are not shown.")
-
-    def custodian(self, party: str) -> str | None:
-        """The firm that keeps an investor's accounts; None if there is none, or it is unknown."""
-        record = self.state.get(kinds.PARTY, party) if self.state else None
-        return record.custodian if record and record.custodian else None
 
     @cached_property
     def protocol(self) -> Declaration | None:
@@ -268,16 +261,7 @@ class Source:
             rows = map(RequestRow._make, self.database.rows("requests", RequestRow._fields))
             return [row for row in rows if row.outcome != "not-due"]
         # The first releases have these times only in their traces.
-        sent: dict[tuple[str, int], RequestRow] = {}
-        for record in traced.records(self.trace, rb'"record":"(?:submitted|final)"'):
-            if isinstance(record, Submitted):
-                party, digest = record.node.removesuffix(".desk"), record.digest.hex()
-                row = RequestRow(record.node, party, record.number, digest, record.at_us)
-                sent.setdefault((record.node, record.number), row)
-            elif isinstance(record, FinalRecord) and (key := (record.node, record.number)) in sent:
-                row = sent[key]._replace(outcome="final", code=record.code)
-                sent[key] = row._replace(final_us=record.at_us, wait_us=record.latency_us)
-        return list(sent.values())
+        return traced.requests(self.trace)
 
     @cached_property
     def request_of(self) -> dict[str | None, RequestRow]:
@@ -309,27 +293,14 @@ class Source:
         if began_us is not None:
             real = datetime.fromtimestamp((began_us + at_us) / 10**6).astimezone()
             return f"{real:%A %Y-%m-%d}", f"{real:%H:%M:%S.%f}"[:-3]
-        if self.clock.is_real:
-            return self._date(at_us), self.clock.time(at_us, exact=True)[:-3]
-        date = "" if is_traced and self.is_collected else self._date(at_us)
+        date = self._days.date_text(at_us, max(self.end_us, self._last_block_us))
+        if self._days.clock.is_real:
+            return date, self._days.clock.time(at_us, exact=True)[:-3]
+        if is_traced and self.is_collected:  # such a time can't be compared with a block's
+            date = ""
         return date, f"{at_us // 1000 / 1000:,.3f} s"
 
     @cached_property
     def _days(self) -> Days:
         planned = self.summary.clock if self.summary and not self.is_collected else Clock()
         return Days(self.database, self.genesis, planned)
-
-    @property
-    def clock(self) -> Clock:
-        return self._days.clock
-
-    def _date(self, at_us: int) -> str:
-        clock, end_us = self.clock, max(self.end_us, self._last_block_us)
-        # A deadline may lie after the end, when only the plan knows the day.
-        signed = self._days.business_day(at_us) if at_us <= end_us else None
-        is_planned = clock.is_real or (not signed and at_us <= 2 * end_us + clock.day_us)
-        planned = clock.date(at_us) if is_planned else None
-        if signed and planned and planned > signed:
-            return f"{planned:%A %Y-%m-%d} (business day {signed})"
-        day = signed or planned
-        return f"{day:%A %Y-%m-%d}" if day else ""

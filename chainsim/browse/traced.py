@@ -12,7 +12,9 @@ from typing import Final
 
 import msgspec
 
-from chainsim.trace.records import AnyRecord, Record
+from chainsim.chain.lookup import RequestRow
+from chainsim.trace.records import AnyRecord, Record, Submitted
+from chainsim.trace.records import Final as FinalRecord
 
 _CHUNK_BYTES: Final = 1 << 18
 _TIME: Final = re.compile(rb'"at_us":(-?\d+)')
@@ -38,3 +40,17 @@ def records(path: Path, pattern: bytes, spans: Sequence[tuple[int, int]] = ()) -
             for match in wanted.finditer(chunk):
                 start = chunk.rfind(b"\n", 0, match.start()) + 1
                 yield decoder.decode(chunk[start : chunk.index(b"\n", start)])
+
+
+def requests(path: Path) -> list[RequestRow]:
+    """The requests that clients sent, for a run without the table ``requests``."""
+    sent: dict[tuple[str, int], RequestRow] = {}
+    for record in records(path, rb'"record":"(?:submitted|final)"'):
+        if isinstance(record, Submitted):
+            party, digest = record.node.removesuffix(".desk"), record.digest.hex()
+            row = RequestRow(record.node, party, record.number, digest, record.at_us)
+            sent.setdefault((record.node, record.number), row)
+        elif isinstance(record, FinalRecord) and (key := (record.node, record.number)) in sent:
+            row = sent[key]._replace(outcome="final", code=record.code)
+            sent[key] = row._replace(final_us=record.at_us, wait_us=record.latency_us)
+    return list(sent.values())

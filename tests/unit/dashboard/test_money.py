@@ -1,8 +1,10 @@
-"""The dashboard's trade counts agree with the summary's."""
+"""The dashboard's trade counts agree with the summary's, and its licences with the ledger's."""
 
-from chainsim.dashboard.money import Money
+import chainsim
+from chainsim.dashboard.money import LedgerStatus, Money, ledger_status
 from chainsim.runs.build import build
 from scenarios.loader import load
+from tests.unit.browse.market import market, sent
 
 
 def test_trade_cancelled_by_a_legal_order_is_not_counted_as_open() -> None:
@@ -12,3 +14,11 @@ def test_trade_cancelled_by_a_legal_order_is_not_counted_as_open() -> None:
         money.on_block(block)
     assert money.dvp["cancelled"]
     assert money.open_dvps == 0
+
+
+def test_an_exchange_that_registers_during_the_run_has_its_licence_listed() -> None:
+    scenario = market(sent("reg", "PARTY_REGISTER", id="oak", role="vasp"))
+    simulation = build(chainsim.load(scenario))
+    simulation.run()
+    status = ledger_status(simulation.world.node("v0").ledger, (), LedgerStatus())
+    assert status.licences == (("fir", "LICENSED"), ("oak", "NONE"))
