@@ -19,6 +19,7 @@ from chainsim.text.scales import spoken
 from chainsim.text.transactions import transaction_line
 from nodes.ledger.codes import OK
 from scenarios.plan.order import body_of
+from scenarios.verbs.spec import NEEDLESS
 
 LABELS: Final[dict[State, str]] = {
     "overdue": "overdue",
@@ -96,6 +97,8 @@ def result(market: Market, item: Item) -> tuple[str, str]:
         assert item.step is not None
         if item.step.code == OK and not item.step.succeeded:
             return "not in the chain", "warn"
+        if item.step.reason == NEEDLESS:
+            return "not needed", "dim"
         refusal = f"refused ({item.step.code or item.step.reason})"
         return ("accepted", "ok") if item.step.succeeded else (refusal, "bad")
     row = item.rows[0]
