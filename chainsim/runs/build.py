@@ -99,7 +99,8 @@ class Simulation(Setup):
         self._has_settled_early = False
         """Whether ``run_before`` has reached the point at which ``run`` would have stopped."""
         self.world.add_faults(scenario.faults)
-        self._follows_turns: Final = hostile is None and is_simulated and self.session is None
+        can_turn = is_simulated and self.session is None and legacy.honest_until_turned
+        self._follows_turns: Final = hostile is None and can_turn
         """Whether a validator is honest until a fault turns it, or is classified in advance."""
         if self._follows_turns:
             hostile = frozenset(clocks_apart(scenario))

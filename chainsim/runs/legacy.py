@@ -30,11 +30,15 @@ class Legacy(msgspec.Struct, frozen=True, kw_only=True):
     """The kinds of fault that are steady now, but under which it simulated all idle time."""
     stores_longest_branch: bool = True
     """False if a forked run stored the first block at each height, from whichever branch."""
+    honest_until_turned: bool = True
+    """False if a validator that ever turned was Byzantine from the start, so that the stored chain
+    has none of its certificates."""
 
 
 CURRENT: Final = Legacy()
 _LAPSING_QBFT: Final = {"qbft": "consensus.qbft.replica:LapsingReplica"}
 _RELEASED: Final = Legacy(
+    honest_until_turned=False,
     stores_longest_branch=False,
     work_stays_slow=True,
     unsteady_faults=("pause", "drift", "mangle", "priorities"),
@@ -48,4 +52,5 @@ RELEASES: Final = {
     ),
     "0.4.0": replace(_RELEASED, skips_less=True, replicas=_LAPSING_QBFT),
     **dict.fromkeys(("0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0"), _RELEASED),
+    **dict.fromkeys(("0.11.0", "0.12.0"), Legacy(honest_until_turned=False)),
 }
