@@ -23,7 +23,7 @@ class UnknownName(VerbError):
     """A verb names a party or an account that doesn't exist at its time."""
 
     def __init__(self, field: str, name: str, hint: str) -> None:
-        super().__init__(field, f"unknown party or account {quoted(name)}{hint}")
+        super().__init__(field, f"there is no party or account {quoted(name)}{hint}")
         self.name: Final = name
 
 

@@ -151,6 +151,16 @@ async def test_pay_reads_amounts_as_scenarios_do_and_submit_takes_cosigners(
     assert [signature.party for signature in block.batch.requests[0].cosignatures] == ["vault"]
 
 
+async def test_pay_reaches_a_new_account_only_by_its_full_id(network, autojump_clock) -> None:
+    await network.start()
+    async with dealer(network) as party:
+        assert (await party.submit("ACCOUNT_OPEN", {"id": "elm/cash", "owner": party.id})).ok
+        assert (await party.pay("1.00 PKR", to="elm/cash")).ok
+        with pytest.raises(Refused, match="give the full id of its account"):
+            await party.pay("1.00 PKR", to="elm")
+        assert (await party.balance("elm/cash")).free("PKR") == 100
+
+
 async def test_wrong_use_is_explained(network, autojump_clock) -> None:
     party = dealer(network)
     with pytest.raises(RuntimeError, match="async with"):
