@@ -1,9 +1,12 @@
 """Real processes execute verbs, also when their leader is killed."""
 
 import chainsim
+from chainsim.processes.local.feasibility import possible
 from chainsim.processes.local.run import started
 from chainsim.runs.recorded import summarise
 from chainsim.trace.recorder import Recorder
+from scenarios.loader import load_text
+from tests.simulation.governed_market import MARKET
 from tests.simulation.verb_market import market
 
 SCENARIO = """
@@ -32,3 +35,18 @@ def test_verbs_complete_and_clean_up_after_their_leader_is_killed():
     types = [receipt.type for block in result.chain for receipt in block.receipts]
     assert (types.count("AUCTION_OPEN"), types.count("DVP_CANCEL")) == (1, 1)
     assert summary.view_changes
+
+
+def test_a_stranger_is_onboarded_admitted_and_pays():
+    steps = """steps = [
+      { onboard = "east", as = "bank" },
+      { pay = "2.00 USD", from = "bank", to = "east" },
+      { admit = "east" },
+      { pay = "1.00 USD", from = "east", to = "bank" },
+    ]"""
+    with started(possible(load_text(steps + MARKET), skip_faults=False), Recorder()) as run:
+        result = run.finish()
+        committee = run.world.committee()
+    assert result.exit_code == 0
+    assert committee is not None
+    assert committee.ids[-1] == "east"
