@@ -114,13 +114,13 @@ def test_an_active_crash_keeps_a_new_node_down(selector: str) -> None:
     assert_sound(network)
 
 
-def test_an_isolated_validator_does_not_hear_a_newcomer() -> None:
-    network = started()
-    network.isolate("d")
-    assert network.party("a").admit("east").ok
-    network.run_for("5s")
-    assert network.heights["d"] == 0 < network.heights["east"]
-    assert_sound(network)
+def test_an_active_isolation_cuts_the_links_of_a_newcomer() -> None:
+    isolation = 'faults = [{ kind = "isolate", node = "d", at = "1s" }]'
+    run = build(market('steps = [{ at = "2s", admit = "east" }]', isolation))
+    run.world.run(3_000_000)
+    is_cut = run.suite.cluster.connectivity.is_cut
+    assert is_cut("east", "d")
+    assert not is_cut("east", "a")
 
 
 def test_a_late_client_is_on_the_side_of_its_node() -> None:
@@ -154,7 +154,7 @@ def test_in_a_large_market_a_client_starts_with_its_first_typed_verb() -> None:
     assert network.party("north").pay("5 USD", to="south").ok
     assert boots_us(network, "north") == [1_000_001]
     assert_sound(network)
-    network.crash("north", "south")  # in a file, a fault's clients run from the start
+    network.crash("north")  # in a file, a fault's clients run from the start
     assert_sound(network)
 
 
