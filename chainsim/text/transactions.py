@@ -15,6 +15,7 @@ from typing import Final
 
 import msgspec
 
+from chainsim.text.accounts import account_label
 from chainsim.text.foreign import one_line
 from chainsim.text.quantities import plural
 from chainsim.text.receipts import explained
@@ -190,9 +191,11 @@ def _field(body: tx.Body, name: str, form: str, sender: str, subjects: Subjects)
     if form == "owner":
         owner = subjects.owners.get(value, sender)
         # Between a party's own accounts, only the account says where the amount goes.
-        return str(value) if owner == sender else owner
-    if form == "foreign":
-        return None if subjects.owners.get(value) == sender else str(value)
+        return account_label(value, subjects.owners) if owner == sender else owner
+    if form == "foreign" and subjects.owners.get(value) == sender:
+        return None
+    if isinstance(value, str) and name.endswith(("source", "target", "account")):
+        return account_label(value, subjects.owners)
     if form:
         return plural(value if isinstance(value, int) else len(value), form)
     if isinstance(value, tx.Leg):
@@ -219,8 +222,9 @@ def system_line(type_name: str, data: Mapping[str, str], subjects: Subjects) -> 
     if fields["payments"].isdecimal():
         fields["payments"] = plural(int(fields["payments"]), "queued payment")
     payer, payee = (subjects.owners.get(fields[end], fields[end]) for end in ("source", "target"))
-    if payer != payee:
-        fields.update(source=payer, target=payee)
+    if payer == payee:
+        payer, payee = (account_label(fields[end], subjects.owners) for end in ("source", "target"))
+    fields.update(source=payer, target=payee)
     return one_line(SYSTEM_LINES[type_name].format_map(fields))
 
 

@@ -78,6 +78,7 @@ def test_an_account_with_the_id_of_another_party_is_kept_apart_from_it(run):
         assert [each.account for each in run.chain.find(name).statements] == ["elm/cash"]
     account = run.chain.find("account elm")
     assert (account.owner, [each.account for each in account.statements]) == ("ash", ["elm"])
+    assert run.chain.transaction("ash#2").line == "ash pays elm (account of ash) 1.00 USD"
     for name in ("ash#2", "accounts"):
         assert "elm (account of ash)" in repr(run.chain.find(name))
     assert set(explorer_agrees(run.folder)) == {""}
