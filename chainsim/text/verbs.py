@@ -22,8 +22,7 @@ _REMAINDERS: Final = {
 }
 _SEATS: Final = {
     ("admit", "taken"): "{} has caught up, and votes",
-    ("admit", "unused"): "`expel {}` takes the seat back",
-    ("admit", "lost"): "{} has lost the seat again",
+    ("admit", "unused"): "{} counts as a failed validator until it catches up or is expelled",
     ("expel", "lost"): "{} no longer votes",
     ("expel", "kept"): "{} has been admitted again",
     ("revoke", "lost"): "{} has lost its seat too",
@@ -43,6 +42,8 @@ def stop_reason(outcome: VerbOutcome, verb: PlannedVerb, step: Submission) -> st
         return f'the reference belongs to "{verb.first.spec}"'
     if outcome.code == E_UNVERIFIED:
         return f"the onboarding of {' or '.join(verb.newcomers)} has not succeeded"
+    if outcome.seat == "lost":
+        return f"{verb.spec.subject} lost its new seat before it was seen to vote"
     if outcome.seat == "unused":
         return f"{verb.spec.subject} has a seat, but has not caught up, so it can't vote"
     return f"the {step.type} of {step.party} had not succeeded after 24 hours"

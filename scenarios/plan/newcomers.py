@@ -14,7 +14,7 @@ from msgspec.structs import replace
 
 from scenarios.market.genesis_merge import merged
 from scenarios.market.genesis_spec import PARTY_ROLES, plain_role
-from scenarios.places.cities import client_cities, default_city, latency_cities
+from scenarios.places.cities import client_cities, default_city, latency_cities, party_cities
 from scenarios.schema import Scenario, Validator, ledger_nodes, seats
 from scenarios.syntax.conversion import entries, whole
 from scenarios.syntax.shorthands import city_key
@@ -52,7 +52,7 @@ def governance_verbs(scenario: Scenario) -> Iterator[Verb]:
 
 def newcomers(scenario: Scenario) -> Entrants:
     """The newcomers, as the first verb about each describes it. Without a ``city``, an investor is
-    where its custodian is, and a node where its party is."""
+    where its custodian is, and a node where its party is, or else beside the first validator."""
     entrants = Entrants({}, {})
     verbs = [verb for verb in governance_verbs(scenario) if verb.onboard or verb.admit]
     if not verbs or not seats(scenario) or not whole(scenario.validators):
@@ -62,6 +62,7 @@ def newcomers(scenario: Scenario) -> Entrants:
     cities = first_nodes | client_cities(scenario)
     in_use = filter(whole, (*cities.values(), *latency_cities(scenario)))
     spellings = {city_key(city): city for city in in_use}
+    placed = {party: city for party, city in party_cities(scenario).items() if city}
     for verb in sorted(verbs, key=lambda verb: verb.onboard is None):
         id_ = verb.onboard or str(verb.admit)
         stated = verb.city and spellings.get(city_key(verb.city), verb.city)
@@ -70,13 +71,15 @@ def newcomers(scenario: Scenario) -> Entrants:
             inherited = cities.get(verb.by or "") if role == "investor" else None
             cities[id_] = stated or inherited or default_city(scenario)
             entrants.parties[id_] = Newcomer(role, cities[id_])
+            if stated:
+                placed[id_] = stated
         if verb.admit and id_ not in first_nodes and id_ not in entrants.nodes:
             party = known.get(id_)
             entrants.nodes[id_] = Validator(
                 id=id_,
                 name=(party.name if party else None) or "",
                 role=_node_role(party.role if party else entrants.parties[id_].role),
-                city=stated or cities[id_],
+                city=stated or placed.get(id_) or scenario.validators[0].city,
             )
     return entrants
 

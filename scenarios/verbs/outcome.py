@@ -110,6 +110,8 @@ def with_seat(outcome: VerbOutcome, verb: Verb, seat: Seat | None) -> VerbOutcom
         return outcome
     if seat == "unused":
         return VerbOutcome(E_DEADLINE, outcome.position, seat=seat)
+    if seat == "lost" and verb.admit:
+        return VerbOutcome(E_STATE, outcome.position, seat=seat)
     if seat is None and (verb.admit or verb.expel):
         return replace(outcome, code="")
     return replace(outcome, seat=seat)

@@ -192,6 +192,33 @@ def test_change_of_seats_that_a_fault_overtakes_is_sent_again(wait):
     assert "VALIDATOR_UPDATE E_STATE" in executed(run)
 
 
+@pytest.mark.parametrize("wait", ["true", "false"])
+def test_absent_licensor_delays_only_the_expulsion_that_needs_an_admission(wait):
+    run = chainsim.run(
+        loaded(f"""
+        steps = [
+          {{ at = "2s", admit = "bank" }},
+          {{ at = "10s", admit = "stranger", wait = {wait} }},
+          {{ at = "11s", expel = "south", wait = {wait} }},
+          {{ at = "12s", expel = "north", wait = {wait} }},
+        ]
+        faults = [{{ kind = "crash", node = "regulator", at = "9s", for = "30s" }}]
+        """)
+    )
+    assert (run.failures, codes(run)) == ((), ["OK"] * 4)
+    assert executed(run).index("PARTY_REGISTER") == 2
+
+
+def test_client_of_a_revoked_exchange_moves_to_another_custodian():
+    net = started()
+    assert net.party("south").onboard("ann").ok
+    assert net.party("bank").pay("5.00 USD", to="ann").ok
+    assert net.party("regulator").revoke("south").ok
+    opening = {"id": "ann/new", "owner": "ann"}
+    assert net.party("north").submit("ACCOUNT_OPEN", opening, cosigners=["ann"]).ok
+    assert net.party("ann").pay("5.00 USD", to="ann/new").ok
+
+
 def test_another_validator_can_propose_while_the_first_is_cut_off():
     net = cluster(n=5)
     net.partition(["r0"])

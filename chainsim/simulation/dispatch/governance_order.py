@@ -3,6 +3,7 @@
 - Every verb follows the onboarding and the licensing of the parties that it needs.
 - The changes of one licence keep their order.
 - ``admit`` and ``expel`` keep their order, because each decides whether the next leaves a quorum.
+  But an expulsion that leaves enough validators passes an admission that an authority holds up.
 
 Nothing else waits, so an absent licensor delays no expulsion, and a suspension comes unannounced.
 """
@@ -62,16 +63,27 @@ class GovernanceOrder:
         if party := _party_served(step):
             self._registrations[party].pop(step, None)
 
-    def unfinished_before(self, run: VerbRun) -> Iterator[Step]:
-        """Yield the steps for whose end a verb's first step still waits."""
+    def unfinished_before(self, run: VerbRun, *, may_pass: bool = False) -> Iterator[Step]:
+        """Yield the steps for whose end a verb's first step still waits. With ``may_pass``, it
+        doesn't wait for the admission of another party that lacks its registration or licence."""
         for step in run.registrations:
             if step in self._registrations[_party_served(step)]:
                 yield step
         for other in run.prerequisites:
+            if may_pass and other.verb.parties != run.verb.parties and _awaits_authority(other):
+                continue
             if other.taking_effect:
                 yield other.taking_effect
             elif not other.failure and other.unfinished:
                 yield other.steps[-1]
+
+
+def _awaits_authority(run: VerbRun) -> bool:
+    if not run.verb.spec.admit:
+        return False
+    is_registering = run.succeeded < run.verb.length - 1
+    unfinished = (other.verb.spec for other in run.prerequisites if other.unfinished)
+    return is_registering or any(not (spec.admit or spec.expel) for spec in unfinished)
 
 
 def _follows(verb: PlannedVerb, earlier: PlannedVerb) -> bool:

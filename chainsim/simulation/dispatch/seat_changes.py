@@ -15,6 +15,7 @@ from chainsim.simulation.dispatch.permissions import Permissions
 from chainsim.simulation.dispatch.steps import Step
 from chainsim.simulation.dispatch.verb_run import VerbRun
 from consensus.types import NodeId, Sequence, quorum_size
+from nodes.ledger.governance.validators import FEWEST
 from scenarios.verbs.spec import CATCH_UP_US, Seat
 
 
@@ -36,6 +37,7 @@ class SeatChanges:
         self.pending: Final[dict[VerbRun, int | None]] = {}
         """The verbs, each with the time since when it waits only for its node to catch up."""
         self.queued: Final[dict[Step, None]] = {}
+        """The held changes of seats, which the next review examines again."""
         self._probes: Final[set[tuple[NodeId, int]]] = set()
         self._entered: Final[dict[NodeId, Sequence]] = {}
         """For each node, the block with which it entered its latest epoch."""
@@ -70,11 +72,22 @@ class SeatChanges:
             self._probes.add(probe)
             self._effects.append(Alarm(now_us, "probe", step))
 
-    def abandon(self, now_us: int, node: NodeId) -> None:
-        """Stop waiting for a newcomer that counts as absent, since it is to be expelled."""
+    def hasten(self, now_us: int, expulsion: VerbRun) -> bool:
+        """Keep admissions that are stuck from holding up an expulsion.
+
+        An absent newcomer that is to be expelled is no longer awaited. Returns whether the
+        expulsion has waited long enough, and leaves enough validators, to pass other admissions.
+        """
         for run in list(self.pending):
-            if run.taking_effect and run.taking_effect.absent == node:
+            if run.taking_effect and run.taking_effect.absent == expulsion.verb.spec.expel:
                 self._decide(now_us, run, "unused")
+        (step,) = expulsion.steps
+        until_us = step.plan.at_us + self._patience_us
+        if expulsion.prerequisites and step not in self.queued:
+            self.queued[step] = None
+            if now_us < until_us:
+                self._effects.append(Alarm(until_us, "catch-up"))
+        return now_us >= until_us and len(self._permissions.register.members) > FEWEST
 
     def _decide(self, now_us: int, run: VerbRun, seat: Seat) -> None:
         del self.pending[run]

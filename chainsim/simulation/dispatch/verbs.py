@@ -127,9 +127,10 @@ class Verbs:
         if run.verb.first:  # A repetition stands for its own wait, since the first may not be due.
             has_outcome = run.verb.is_conflict or run.verb.first.id in self._concluded
             return None if has_outcome else step
-        if run.verb.spec.expel:
-            self.seats.abandon(now_us, run.verb.spec.expel)
         awaited = list(self._unfinished_before(run, step))
+        if step is run.steps[0] and not run.is_overdue:
+            may_pass = bool(run.verb.spec.expel) and self.seats.hasten(now_us, run)
+            awaited += self._governance.unfinished_before(run, may_pass=may_pass)
         for earlier in awaited:
             _follow(earlier, step)
         if not awaited:
@@ -151,8 +152,6 @@ class Verbs:
             # An issue outside the plan's order still needs its business day.
             yield from (it for it in self._opening if it.plan.at_us <= step.plan.at_us)
         if not run.is_overdue:
-            if step is run.steps[0]:
-                yield from self._governance.unfinished_before(run)
             for other, earlier in run.earlier[step]:
                 if other.cleaning:
                     yield other.cleaning
