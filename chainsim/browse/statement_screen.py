@@ -19,6 +19,8 @@ def statement_sections(
     sections = [Section("", rows)] if rows else []
     for statement in statements:
         sections += _statement(statement, source, limit), _reservations(statement, source, limit)
+    if any(line.price is not None for statement in statements for line in statement.deals):
+        sections.append(Section("", [("The prices of bonds include accrued interest.",)]))
     return sections
 
 

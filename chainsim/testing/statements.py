@@ -1,7 +1,8 @@
 """Gives a party the lines of its statement that follow a cursor.
 
-A cursor names a chain, a height and the hash of that block. So it outlives the service that stored
-it, and is refused on another branch of a fork, where it would skip or repeat deals.
+A cursor names a chain, a height, the hash of that block, and the party or account. So it outlives
+the service that stored it, and is refused for another holder or on another branch of a fork, where
+it would skip or repeat deals.
 """
 
 from __future__ import annotations
@@ -53,33 +54,36 @@ class StatementFeed:
         for block in blocks:
             self._book.add_block(block)
             self._hashes.append(block.header.hash)
-        above, height = 0 if after is None else self._height(after), len(self._hashes) - 1
+        holder, height = account or party, len(self._hashes) - 1
+        above = 0 if after is None else self._height(after, holder)
         if after and above >= height:  # restarted validators may even be behind the cursor
             return StatementPage([], after)
         owners = self._book.subjects.owners
         accounts = [account] if account else [id_ for id_ in owners if owners[id_] == party]
         lines = self._book.lines({id_: self._openings[id_] for id_ in accounts}, above)
-        return StatementPage(list(lines), self._cursor(height))
+        return StatementPage(list(lines), self._cursor(height, holder))
 
     def _new_blocks(self) -> list[Block]:
         history, honest = self._stepper.history, self._stepper.simulation.context.honest
         chains = (history.ancestry(node, len(self._hashes) - 1) for node in sorted(honest))
         return max(chains, key=len)
 
-    def _cursor(self, height: int) -> str:
+    def _cursor(self, height: int, holder: str) -> str:
         chain, block = (self._hashes[index].hex()[:_DIGITS] for index in (0, height))
-        return f"{chain}:{height}:{block}"
+        return f"{chain}:{height}:{block}:{holder}"
 
-    def _height(self, cursor: object) -> int:
+    def _height(self, cursor: object, holder: str) -> int:
         chain = self._genesis.hash.hex()[:_DIGITS]
-        parts = re.fullmatch(f"{chain}:([0-9]{{1,18}}):[0-9a-f]{{{_DIGITS}}}", str(cursor))
+        parts = re.fullmatch(f"{chain}:([0-9]{{1,18}}):[0-9a-f]{{{_DIGITS}}}:(.+)", str(cursor))
         if not parts:
             raise WrongUse(
                 f"{cursor!r} is no cursor of this chain: pass the one that statement() returned, "
                 "or None for all lines"
             )
+        if parts[2] != holder:
+            raise WrongUse(f"this is the cursor of {parts[2]}; keep a separate one for {holder}")
         height = int(parts[1])
-        if height < len(self._hashes) and cursor != self._cursor(height):
+        if height < len(self._hashes) and cursor != self._cursor(height, holder):
             raise WrongUse(
                 f"the cursor follows another block {height} than this ledger has, so it is from "
                 "another run or branch of a fork; read all lines again with after=None"

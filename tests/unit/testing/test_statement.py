@@ -86,6 +86,8 @@ def test_a_foreign_cursor_or_account_is_refused(cluster):
     twin.pay("2 USD", to="alice")
     with pytest.raises(WrongUse, match="another run or branch"):
         bob.statement(after=twin.statement().cursor)
+    with pytest.raises(WrongUse, match="this is the cursor of bob/cash"):
+        bob.statement(after=bob.statement(account="bob/cash").cursor)
     for cursor in (0, "", "bob/cash"):
         with pytest.raises(WrongUse, match="no cursor of this chain"):
             bob.statement(after=cursor)
