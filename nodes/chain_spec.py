@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from functools import lru_cache
 from typing import Annotated, Any, Literal
 
@@ -69,8 +69,9 @@ class ChainSpec(msgspec.Struct, frozen=True, kw_only=True):
     """The protocol's own settings, of the type ``Declaration.tuning``."""
     observers: frozenset[NodeId] = frozenset()
     """Nodes outside the committee that may ask what was decided (PBFT rule 29)."""
-    directory: tuple[NodeId, ...] = ()
-    """All nodes that keep the ledger, whether or not they are in the validator set."""
+    directory: Sequence[NodeId] = ()
+    """All nodes that keep the ledger, whether or not they are in the validator set. A
+    simulation adds the nodes that join; a validator reads it only when it starts."""
     replica: Callable[[Environment], ConsensusProtocol] | None = None
     """A replica factory for an external protocol or an old run; None: look up ``protocol``."""
     clients: Clients = Clients()

@@ -18,6 +18,7 @@ rest of the directory is asked for its successor. ``observer_round`` collects th
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from enum import Enum
 from typing import Final
 
@@ -131,7 +132,7 @@ class Observer:
         answer_us: int = 1_000_000,
         trusted: TrustedCheckpoint | None = None,
         max_age_us: int = MAX_AGE_US,
-        directory: tuple[NodeId, ...] = (),
+        directory: Collection[NodeId] = (),
     ) -> None:
         """``committee`` is that of genesis; with ``trusted`` it is not used. ``directory``: every
         node that keeps the ledger.

@@ -116,7 +116,7 @@ class Validator:
             observers=spec.observers,
             store=self.snapshots,
             later_signers=tuple(further[1:]),
-            directory=spec.directory,
+            directory=tuple(spec.directory),
             tuning=spec.tuning,
             execute_us=execute_us,
             reject=self._reject,

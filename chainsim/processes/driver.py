@@ -67,7 +67,9 @@ class Role(NamedTuple):
     def calls(self) -> tuple[NodeId, ...]:
         """The ledger nodes that this node dials: those listed before it, or all for a client."""
         ledger_nodes, id_ = self.spec.directory, self.node.id
-        return ledger_nodes[: ledger_nodes.index(id_)] if id_ in ledger_nodes else ledger_nodes
+        return tuple(
+            ledger_nodes[: ledger_nodes.index(id_)] if id_ in ledger_nodes else ledger_nodes
+        )
 
 
 class Driver:

@@ -60,6 +60,7 @@ class Joining:
         world, nodes = self._setup.world, self._setup.nodes
         if node not in nodes.key_rings:
             self._context.roster.add_node(node)
+            nodes.directory.append(node)
             world.join(now_us, nodes.node_spec(nodes.newcomers.nodes[node]))
             update_delays(self._context, self._setup)
         if nodes.key_rings[node].is_next(public_key):

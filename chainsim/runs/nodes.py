@@ -8,6 +8,8 @@ from functools import partial
 from typing import Final
 from weakref import WeakSet
 
+from msgspec.structs import replace
+
 from chainsim.exit_codes import Refused
 from chainsim.guard import Guard
 from chainsim.runs.settings import world_settings
@@ -101,7 +103,10 @@ class NodeFactories:
         self._ledger_nodes: Final = spec.directory
         self._created: Final[WeakSet[Validator]] = WeakSet()
         self._miscalculations: Miscalculations | None = None
-        self._spec: Final = spec
+        self.directory: Final = list(spec.directory)
+        """The published addresses. A client finds the validators there even if all that it knows
+        have been replaced and switched off."""
+        self._spec: Final = replace(spec, directory=self.directory)
         self._machines: Final = world_settings(scenario)
         self._cities: Final = investor_cities(scenario) | client_cities(scenario)
         self._default_city: Final = default_city(scenario)
@@ -235,7 +240,7 @@ class NodeFactories:
             poll_us=interval_us,
             answer_us=interval_us,
             max_age_us=observer.max_age,
-            directory=self._ledger_nodes,
+            directory=self.directory,
         )
 
     def node_spec(self, node: schema.Validator) -> NodeSpec:

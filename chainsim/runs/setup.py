@@ -91,7 +91,7 @@ class Setup:
         if starts_all:  # a later validator is then an observer until its admission
             later = tuple(newcomers(scenario).nodes)
             spec = replace(
-                spec, directory=spec.directory + later, observers=spec.observers.union(later)
+                spec, directory=tuple(spec.directory) + later, observers=spec.observers.union(later)
             )
         if spec.protocol in legacy.replicas:
             spec = replace(spec, replica=find_protocol(legacy.replicas[spec.protocol]))

@@ -219,6 +219,20 @@ def test_client_of_a_revoked_exchange_moves_to_another_custodian():
     assert net.party("ann").pay("5.00 USD", to="ann/new").ok
 
 
+@pytest.mark.parametrize("protocol", ["pbft", "qbft"])
+def test_clients_and_nodes_find_the_network_after_all_first_validators_are_gone(protocol):
+    net = started(f'consensus.protocol = "{protocol}"')
+    for old in ("ministry", "cb", "north", "south"):
+        assert net.party("south").admit(f"new-{old}").ok
+        assert net.party("new-ministry").expel(old).ok
+        net.crash(old)
+    assert net.party("bank").onboard("ann").ok
+    assert net.party("bank").pay("2.00 USD", to="ann").ok
+    assert net.party("ann").pay("1.00 USD", to="north").ok
+    assert net.party("new-cb").admit("last").ok
+    assert_sound(net)
+
+
 def test_another_validator_can_propose_while_the_first_is_cut_off():
     net = cluster(n=5)
     net.partition(["r0"])

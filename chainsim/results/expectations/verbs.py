@@ -85,6 +85,9 @@ def _result(outcome: VerbOutcome, verb: PlannedVerb, step: Submission, details: 
         return OK
     if outcome.receipt is None and code:
         reason = stop_reason(outcome, verb, step)
+    elif outcome.receipt is None and step.type == "VALIDATOR_UPDATE":
+        code = "no result"
+        reason = f"it still waited for an earlier step, its proposer {step.party}, or a quorum"
     elif outcome.receipt is None:
         code, reason = "no result", f"the {step.type} of {step.party} was not executed"
     elif not code and verb.spec.is_governance:

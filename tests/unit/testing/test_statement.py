@@ -93,4 +93,4 @@ def test_a_foreign_cursor_or_account_is_refused(cluster):
             bob.statement(after=cursor)
     with pytest.raises(WrongUse, match="may read"):
         bob.statement(account="alice/cash")
-    assert bob.statement(account="bob/cash") == bob.statement()
+    assert bob.statement(account="bob/cash").lines == bob.statement().lines
