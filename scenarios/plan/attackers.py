@@ -13,6 +13,7 @@ from nodes.ledger.genesis import Genesis
 from scenarios.errors import ScenarioError, did_you_mean
 from scenarios.faults.client import ClientFault
 from scenarios.market.genesis_merge import merged
+from scenarios.plan.newcomers import newcomers
 from scenarios.schema import Scenario, client_id, ledger_nodes
 from scenarios.syntax.conversion import entries
 from scenarios.workload.base import Submission
@@ -58,8 +59,12 @@ def client_problems(scenario: Scenario, genesis: Genesis) -> Iterator[ScenarioEr
     """Report client attacks that name a non-client, lack funded accounts, or send to clients."""
     known = client_parties(scenario)
     ledger_ids = [node.id for node in ledger_nodes(scenario)]
+    late = newcomers(scenario)
     for path, fault, name in _named(scenario):
-        if name not in known:  # unknown names are reported by selector validation
+        if name.removesuffix(".desk") in (*late.parties, *late.nodes):
+            problem = f'"{name}" is onboarded or admitted during the run, so it can\'t attack'
+            yield ScenarioError(path, f"{problem} as a client; name another party of genesis")
+        elif name not in known:  # unknown names are reported by selector validation
             if name in ledger_ids or name == "primary" or ":" in name:
                 hint = did_you_mean(name, known)
                 problem = f'this fault must target the client of a party, and "{name}" is not one'

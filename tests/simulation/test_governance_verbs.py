@@ -277,6 +277,7 @@ def test_planned_seats_follow_verbs_for_coalitions_owners_and_explore():
     assert Usage(scenario).joining == {"bank"}
 
 
+FLOOD = 'faults = [{ kind = "flood", node = "x", rate = "5/s", at = "5s", for = "1s" }]'
 TWO_CHEATS = 'faults = [{ kind = "byzantine", nodes = ["x", "cb"], behaviour = "silent" }]'
 
 
@@ -287,6 +288,7 @@ TWO_CHEATS = 'faults = [{ kind = "byzantine", nodes = ["x", "cb"], behaviour = "
         ('{ admit = "x" }', TWO_CHEATS, "the 5 validators that remain after `admit x` tolerate 1"),
         ('{ admit = "x", city = "dubay" }', 'network.latency = "pakistan-gulf"', 'mean "dubai"'),
         ('{ admit = "north", city = "dubai" }', "", "has a node already"),
+        ('{ onboard = "x", as = "bank" }', FLOOD, "can't attack as a client"),
         ('{ admit = "primary" }', "", "is in use"),
         ('{ expel = "nort" }', "", 'did you mean "north"'),
         ('{ onboard = "x" }', "", "the bank or exchange that keeps the investor's account"),
