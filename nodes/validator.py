@@ -273,7 +273,7 @@ class Validator:
         """Execute a decided batch. The block is persisted before any REPLY, and the snapshot before
         the CHECKPOINT (rule 23)."""
         block, outcome = self._append(order.sequence, order.batch, order.certificate)
-        state = self._state_after(block)
+        state = self.state_after(block)
         requests = order.batch.requests
         effects: list[Effect] = [BlockExecuted(block), self._file.block(block)]
         snapshot = self._keep_snapshot(state, block)
@@ -303,7 +303,7 @@ class Validator:
         self.chain.append(block)
         return block, outcome
 
-    def _state_after(self, block: Block) -> CheckpointState:
+    def state_after(self, block: Block) -> CheckpointState:
         """The checkpoint state after ``block``, which must be the last one executed."""
         configuration = self.ledger.configuration
         return CheckpointState(
@@ -399,7 +399,7 @@ class Validator:
             if block.header != stored.header:
                 records = event.blocks if start.reset is None else start.reset.records
                 effects.extend(self._replace(stored, block, records))
-            state = self._state_after(block)
+            state = self.state_after(block)
             blocks.append(ExecutedBlock(block.header.height, block.batch, block.certificate, state))
             transactions += len(stored.batch.requests)
             effects.append(BlockExecuted(block, replayed=True))

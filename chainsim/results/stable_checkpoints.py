@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Final
 
 import msgspec
 
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Certified
+from consensus.checkpoint_state import CheckpointState
 from consensus.common.core import Core
 from consensus.encoding import encode
 from consensus.messages import CertifiedState, Checkpoint
@@ -40,15 +41,17 @@ class StableCheckpoints:
             self._encoded[checkpoint.state.header_hash] = encode(checkpoint)
             self.height = max(self.height, checkpoint.sequence)
 
-    def add_votes_in_flight(self, node_of: Callable[[NodeId], object]) -> None:
-        """Adds the checkpoints that a quorum has signed, although no node has all their votes.
-        A simulation ends once its last request is final, which is often just before they arrive."""
+    def add_final_votes(self, node_of: Callable[[NodeId], object]) -> None:
+        """Adds the checkpoints on which a quorum of the running honest validators agrees when a
+        simulation has ended. They sign for it, so the simulation must not continue afterwards."""
         votes: dict[Digest, list[Checkpoint]] = defaultdict(list)
         for node in map(node_of, sorted(self._honest)):
-            core = getattr(node.replica, "core", None) if isinstance(node, Validator) else None
+            if not isinstance(node, Validator):
+                continue
+            core = getattr(node.replica, "core", None)
             if not isinstance(core, Core):
                 continue
-            for state, vote in core.checkpoints.unstable():
+            for state, vote in _final_votes(node, core):
                 committee = core.configurations.at(state.sequence)
                 # A node that miscalculated may have signed another state than it now holds.
                 if vote.sender in committee and vote.digest == state.digest:
@@ -61,3 +64,17 @@ class StableCheckpoints:
         """The checkpoint of the state after ``block``, if a quorum signed one."""
         encoded = self._encoded.get(block.header.hash)
         return None if encoded is None else _DECODER.decode(encoded)
+
+
+def _final_votes(node: Validator, core: Core) -> Iterator[tuple[CheckpointState, Checkpoint]]:
+    """A validator's votes that may still be in flight, and its signature of its last state."""
+    yield from core.checkpoints.unstable()
+    last = node.chain.last(1)
+    if not last or core.checkpoints.is_boundary(last[0].header.height):
+        return
+    # No checkpoint is due here, so the last blocks would have no proof. This vote is outside the
+    # protocol: it is neither sent nor traced.
+    state = node.state_after(last[0])
+    epoch = core.configurations.at(state.sequence).epoch
+    if vote := core.sign(Checkpoint(core.chain, epoch, core.id, state.sequence, state.digest)):
+        yield state, vote

@@ -48,7 +48,7 @@ def write_database(
         is_seeded=simulation.FOLLOWS_PLAN,  # only a deployment has keys of its own, and no plan
     )
     checkpoints = simulation.measurement.checkpoints
-    checkpoints.add_votes_in_flight(simulation.context.node_of)
+    checkpoints.add_final_votes(simulation.context.node_of)
     blocks = ((block, checkpoints.of(block)) for block in result.chain)
     ledger = partial(_final_ledger, simulation, result)
     write_chain(path, origin, blocks, simulation.context.opening, meta, ledger)

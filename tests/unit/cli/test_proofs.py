@@ -84,8 +84,10 @@ body = { party = "client-2", order = "decision 9" }
 @pytest.fixture(scope="module")
 def runs(tmp_path_factory):
     out = tmp_path_factory.mktemp("runs")
+    # Without a quorum at its end, the run's last block stays unsigned.
+    crashes = [{"kind": "crash", "node": node, "at": "16s"} for node in ("v2", "v3")]
     return {
-        "gridlock": api.run("gridlock", SIGNED, out=out),
+        "gridlock": api.run("gridlock", {**SIGNED, "faults": crashes}, out=out),
         "changing": api.run(load_text(CHANGING), out=out),
     }
 
