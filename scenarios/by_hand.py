@@ -22,10 +22,12 @@ from scenarios.schema import Scenario
 from scenarios.short_lists import listed
 from scenarios.syntax.shorthands import items_at, node_ids
 from scenarios.validation.fault_budget import budget_problems
-from scenarios.workload.transfers import Transfers
+from scenarios.workload.steady import Steady
 
 SANDBOX: Final = "sandbox"
 """The shipped market for runs that name no scenario."""
+OPEN_ENDED: Final = (SANDBOX, "programme")
+"""The shipped markets whose first workload goes on past added faults, and while a user watches."""
 
 VALIDATORS: Final = "--validators"
 FAULT: Final = "--fault"
@@ -34,7 +36,7 @@ DEFAULT_AT: Final = "5s"
 _RECOVERY_US: Final = 60_000_000
 """The least time that a run has left after a fault. It ends sooner once all work is done."""
 _LOAD_MARGIN_US: Final = 5_000_000
-"""The sandbox sends payments for this long before and after each start and end of a fault."""
+"""An open-ended market has load for this long before and after each start and end of a fault."""
 
 _KEPT: Final = ("safety", "liveness", "checks", "beside", "set_aside")
 _SET_ASIDE: Final = tuple(key for key in Expect.__struct_fields__ if key not in _KEPT)
@@ -157,7 +159,7 @@ class HandChanges:
                 message += f" (this works in {SANDBOX}: {example(kind)})"
             yield ScenarioError(f"{FAULT} {quoted(line)} {field}".strip(), message)
 
-    def fit(self, scenario: Scenario, *, is_sandbox: bool, may_extend: bool) -> Scenario:
+    def fit(self, scenario: Scenario, *, is_open_ended: bool, may_extend: bool) -> Scenario:
         """Let the run outlast the added faults, and say if they exceed the fault budget."""
         if not self._is_changed:
             return scenario
@@ -170,13 +172,13 @@ class HandChanges:
                 moments += (start_us, end_us)
                 # Time-outs double during an outage, so recovery can take as long again.
                 needed_us = max(needed_us, end_us + (end_us - start_us) + _RECOVERY_US)
-                if not is_sandbox and start_us >= scenario.duration:
+                if not is_open_ended and start_us >= scenario.duration:
                     self.notes.append(f"The {fault.kind} comes after all of the scenario's load.")
         if may_extend and needed_us > scenario.duration:
-            if not is_sandbox:  # a longer run must not plan other business
+            if not is_open_ended:  # a longer run must not plan other business
                 scenario = replace(scenario, plan_until=scenario.plan_until or scenario.duration)
             scenario = replace(scenario, duration=needed_us)
-        if is_sandbox:
+        if is_open_ended:
             scenario = _with_load_around(scenario, moments)
         as_file = replace(scenario, expect=replace(scenario.expect, set_aside=None))
         if any(budget_problems(as_file)):
@@ -186,15 +188,15 @@ class HandChanges:
         return scenario
 
 
-def _with_load_around(sandbox: Scenario, moments: list[int]) -> Scenario:
-    """Continue the payments past each moment. They pause in long gaps, which are then cheap."""
-    first = sandbox.workload[0] if sandbox.workload else None
-    if not isinstance(first, Transfers) or first.stop is None:  # replaced with --set
-        return sandbox
+def _with_load_around(market: Scenario, moments: list[int]) -> Scenario:
+    """Continue the load past each moment. It pauses in long gaps, which are then cheap."""
+    first = market.workload[0] if market.workload else None
+    if not isinstance(first, Steady):  # replaced with --set
+        return market
     loads, stop_us = [first], first.stop
-    for at_us in sorted(moment for moment in moments if moment < sandbox.duration):
+    for at_us in sorted(moment for moment in moments if moment < market.duration):
         if at_us > stop_us + _RECOVERY_US:
             loads.append(replace(first, start=at_us - _LOAD_MARGIN_US))
-        stop_us = max(stop_us, min(at_us + _LOAD_MARGIN_US, sandbox.duration))
+        stop_us = max(stop_us, min(at_us + _LOAD_MARGIN_US, market.duration))
         loads[-1] = replace(loads[-1], stop=stop_us)
-    return replace(sandbox, workload=(loads[0], *sandbox.workload[1:], *loads[1:]))
+    return replace(market, workload=(loads[0], *market.workload[1:], *loads[1:]))

@@ -20,7 +20,7 @@ import msgspec
 
 from nodes.ledger.versions import RULES_V1
 from scenarios import older_schemas
-from scenarios.by_hand import FAULT, SANDBOX, HandChanges, Note
+from scenarios.by_hand import FAULT, OPEN_ENDED, HandChanges, Note
 from scenarios.calendar import default_times
 from scenarios.calendar.calendar_gaps import warn_of_calendar_gaps
 from scenarios.calendar.timetable import timetable_of
@@ -230,7 +230,9 @@ def load_text(
         scenario = scenario if errors else with_owners_resolved(scenario)
         if not errors:
             is_timed = any(override.startswith("duration=") for override in settings)
-            scenario = by_hand.fit(scenario, is_sandbox=source == SANDBOX, may_extend=not is_timed)
+            scenario = by_hand.fit(
+                scenario, is_open_ended=source in OPEN_ENDED, may_extend=not is_timed
+            )
             errors += by_hand.problems(scenario)
         conflicts = problems(scenario, {error.path for error in errors})
         errors += conflicts

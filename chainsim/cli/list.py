@@ -21,6 +21,7 @@ _START: Final = "Start here"
 _STARTERS: Final = {
     "quick": "A first look: four validators and no faults",
     "sandbox": "A small market to try --validators, --fault and --live",
+    "programme": "A state's tokenised debt, gold and wheat; try --live",
     "sovereign-day": "A bond is auctioned and traded while things go wrong",
     "sovereign-week": "A market's week in real days, for a stress test",
     "primary-crash": "The leader crashes, and another validator takes over",

@@ -6,6 +6,7 @@ import datetime
 from collections import Counter, defaultdict
 from collections.abc import Iterator
 from heapq import heappop, heappush
+from itertools import pairwise
 from typing import Final
 
 from msgspec.structs import replace
@@ -14,7 +15,8 @@ from nodes.ledger import transactions as tx
 from nodes.ledger.codes import OK
 from nodes.ledger.instruments.schedule import redemption_day
 from nodes.ledger.records import Series
-from scenarios.errors import ScenarioError
+from scenarios.errors import ScenarioError, did_you_mean
+from scenarios.rng import Stream
 from scenarios.syntax.conversion import whole
 from scenarios.units import Duration, ten_thousandths
 from scenarios.verbs.names import Names
@@ -44,11 +46,13 @@ class Trades(Steady, frozen=True, kw_only=True, tag="trades"):
     without one doesn't trade. Traders spend only what the genesis, verbs and earlier trades give
     them, and keep what verbs and scripts will take. Other workloads are not counted, and a trade
     that fails can make a later one fail. A trade expires after 24 hours. `stop` defaults to the end
-    of the run.
+    of the run. Several such workloads must follow each other in time.
     """
 
     step: Duration = 500_000
     """The time from proposal to acceptance, and from there to settlement."""
+    without: tuple[str, ...] | None = None
+    """The parties that don't trade."""
 
     @property
     def each(self) -> int:
@@ -59,10 +63,15 @@ class Trades(Steady, frozen=True, kw_only=True, tag="trades"):
         return 2 * self.step
 
     def submissions(self, context: Context) -> Iterator[Submission]:
-        return iter(sorted(self._steps(context), key=lambda step: step.at_us))
-
-    def _steps(self, context: Context) -> Iterator[Submission]:
         market = _Market(context)
+        for index, earlier in enumerate(context.workloads[: context.index]):
+            if isinstance(earlier, Trades):  # Its trades have changed the holdings.
+                list(earlier.steps_in(replace(context, index=index), market))
+        return iter(sorted(self.steps_in(context, market), key=lambda step: step.at_us))
+
+    def steps_in(self, context: Context, market: _Market) -> Iterator[Submission]:
+        """Yield the steps of each trade, and enter the trade into ``market``."""
+        market.open(context.stream("trades"), self.without or ())
         for count, at_us in enumerate(self.arrival_times(context), 1):
             settles_us = at_us + self.lasts_us
             # A trade that the end of the run cuts short would look like a failure.
@@ -89,10 +98,15 @@ class Trades(Steady, frozen=True, kw_only=True, tag="trades"):
 
     def problems(self, context: Context) -> Iterator[ScenarioError]:
         yield from self.period_problems(context)
-        if sum(isinstance(workload, Trades) for workload in context.workloads) > 1:
+        loads = [load for load in context.workloads if isinstance(load, Trades) and whole(load)]
+        if any(earlier.stop > later.start for earlier, later in pairwise(loads)):
             problem = "two `trades` workloads would sell the same holdings"
-            yield ScenarioError("", f"{problem}; keep one, and use `dvp` for further trades")
-        if len(_traders(context)) < 2:
+            yield ScenarioError("", f"{problem}; start each after the `stop` of the one above")
+        parties = [party.id for party in context.genesis.parties]
+        for id_ in self.without or ():
+            if id_ not in parties:
+                yield ScenarioError("without", f'unknown party "{id_}"{did_you_mean(id_, parties)}')
+        if len(set(_traders(context)).difference(self.without or ())) < 2:
             who = "banks, licensed exchanges or their investors"
             yield ScenarioError("", f"trades need at least two {who}, each with an account")
         if not _prices_e4(context):
@@ -104,7 +118,6 @@ class _Market:
 
     def __init__(self, context: Context) -> None:
         self._genesis: Final = context.genesis
-        self._stream: Final = context.stream("trades")
         self._days: Final = context.planned_days or context.timetable(0)
         self._names: Final = Names(context.genesis)
         self._traders: Final = _traders(context)
@@ -125,6 +138,10 @@ class _Market:
                 self._free[holding] += change
             else:
                 heappush(self._credits, (at_us, holding, change))
+
+    def open(self, stream: Stream, without: tuple[str, ...]) -> None:
+        """Begin the trades of a workload, which has its own stream and leaves out some parties."""
+        self._stream, self._without = stream, without
 
     def owner(self, account: str) -> str:
         return self._names.owner(account, "")
@@ -163,7 +180,8 @@ class _Market:
         usual_e4 = self._prices_e4[series.id]
         price_e4 = stream.between(usual_e4 - usual_e4 // SPREAD, usual_e4 + usual_e4 // SPREAD)
         percent = stream.between(1, MAX_PERCENT)
-        if buyer == self.owner(source):
+        seller = self.owner(source)
+        if buyer == seller or buyer in self._without or seller in self._without:
             return None
 
         def cost_of(units: int) -> tx.Money:
