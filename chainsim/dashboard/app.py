@@ -12,14 +12,13 @@ from functools import partial
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from chainsim.dashboard import command_syntax, commands, live_faults, scenario_file
-from chainsim.dashboard.display import Display
-from chainsim.dashboard.live_faults import CRASH, ISOLATE, LIVE_FAULTS, FaultSwitch, LiveFault
+from chainsim.dashboard import command_syntax, commands
+from chainsim.dashboard.controls import Controls
+from chainsim.dashboard.live_faults import CRASH, ISOLATE
 from chainsim.dashboard.live_run import LiveRun
 from chainsim.dashboard.panels.footer import MARKET_LACKS, REAL_LACKS
 from chainsim.dashboard.prompt import PASTE, Prompt
 from chainsim.dashboard.scene import Statement
-from chainsim.exit_codes import Refused
 
 IMMEDIATE_KEYS: Final = ("q", "space", "escape")
 """Keys that are handled during a seek instead of being queued."""
@@ -30,8 +29,8 @@ WORDS_FOR_KEYS: Final = {"help": "?", "undo": "u", "save": "w", "w": "w", "quit"
 BLOCK_STEPS: Final = {"[": -1, "left": -1, "]": 1, "right": 1}
 
 
-class App(Display):
-    """A display that takes keys and commands, and applies them to its run."""
+class App(Controls):
+    """Passes each key to the open prompt or overlay, or else to its action in ``KEYS``."""
 
     def __init__(
         self,
@@ -43,13 +42,11 @@ class App(Display):
     ) -> None:
         """For a replay, ``replay`` reports whether it matches its recording so far; a replay
         accepts no faults. The ``w`` key saves scenarios in ``folder``."""
-        super().__init__(run, speed, replay)
+        super().__init__(run, speed, replay, folder)
         self._keys = [(name, key.help) for name, key in KEYS.items() if not self._unavailable(name)]
         self.leaving = False
         self.gone = False
         """Whether the terminal was closed, so that no more output is possible."""
-        self._folder: Final = folder
-        self._faults: Final = FaultSwitch(run)
         self._typed_ahead: Final[deque[str]] = deque()
         self._commands: Final[list[str]] = []
 
@@ -137,8 +134,6 @@ class App(Display):
         words = "stop when (prepared at sbp, height 40, refused)"
         self._prompt = Prompt(words, self.player.stop_when, self.player.breakpoint)
 
-    # Commands and live faults
-
     def ask_command(self) -> None:
         if self.recorded:
             self.say("a replay accepts no commands: use run NAME --live")
@@ -161,62 +156,6 @@ class App(Display):
             self.player.playing |= was_over
         if rest:  # queued, because the run may first have to be executed again
             self._typed_ahead.extendleft(("enter", PASTE + rest.strip()))
-
-    def open_menu(self, choices: tuple[LiveFault, ...]) -> None:
-        if not self._forbidden():
-            self._menu, self._overlay, self._page = choices, "menu", 0
-
-    def open_faults(self) -> None:
-        menu = live_faults.market_faults(self.run.scenario) if self._shows_market else LIVE_FAULTS
-        self.open_menu(menu)
-
-    def open_behaviours(self) -> None:
-        """Opens the menu of the Byzantine behaviours that apply to the protocol."""
-        if behaviours := live_faults.behaviours_for(self.run.model.info.protocol):
-            self.open_menu(behaviours)
-        else:
-            self.say("this protocol tolerates only crashes: no validator can be Byzantine")
-
-    def _choose(self, key: str) -> None:
-        self._overlay = ""
-        for choice in self._menu:
-            if choice.key == key:
-                self.switch(choice)
-
-    def switch(self, choice: LiveFault) -> None:
-        """Starts or ends a fault on the selected validator or party, or on a city."""
-        if self._forbidden():
-            return
-        self._history.forget(self.run.now_us + 1)
-        try:
-            self.say(self._faults.switch(choice, self._node()))
-        except Refused as error:
-            self.say(str(error))
-
-    def undo(self) -> None:
-        """Takes back the user's last fault or command, and re-executes the run without it."""
-        self._history.forget(0)
-        last = self.run.undo()
-        self.say(f"undone: {last}" if last else "nothing to undo")
-
-    def _forbidden(self) -> bool:
-        if self.recorded:
-            self.say("a replay accepts no faults: use run NAME --live")
-        elif self.run.over:
-            self.say("the run is over" + ("" if self.run.REAL else ": go back first (g, p)"))
-        else:
-            return False
-        return True
-
-    def write(self) -> None:
-        """Saves the scenario, including its live faults, to a new file."""
-        try:
-            path = scenario_file.save(self.run, self._folder)
-        except OSError as error:
-            self.say(f"can't write: {error.strerror}")
-        else:
-            same = "has the same faults" if self.run.REAL else "gives the same digest"
-            self.say(f"wrote {path}: run ./{path} {same}")
 
 
 class Key(NamedTuple):
