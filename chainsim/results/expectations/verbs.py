@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from chainsim.results.expectations.facts import Facts, line
+from chainsim.results.expectations.facts import Facts, line, unjudged
 from chainsim.results.summary import IGNORED, ExpectationLine
 from chainsim.results.transactions.request_log import RequestRow
 from chainsim.results.transactions.requests import Requests
@@ -15,7 +15,7 @@ from chainsim.text.refusals import refusal
 from chainsim.text.verbs import remark, stop_reason, unfinished_change
 from nodes.ledger.codes import OK
 from nodes.ledger.receipts import Receipt
-from scenarios.schema import Scenario
+from scenarios.schema import Scenario, is_cut
 from scenarios.verbs.outcome import Stop, VerbOutcome, judge, with_seat
 from scenarios.verbs.spec import ANY_CODE, NEEDLESS, PlannedVerb
 from scenarios.workload import Submission
@@ -66,12 +66,16 @@ def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         wanted = verb.spec.expect_code or OK
         if wanted == ANY_CODE:
             wanted = OK if outcome.ok else IGNORED
-        got = _result(outcome, judged, _plans(verbs.steps[judged])[outcome.position], details)
+        step = _plans(verbs.steps[judged])[outcome.position]
+        got = _result(outcome, judged, step, details)
         if outcome.code not in ("", OK) and verb.spec.expect_code is None:
             got += f'; if that is intended, add expect_code = "{outcome.code}"'
         covered = remark(outcome, judged) if outcome.ok else ""
         name = f"{verb.spec} ({verb.spec.origin or _plans(rows)[0].path})"
-        yield line(name, wanted in (outcome.code, IGNORED), wanted, got, covered)
+        result = line(name, wanted in (outcome.code, IGNORED), wanted, got, covered)
+        if is_cut(scenario) and not outcome.code and step.at_us > scenario.duration:
+            result = unjudged(result, "it is planned after the end of the run")
+        yield result
 
 
 def _plans(rows: Sequence[RequestRow]) -> list[Submission]:

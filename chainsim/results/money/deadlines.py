@@ -31,6 +31,8 @@ class Deadlines(NamedTuple):
     """A row is delayed if it settles on time, but more than this after its planned time."""
     duration_us: int = 0
     """The planned end of the run. Until then, an extended day may still save an unsettled row."""
+    is_cut: bool = False
+    """Whether the plan goes on after that end, as in a run that was saved half-way."""
 
     def judge(self, row: Movement) -> Movement:
         """The row with its due time, outcome and lateness."""
@@ -55,7 +57,10 @@ class Deadlines(NamedTuple):
     def _outcome(self, row: Movement, due: Due) -> Outcome:
         ending, is_auction = row.ending, row.kind == "auction"
         if ending is None:
-            if due.at_us is None or due.at_us > self.until_us:
+            until_us = self.until_us
+            if self.is_cut and (row.plan.at_us or 0) > self.duration_us:
+                until_us = min(until_us, self.duration_us)  # an unplayed step would settle it
+            if due.at_us is None or due.at_us > until_us:
                 return "open"
             return "unsold" if is_auction else "unpaid"
         if ending.kind != "settled":

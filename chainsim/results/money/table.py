@@ -45,7 +45,7 @@ from consensus.lazy import lazy
 from consensus.types import Digest
 from nodes.ledger.records import Account
 from scenarios.plan.openings import hours_of, real_weeks_of
-from scenarios.schema import Scenario
+from scenarios.schema import Scenario, is_cut
 from scenarios.workload import Submission
 
 
@@ -269,9 +269,15 @@ class SettlementLog:
         if is_idle and has_plan:
             until_us = max(now_us, scenario.duration, day_end_us := clock.end_of_day_at(now_us))
             end_us = end_us if clock.hours else max(end_us, min(scenario.duration, day_end_us))
-        real = self.real_calendar()
         return Deadlines(
-            clock, real, books.closed, end_us, until_us, self._tolerance_us, scenario.duration
+            clock,
+            self.real_calendar(),
+            books.closed,
+            end_us,
+            until_us,
+            self._tolerance_us,
+            scenario.duration,
+            is_cut=is_cut(scenario),
         )
 
     def real_calendar(self) -> RealCalendar | None:
