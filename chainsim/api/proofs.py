@@ -34,6 +34,8 @@ def prove(
             f"This is out of date: it changed by block {source.height:,}, whose results no "
             f"checkpoint signs. {checkpoint_remedy(source, source.height)}"
         )
+    elif made.is_outdated is None:
+        notes.append("This may be out of date: the folder lacks some later blocks.")
     if fork := fork_note(stored_summary(folder)):
         notes.append(f"{fork} Another branch may prove the opposite, and no proof shows that.")
     if source.origin.is_seeded:
@@ -47,8 +49,8 @@ def _subject(found: values.Shown, genesis: Genesis) -> Subject:
             return Subject(height, position)
         case values.Transaction():
             raise Refused(f"{found.id} is in no block of this chain, so nothing proves it")
-        case values.Account(statements=held) | values.Asset(holders=held) if not held:
-            if isinstance(found, values.Account) and found.owner not in (None, found.id):
+        case values.Account() if not found.statements:
+            if found.owner not in (None, found.id):
                 # The account was never used, so it is unknown which asset the user has in mind.
                 assets = (*genesis.currencies, *(series.id for series in genesis.series))
                 return Subject(holdings=tuple((found.id, asset) for asset in assets))
@@ -56,7 +58,7 @@ def _subject(found: values.Shown, genesis: Genesis) -> Subject:
         case values.Account():
             return Subject(holdings=tuple((each.account, each.asset) for each in found.statements))
         case values.Asset():
-            return Subject(holdings=tuple((each.account, found.id) for each in found.holders))
+            return Subject(asset=found.id)
         case values.Block() | values.Transactions():
             names = [entry.id for entry in found.transactions]
         case values.Matches():

@@ -67,12 +67,12 @@ def verify_proof(path: Path, genesis: Path | None, *, as_json: bool) -> int:
 
 
 def _show(path: Path, signed: SignedFact, notes: list[str], *, as_json: bool) -> None:
-    sentence = wording.sentence(signed)
+    sentence, details = wording.sentence(signed), list(wording.details(signed))
     if as_json:
         head = {"file": str(path), "proven": True, "problem": None, "sentence": sentence}
-        output.write_json({**head, **asdict(signed), "notes": notes})
+        output.write_json({**head, "details": details, **asdict(signed), "notes": notes})
         return
-    for text in (f"✓ {sentence}", *wording.details(signed), "", *notes):
+    for text in (f"✓ {sentence}", *details, "", *notes):
         _paragraph(text)
 
 

@@ -13,13 +13,14 @@ import msgspec
 
 from chainsim.proofs.facts import Executed, Fact, Unproven, read_fact
 from chainsim.proofs.file import Proof, Segment
+from chainsim.proofs.names import named
 from consensus.certificates import certified_state_is_valid, signed_by_member
 from consensus.crypto import Ed25519Scheme
 from consensus.types import Committee
 from nodes import light_proofs, state_tree
 from nodes.block import Header
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.kinds import Key, entry_of
+from nodes.ledger.kinds import ACCOUNT, Key, entry_of
 from nodes.ledger.state import key_bytes
 
 
@@ -43,6 +44,8 @@ def check_proof(proof: Proof, genesis: Genesis) -> SignedFact:
         raise Unproven(f"it is for chain {own}, but the given genesis begins chain {given}")
     if genesis.fault_model != "byzantine":
         raise Unproven("this chain tolerates only crashes, so its checkpoints prove nothing")
+    if genesis.resilience:
+        raise Unproven("this chain's protocol has its own quorums, and signs no checkpoints")
     if not proof.segments:
         raise Unproven("it has no checkpoint")
     try:
@@ -52,15 +55,16 @@ def check_proof(proof: Proof, genesis: Genesis) -> SignedFact:
         state = _state(proof, header)
     except (OverflowError, ValueError):  # JSON has numbers that can't be encoded for a hash
         raise Unproven("it has a value that no chain of this release can have") from None
-    unread = set(state)
+    # A transaction's proof may show any owner: those of release 0.12.0 have fewer than later ones.
+    unread = {key for key in state if not (receipts and key[:1] == (ACCOUNT,))}
 
     def lookup(key: Key) -> object:
         if key not in state:
-            raise Unproven(f"it lacks the ledger's entry for {' '.join(key)}")
+            raise Unproven(f"it lacks the ledger's entry for {named(*key)}")
         unread.discard(key)
         return state[key]
 
-    fact = read_fact(proof.claim, receipts, genesis, lookup)
+    fact = read_fact(proof.claim, receipts, genesis, lookup, state.get)
     if unread:
         raise Unproven("it has entries of the ledger that don't belong to its claim")
     signers = {vote.sender for vote in proof.segments[-1].checkpoint.proof}
@@ -115,6 +119,6 @@ def _state(proof: Proof, header: Header) -> dict[Key, object]:
     for entry in proof.entries:
         key = key_bytes(entry.key)
         if not state_tree.verify(header.state_root, key, entry.value, entry.path):
-            raise Unproven(f"its entry for {' '.join(entry.key)} is not what the validators signed")
+            raise Unproven(f"its entry for {named(*entry.key)} is not what the validators signed")
         _, state[entry.key] = entry_of(key, entry.value)
     return state

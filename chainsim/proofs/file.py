@@ -45,6 +45,8 @@ class Claim(msgspec.Struct, frozen=True):
     receipt: Digest | None = None
     holdings: tuple[tuple[str, str], ...] = ()
     """(account, asset)."""
+    asset: str | None = None
+    """The asset of which ``holdings`` lists every holder."""
 
 
 class _Head(msgspec.Struct, frozen=True):

@@ -7,6 +7,7 @@ payment, trade or bid that has not ended, are proven as of the last checkpoint.
 from __future__ import annotations
 
 from collections.abc import Mapping
+from functools import partial
 from typing import Any, Final, NamedTuple
 
 from chainsim.chain.rows import all_receipts
@@ -14,7 +15,7 @@ from chainsim.chain.source import BlockSource
 from chainsim.chain.walk import Progress, Walk
 from chainsim.exit_codes import Refused
 from chainsim.proofs.checking import SignedFact, check_proof
-from chainsim.proofs.facts import Executed, Unproven, deal_key, ends_payment, read_fact
+from chainsim.proofs.facts import Executed, Fact, Unproven, deal_key, ends_payment, read_fact
 from chainsim.proofs.file import FORMAT, VERSION, Claim, Proof, Segment, StateEntry
 from consensus.crypto import Ed25519Scheme
 from consensus.encoding import encode
@@ -25,17 +26,19 @@ from nodes import light_proofs
 from nodes.block import Block
 from nodes.ledger.deals import ENDED
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.kinds import BALANCE, Key, entry_of
+from nodes.ledger.kinds import ACCOUNT, BALANCE, SERIES, Key, entry_of
 from nodes.ledger.state import key_bytes
 from nodes.state_tree import StateTree
 
 
 class Subject(NamedTuple):
-    """The subject of a proof: the receipt at a position of a block, or some (account, asset)."""
+    """The subject of a proof: the receipt at a position of a block, some (account, asset), or
+    all holders of an asset."""
 
     height: int = 0
     position: int = 0
     holdings: tuple[tuple[str, str], ...] = ()
+    asset: str | None = None
 
 
 class MadeProof(NamedTuple):
@@ -43,14 +46,16 @@ class MadeProof(NamedTuple):
 
     proof: Proof
     signed: SignedFact
-    is_outdated: bool
-    """Whether later blocks, whose results no checkpoint signs, changed what it proves."""
+    is_outdated: bool | None
+    """Whether later blocks, whose results no checkpoint signs, changed what it proves; None if
+    the source lacks some of them."""
 
 
 class _Collector:
     """Keeps the parts of the passing blocks that the proof of a subject needs."""
 
-    def __init__(self, subject: Subject) -> None:
+    def __init__(self, subject: Subject, genesis: Genesis) -> None:
+        self._genesis: Final = genesis
         self._subject: Final = subject
         self._segments: Final[list[Segment]] = []
         self._is_last_needed = True
@@ -60,7 +65,7 @@ class _Collector:
         """The receipts since the last checkpoint, and the headers from the first of them on."""
         self._deal: Key | None = None
         self.height = 0
-        self._state = StateTree()
+        self.state = StateTree()
         """The last checkpoint's height and state."""
 
     def add_block(self, block: Block) -> None:
@@ -82,31 +87,50 @@ class _Collector:
         self._segments.append(Segment(checkpoint, tuple(headers), tuple(self._evidence)))
         self._is_last_needed = bool(self._evidence) or checkpoint.state.epoch != block.header.epoch
         self._evidence, self._headers = [], []
-        self.height, self._state = checkpoint.sequence, state
+        self.height, self.state = checkpoint.sequence, state
 
     def is_final(self) -> bool:
         """Whether no later checkpoint could prove more than the one just added."""
         if self._deal is not None:
-            return _value(self._state, self._deal).status in ENDED
+            return _value(self.state, self._deal).status in ENDED
         return bool(self._receipts)
 
-    def differs_from(self, state: StateTree) -> bool:
-        """Whether the subject is different in ``state`` than at the last checkpoint."""
-        balances: list[Key] = [(BALANCE, *holding) for holding in self._subject.holdings]
-        keys = [self._deal] if self._deal else balances
-        return any(_value(state, key) != _value(self._state, key) for key in keys)
+    def claim_in(self, state: StateTree) -> Claim:
+        """The claim about the subject in ``state``, whose holders, accounts and series may differ
+        from those at the chain's end."""
+        subject = self._subject
+        if subject.asset is not None:
+            keys = (entry_of(key, None)[0] for key, _ in state.items())
+            holders = sorted(
+                key[1] for key in keys if key[0] == BALANCE and key[2] == subject.asset
+            )
+            return Claim(None, tuple((id_, subject.asset) for id_ in holders), subject.asset)
+        holdings = tuple(
+            (account, asset)
+            for account, asset in subject.holdings
+            if _value(state, (ACCOUNT, account))
+            and (asset in self._genesis.currencies or _value(state, (SERIES, asset)))
+        )
+        return Claim(self._receipts[0].receipt.digest if self._receipts else None, holdings)
 
-    def proof(self, genesis: Genesis) -> Proof:
+    def fact_in(self, state: StateTree) -> Fact | None:
+        """What a proof would say if ``state`` were signed; None if nothing is left to prove."""
+        lookup = partial(_value, state)
+        try:
+            return read_fact(self.claim_in(state), self._receipts, self._genesis, lookup, lookup)
+        except Unproven:
+            return None
+
+    def proof(self, claim: Claim) -> Proof:
         entries = {}
 
         def lookup(key: Key) -> object:
             name = key_bytes(key)
-            entries[key] = StateEntry(key, self._state.get(name), self._state.prove(name))
-            return _value(self._state, key)
+            entries[key] = StateEntry(key, self.state.get(name), self.state.prove(name))
+            return _value(self.state, key)
 
-        digest = self._receipts[0].receipt.digest if self._receipts else None
-        claim = Claim(digest, self._subject.holdings)
-        read_fact(claim, self._receipts, genesis, lookup)  # finds the entries that a check reads
+        genesis = self._genesis
+        read_fact(claim, self._receipts, genesis, lookup, lookup)  # finds what a check reads
         segments = tuple(self._segments)
         return Proof(FORMAT, VERSION, genesis.hash, claim, segments, tuple(entries.values()))
 
@@ -124,7 +148,8 @@ def make_proof(
     """``further`` has checkpoints that the source lacks, by the hash of their block. Raises
     ``Refused`` and ``Damage``."""
     _require_signed_results(source)
-    walk, collector, genesis = Walk(source), _Collector(subject), source.origin.genesis
+    genesis = source.origin.genesis
+    walk, collector = Walk(source), _Collector(subject, genesis)
     for block, stored in walk.blocks(progress):
         collector.add_block(block)
         checkpoint = stored or further.get(block.header.hash)
@@ -135,21 +160,31 @@ def make_proof(
     needed = max(subject.height, 1)
     if collector.height < needed and not walk.gaps:
         signed = f"the last is at block {collector.height:,}" if collector.height else "none exists"
-        what = "the holding" if subject.holdings else f"block {needed:,}"
+        what = f"block {needed:,}" if subject.height else "the holding"
         raise Refused(
             f"{what} has no proof: only checkpoints sign results, and {signed}. "
             f"{checkpoint_remedy(source, needed)}"
         )
+    claim = collector.claim_in(collector.state)
+    if not (subject.height or claim.holdings or walk.gaps):
+        is_later = walk.ledger is not None and collector.claim_in(walk.ledger.trees[0]).holdings
+        remedy = checkpoint_remedy(source, source.height) if is_later else "Name an account."
+        raise Refused(
+            f"it has no holdings to prove at block {collector.height:,}, the last whose results a "
+            f"checkpoint signs. {remedy}"
+        )
     try:
-        proof = collector.proof(genesis)
-        fact = check_proof(proof, genesis)
+        proof = collector.proof(claim)
+        signed_fact = check_proof(proof, genesis)
     except Unproven as error:
         reason = walk.gap_message() if walk.gaps else error
         raise Refused(
             f"this folder gives no valid proof: {reason}. Use another validator's folder."
         ) from None
-    is_outdated = walk.ledger is not None and collector.differs_from(walk.ledger.trees[0])
-    return MadeProof(proof, fact, is_outdated)
+    if walk.ledger is None:
+        return MadeProof(proof, signed_fact, None)
+    is_outdated = collector.fact_in(walk.ledger.trees[0]) != signed_fact.fact
+    return MadeProof(proof, signed_fact, is_outdated)
 
 
 def checkpoint_remedy(source: BlockSource, height: int) -> str:

@@ -9,6 +9,7 @@ import msgspec
 from chainsim.api.chains import block_source
 from chainsim.api.proofs import prove
 from chainsim.api.results import Run
+from chainsim.exit_codes import Refused
 from chainsim.proofs.checking import check_proof
 from chainsim.proofs.file import Proof, encoded
 from chainsim.proofs.wording import sentence
@@ -36,7 +37,12 @@ def proof_cases(run: Run) -> Iterator[str]:
             yield "" if shown.outcome in expected else text
     cash = run.chain.holders(genesis.currency)
     if cash.holders:
-        made, _ = prove(run.folder, cash)
+        try:
+            made, _ = prove(run.folder, cash)
+        except Refused as error:  # all cash was minted after the last checkpoint
+            is_later = covered < source.height and "no holdings to prove" in str(error)
+            yield "" if is_later else str(error)
+            return
         held = {holding.account: holding.minor for holding in made.signed.fact.holdings}
         is_final = held == {holder.account: holder.balance.minor for holder in cash.holders}
         yield "" if is_final or made.is_outdated else sentence(made.signed)
