@@ -8,7 +8,9 @@ from chainsim.processes.deployed.submit import operation_of
 from tests.unit.cli.printed import invoke
 
 
-async def test_an_assets_proof_has_a_holder_who_left_after_the_checkpoint(network, tmp_path):
+async def test_an_assets_proof_has_a_holder_who_left_after_the_checkpoint(
+    network, autojump_clock, tmp_path
+):
     opening = network.folders["v0"].spec.genesis.balances
     [held] = [it.amount for it in opening if it.account == "dealer-b/cash"]
     body = f'source = "dealer-b/cash", target = "dealer-d/cash", amount = "{held // 100} PKR"'
