@@ -18,6 +18,7 @@ from scenarios.errors import ScenarioError, quoted
 from scenarios.expect_spec import Expect
 from scenarios.fault_line import EXAMPLES, fault_table, positions, with_ids
 from scenarios.plan.clients import fault_selectors
+from scenarios.plan.openings import real_weeks_of
 from scenarios.schema import Scenario
 from scenarios.short_lists import listed
 from scenarios.syntax.shorthands import items_at, node_ids
@@ -31,6 +32,8 @@ OPEN_ENDED: Final = (SANDBOX, "programme")
 
 VALIDATORS: Final = "--validators"
 FAULT: Final = "--fault"
+LIVE: Final = "--live"
+"""``--live=45m`` sets a duration which, unlike a stated one, a late fault may extend."""
 DEFAULT_AT: Final = "5s"
 
 _RECOVERY_US: Final = 60_000_000
@@ -83,6 +86,9 @@ class HandChanges:
     def apply(self, override: str) -> bool:
         """Apply an override if it is one of the options. Raises ``ScenarioErrors``."""
         option, _, value = override.partition("=")
+        if option == LIVE:
+            self._document["duration"] = value
+            return True
         if option == FAULT:
             self._add_fault(value)
         elif option == VALIDATORS and value.isdecimal():
@@ -199,4 +205,6 @@ def _with_load_around(market: Scenario, moments: list[int]) -> Scenario:
             loads.append(replace(first, start=at_us - _LOAD_MARGIN_US))
         stop_us = max(stop_us, min(at_us + _LOAD_MARGIN_US, market.duration))
         loads[-1] = replace(loads[-1], stop=stop_us)
-    return replace(market, workload=(loads[0], *market.workload[1:], *loads[1:]))
+    weeks = real_weeks_of(market)
+    later = [load for load in loads[1:] if load.periods(None, weeks)]  # none on closed days
+    return replace(market, workload=(loads[0], *market.workload[1:], *later))

@@ -12,7 +12,7 @@ from chainsim.cli import output
 from chainsim.cli.scenario_argument import load
 from chainsim.exit_codes import Refused
 from nodes.byzantine import BEHAVIOURS
-from scenarios.by_hand import DEFAULT_AT, FAULT, VALIDATORS, example
+from scenarios.by_hand import DEFAULT_AT, FAULT, LIVE, VALIDATORS, example
 from scenarios.fault_line import EXAMPLES
 from scenarios.loader import shipped
 from scenarios.market.genesis_merge import merged
@@ -30,12 +30,12 @@ _SYNTAX: Final = (
 
 
 def for_dashboard(overrides: tuple[str, ...]) -> tuple[str, ...]:
-    """The overrides that keep the sandbox going while a user watches it."""
+    """The overrides that keep an open-ended market going while a user watches it."""
     from chainsim.dashboard import terminal
 
     if not terminal.usable() or any(setting.startswith("duration=") for setting in overrides):
         return overrides
-    return ("duration=45m", "workload[0].stop=40m", *overrides)
+    return (f"{LIVE}=45m", "workload[0].stop=40m", *overrides)
 
 
 def sizes_of(text: str) -> list[str]:

@@ -58,16 +58,20 @@ def possible(*, as_json: bool) -> bool:
     return False
 
 
-def player(speed: int | None) -> Player:
+def player(speed: int | None, *, is_lengthened: bool = False) -> Player:
     """Returns a ``Player`` that runs a scenario in the dashboard."""
     from chainsim.dashboard.app import App
     from chainsim.dashboard.live_run import LiveRun
     from chainsim.runs.recorded import Played
     from chainsim.trace.recorder import Recorder
+    from scenarios.by_hand import SANDBOX
 
     def play(scenario: Scenario, new_recorder: Callable[[], Recorder]) -> Played:
-        run = LiveRun(scenario, new_recorder)
-        _watch(App(run, speed))
+        run = LiveRun(scenario, new_recorder, is_lengthened=is_lengthened)
+        app = App(run, speed)
+        if scenario.name == SANDBOX:
+            app.say("for bills, a sukuk, investors and a cap: chainsim run programme --live")
+        _watch(app)
         return Played(run.scenario, run.simulation, run.leave())
 
     return play
@@ -123,7 +127,7 @@ def replay_live(
     from chainsim.dashboard.replay_check import ReplayCheck
 
     check = ReplayCheck(folder)
-    run = LiveRun(scenario, check.recorder, check.legacy)
+    run = LiveRun(scenario, check.recorder, check.legacy, cut_us=check.cut_us)
     app = App(run, speed, replay=check.statement)
     if at_us is not None:
         app.player.playing = False

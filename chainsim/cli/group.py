@@ -92,6 +92,8 @@ class LazyGroup(click.RichGroup):
 
     def resolve_command(self, ctx: click.Context, args: list[str]) -> Any:
         """Suggests the closest command name for an unknown one."""
+        if args and args[0] in ("dashboard", "live", "watch"):
+            ctx.fail(f'unknown command "{args[0]}"; try `chainsim run programme --live`')
         if args and args[0] not in COMMANDS and not args[0].startswith("-"):
             from scenarios.errors import did_you_mean
 
@@ -125,6 +127,8 @@ class LazyGroup(click.RichGroup):
 @click.pass_context
 def cli(context: click.Context) -> None:
     """Simulate a permissioned blockchain of tokenised sovereign assets under PBFT, QBFT or Raft.
+
+    For a first look, watch a market: chainsim run programme --live
 
     The same scenario, seed and version give the same run on every machine.
 

@@ -46,6 +46,7 @@ OPTION_GROUPS = {
 NO_SCENARIO = """Error: name a scenario, or say what to try on a small market:
   {chainsim} run --validators 10 --fault "crash node=primary at=5s for=10s"
   {chainsim} run --live
+  {chainsim} run programme --live    (a state's tokenised debt, gold and wheat)
   {chainsim} run quick    (`list` shows all shipped scenarios)"""
 
 # The decorator option_panel would be simpler, but needs rich-click 1.9.
@@ -175,11 +176,16 @@ def command(
     chainsim run --fault "partition groups=ministry,exchange-a for=10s"
     chainsim run --fault "byzantine node=primary behaviour=equivocate"
     chainsim run --live
+
+    To watch the issue and trading of a state's tokenised debt, gold and wheat:
+
+    \b
+    chainsim run programme --live
     """
     from chainsim.api.junit import of_run
     from chainsim.cli import batch, by_hand
     from chainsim.cli.junit_file import collecting
-    from scenarios.by_hand import SANDBOX
+    from scenarios.by_hand import OPEN_ENDED, SANDBOX
 
     with collecting(junit, " ".join(scenario) or SANDBOX) as suites:
         sizes = [] if validators is None else by_hand.sizes_of(validators)
@@ -196,8 +202,10 @@ def command(
             overrides = (f"consensus.protocol={protocol}", *overrides)
         if len(sizes) > 1:
             vary = (f"validators={validators}", *vary)
-        if live and scenario == (SANDBOX,) and not as_json:
-            overrides = by_hand.for_dashboard(overrides)
+        is_lengthened = False
+        if live and scenario[0] in OPEN_ENDED and not as_json:
+            stated, overrides = overrides, by_hand.for_dashboard(overrides)
+            is_lengthened = overrides != stated
         elif real and scenario == (SANDBOX,):  # real processes can't skip its idle end
             overrides = ("stop_early=true", *overrides)
         overrides = by_hand.with_options(overrides, sizes, faults)
@@ -245,7 +253,19 @@ def command(
             raise Refused(f"{'--screen' if screen else '--rank'} requires --vary")
         if jobs is not None and jobs > 1:
             output.note("warning: --jobs has no effect without --vary")
-        runner = Runner(overrides, seed, out, level, spec, real, skip_faults, live, speed, as_json)
+        runner = Runner(
+            overrides,
+            seed,
+            out,
+            level,
+            spec,
+            real,
+            skip_faults,
+            live,
+            speed,
+            as_json,
+            is_lengthened,
+        )
         if several or seeds > 1:
             if live:
                 raise Refused("--live shows one run: name one scenario, and leave out --seeds")
@@ -272,6 +292,8 @@ class Runner:
     live: bool
     speed: str | None
     as_json: bool
+    is_lengthened: bool = False
+    """Whether ``--live`` has replaced the scenario's duration."""
 
     def __post_init__(self) -> None:
         if self.skip_faults and not self.real:
@@ -330,7 +352,8 @@ class Runner:
             output.note(real_run.length_note(loaded, source, self.overrides))
             return real_run.recorded(loaded, out, level, live=live, as_json=self.as_json)
         if live and dashboard.possible(as_json=self.as_json):
-            return run_recorded(loaded, out, level, player=dashboard.player(pace))
+            player = dashboard.player(pace, is_lengthened=self.is_lengthened)
+            return run_recorded(loaded, out, level, player=player)
         if loaded.schedule is not None:
             return run_recorded(loaded, out, level)
         further = self._further(loaded)

@@ -7,6 +7,7 @@ the start, with all that was added. ``scenario`` therefore always reproduces the
 
 from __future__ import annotations
 
+import gc
 from collections.abc import Callable
 from typing import ClassVar, Final
 
@@ -61,13 +62,21 @@ class LiveRun:
     """An interactively controlled run of a scenario, with its live faults.
 
     ``make_recorder`` supplies a recorder for each execution, which restarts the trace file.
+    ``is_lengthened`` says that the duration is only an upper limit for watching. ``cut_us``
+    interrupts the run at that time, for the replay of an interrupted one.
     """
 
     REAL: ClassVar[bool] = False
     """Whether the run uses real processes, which can't be paused or rewound."""
 
     def __init__(
-        self, scenario: Scenario, make_recorder: Callable[[], Recorder], legacy: Legacy = CURRENT
+        self,
+        scenario: Scenario,
+        make_recorder: Callable[[], Recorder],
+        legacy: Legacy = CURRENT,
+        *,
+        is_lengthened: bool = False,
+        cut_us: int | None = None,
     ) -> None:
         self.scenario = scenario
         self.recording: Final = Recording(scenario)
@@ -76,6 +85,10 @@ class LiveRun:
         self.receipt_blocks: Final[dict[int, BlockRow]] = {}
         """By height, the blocks that decided typed verbs; the model keeps only recent ones."""
         self._ended_us = 0
+        self._is_lengthened: Final = is_lengthened
+        self._cut_us: Final = cut_us
+        self._reached_us = 0
+        """The latest time that any execution has reached."""
         self._legacy: Final = legacy
         self.given: Final = scenario.faults
         self._make_recorder: Final = make_recorder
@@ -102,6 +115,15 @@ class LiveRun:
     def next_us(self) -> int:
         """When a change takes effect. The clock of a finished run may have passed its end."""
         return (self._ended_us if self.over else self.now_us) + 1
+
+    @property
+    def _last_us(self) -> int:
+        return self.scenario.duration if self._cut_us is None else self._cut_us
+
+    @property
+    def saved_end_us(self) -> int | None:
+        """The time at which a saved scenario ends; None if it has the whole run."""
+        return self._reached_us if self._is_lengthened and not self.over else None
 
     @property
     def over(self) -> bool:
@@ -140,7 +162,7 @@ class LiveRun:
         """Runs up to ``until_us``, until ``stop_when`` holds, to the end of the run, or until the
         wall clock passes ``deadline_ns``."""
         world = self.simulation.world
-        until_us = min(until_us, self.scenario.duration)
+        until_us = min(until_us, self._last_us)
         self.halted_by = None
         while not self.over and self.halted_by is None:
             start_ns = wall_clock.now_ns()
@@ -152,7 +174,7 @@ class LiveRun:
 
     def _idle_us(self) -> int:
         """The virtual time from now to the next event, if idle time is being skipped; else 0."""
-        skipper, end_us = self.simulation.world.skipper, self.scenario.duration
+        skipper, end_us = self.simulation.world.skipper, self._last_us
         if not skipper.is_suspended:
             return 0
         return max(0, min(skipper.next_event_us() or end_us, end_us) - 1 - self.now_us)
@@ -172,10 +194,10 @@ class LiveRun:
         if idle_us := self._idle_us():
             world.run(self.now_us + idle_us, stop=self._stop)
             happened = False
-        elif heap and heap[0][0] <= self.scenario.duration:
+        elif heap and heap[0][0] <= self._last_us:
             happened = world.step()
         else:
-            world.run(self.scenario.duration, stop=self._stop)
+            world.run(self._last_us, stop=self._stop)
         self._after(0, 0)
         return happened
 
@@ -188,10 +210,12 @@ class LiveRun:
         if len(world.validators) > len(self.model.info.nodes):  # a newcomer has started
             self.model.info = run_info(self.simulation, len(self.given))
         heap = world.scheduler.heap
-        past = not heap or heap[0][0] > self.scenario.duration
-        if self._settled or (self.now_us >= self.scenario.duration and past):
+        self._reached_us = max(self._reached_us, self.now_us)
+        past = not heap or heap[0][0] > self._last_us
+        if self._settled or (self.now_us >= self._last_us and past):
             self._ended_us = self.now_us
-            self.result = self.simulation.conclude()
+            is_whole = self._settled or self.now_us >= self.scenario.duration
+            self.result = self.simulation.conclude() if is_whole else self.leave()
             self.goal = None
 
     def _stop(self) -> bool:
@@ -224,7 +248,7 @@ class LiveRun:
 
     def go_to(self, at_us: int) -> None:
         """Starts a seek to ``at_us``; a time in the past re-executes the run from its start."""
-        at_us = max(0, min(at_us, self.scenario.duration))
+        at_us = max(0, min(at_us, self._last_us))
         back = at_us < self.now_us
         if back:
             self._build()
@@ -352,6 +376,10 @@ class LiveRun:
         self.executions += 1
         # Boots the nodes, and installs the kernel's periodic stop test, as in a normal run.
         self.simulation.world.run(0, stop=self._stop)
+        if self.executions > 1 and not gc.isenabled():
+            # Earlier executions have cycles, and the dashboard has frozen the first one.
+            gc.unfreeze()
+            gc.collect()
 
     def _follow(self) -> None:
         info = run_info(self.simulation, len(self.given))

@@ -23,6 +23,7 @@ class ReplayCheck:
             recorded.digest if recorded and recorded.ended != "interrupted" else None
         )
         """The recorded digest; None if the recorded run was interrupted."""
+        self.cut_us: Final = recorded.cut_us if recorded else None
         self._comparison: Comparison | None = None
 
     def recorder(self) -> Recorder:
@@ -56,6 +57,8 @@ class ReplayCheck:
             return "DIFFERS from the recording: another digest"
         if comparison is None:
             return "no trace was recorded to compare with"
+        if run.result is not None and self._digest is None:
+            return f"equal as far as it was recorded: {comparison.compared:,} milestones"
         if run.result is not None:
             return f"equal to the recording: {comparison.compared:,} milestones and the digest"
         return f"equal to the recording so far: {comparison.compared:,} milestones"

@@ -8,12 +8,16 @@ from pathlib import Path
 from chainsim.dashboard.facts import planned
 from chainsim.dashboard.live_run import LiveRun
 from chainsim.output_files import write_new
+from scenarios.by_hand import changed_by_hand
 from scenarios.loader import resolved_toml
 
 
 def save(run: LiveRun, folder: Path) -> Path:
     """Writes the run's scenario to a new file in ``folder``. Raises ``OSError``."""
-    text = _header(run) + resolved_toml(run.scenario)
+    scenario = run.scenario
+    if run.saved_end_us is not None:  # the scenario's expectations are about its whole run
+        scenario = changed_by_hand(run.recording.up_to(run.saved_end_us))
+    text = _header(run) + resolved_toml(scenario)
     count = 1
     while True:
         suffix = "" if count == 1 else f"-{count}"
@@ -24,6 +28,16 @@ def save(run: LiveRun, folder: Path) -> Path:
             count += 1
             continue
         return path
+
+
+def promise(run: LiveRun) -> str:
+    """What a run of the saved file has in common with this one."""
+    if run.REAL:
+        return "has the same faults"
+    if run.result is not None and run.result.ended != "interrupted":
+        return "gives the same digest"
+    # A digest covers the end of its run, which the user may never play.
+    return "repeats these blocks"
 
 
 def _header(run: LiveRun) -> str:
@@ -40,7 +54,9 @@ def _header(run: LiveRun) -> str:
         lines.append(f"#   {begins}: {fault.kind} {fault.what}, {ends}")
     lines += [f"# Typed at {at(verb.at or 0)}: {verb}" for verb in run.recording.verbs]
     lines.append("# Faults precede other events of the same microsecond, and apply in file order.")
-    if run.result is None:
+    if run.saved_end_us is not None:
+        lines.append(f"# It ends at {at(run.saved_end_us)}; raise `duration` to play later steps.")
+    elif run.result is None or run.result.ended == "interrupted":
         lines.append(f"# Written at {at(run.now_us)}, before the run was over.")
     else:
         lines.append(f"# The run was over ({run.result.ended}) at {at(run.now_us)}.")

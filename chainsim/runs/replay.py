@@ -21,15 +21,17 @@ from chainsim.chain.database import Unreadable
 from chainsim.checks import ON_REQUEST, RANKS
 from chainsim.exit_codes import ExitCode, writing
 from chainsim.results import run_folder
+from chainsim.results.run_result import RunResult
 from chainsim.results.summary import RunSummary
 from chainsim.runs.baseline import BaselineUse
-from chainsim.runs.build import build
+from chainsim.runs.build import Simulation, build
 from chainsim.runs.legacy import CURRENT, RELEASES, Legacy
 from chainsim.runs.recorded import play, summarise
 from chainsim.runs.recorded_code import ComparedCode, compare_code, fingerprints
 from chainsim.runs.run_database import write_database
 from chainsim.runs.schedule_run import ScheduledRun
 from chainsim.runs.summary_comparison import summary_difference
+from chainsim.simulation.scheduler import gc_disabled
 from chainsim.simulation.status import Progress, WorldKind
 from chainsim.text.json_input import decode_json
 from chainsim.trace.recorder import Recorder, read_trace, without_shared
@@ -94,6 +96,12 @@ class Recorded(msgspec.Struct, frozen=True):
     schedule: dict[str, object] | None = None
     """Set if the protocol ran alone."""
     code: dict[str, str] = {}
+    virtual_time_us: int | None = None
+
+    @property
+    def cut_us(self) -> int | None:
+        """The time at which the run was interrupted; None if it was not."""
+        return self.virtual_time_us if self.ended == "interrupted" else None
 
     @property
     def real(self) -> bool:
@@ -135,8 +143,8 @@ class Replayed(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def interrupted(self) -> bool:
-        """Whether the replay was interrupted, which makes the comparison inconclusive."""
-        return self.summary.ended == "interrupted"
+        """Whether the replay was interrupted before the recording's end, and so proves nothing."""
+        return _is_partial(self.summary, self.recorded)
 
     @property
     def comparable(self) -> bool:
@@ -214,6 +222,11 @@ class Replayed(msgspec.Struct, frozen=True, kw_only=True):
         }
 
 
+def _is_partial(replayed: RunSummary | RunResult, recorded: Recorded | None) -> bool:
+    cut_us = recorded.cut_us if recorded else None
+    return replayed.ended == "interrupted" and replayed.virtual_time_us != cut_us
+
+
 def legacy_of(recorded: Recorded | None) -> Legacy:
     """The behaviours of an earlier release that the replay of a recorded run needs."""
     return CURRENT if recorded is None else RELEASES.get(recorded.version, CURRENT)
@@ -242,6 +255,7 @@ def replay(
     compares_results: bool = False,
 ) -> Replayed:
     """Runs ``scenario`` and compares it with the recording in ``folder``; writes nothing.
+    The replay of an interrupted run ends where that did.
 
     ``listen`` may subscribe before the run starts. ``until_us`` interrupts the run at that time.
     ``verify_own`` and ``baseline`` go to ``build``. ``compares_results`` also compares the stored
@@ -270,9 +284,12 @@ def replay(
             verify_own=verify_own,
         )
         comparison = comparison_with(folder, recorded, recorder)
-        result, wall_s = play(simulation, progress, until_us)
+        cut_us, run_part = recorded.cut_us if recorded else None, None
+        if cut_us is not None and cut_us < scenario.duration:
+            run_part = partial(_run_until, cut_us)
+        result, wall_s = play(simulation, progress, until_us, run=run_part)
     difference = None
-    if comparison is not None and (until_us is not None or result.ended != "interrupted"):
+    if comparison is not None and (until_us is not None or not _is_partial(result, recorded)):
         difference = comparison.finish()
     replayed = Replayed(
         summary=summarise(scenario, result, wall_s, code=fingerprints(scenario)),
@@ -286,6 +303,15 @@ def replay(
         return replayed
     write = partial(write_database, scenario=scenario, simulation=simulation, result=result)
     return _with_results_compared(replayed, folder, write)
+
+
+def _run_until(
+    cut_us: int, simulation: Simulation, progress: Callable[[Progress], None] | None
+) -> RunResult:
+    with gc_disabled():
+        simulation.run_before(cut_us + 1, progress)
+    # A run that had stopped early was interrupted in the extra time for its checks.
+    return simulation.conclude() if simulation.may_stop() else simulation.finish("interrupted")
 
 
 def _with_results_compared(

@@ -12,6 +12,7 @@ from scenarios.by_hand import changed_by_hand, example
 from scenarios.fault_line import read_fault_line
 from scenarios.faults import FAULTS
 from scenarios.loader import brief_toml, load, load_text
+from scenarios.workload.trades import Trades
 from tests.unit.cli.conftest import Chainsim
 
 
@@ -141,3 +142,27 @@ def test_summary_names_the_limit_of_an_outage_and_counts_in_words(
     assert "exchange-a and 1 more down" in done.stdout
     done = chainsim("run", "--fault", "partition for=10s", "--set", "duration=30s")
     assert "because of an outage of 10 s or more" in " ".join(done.stdout.split())
+
+
+def test_programme_trades_past_a_late_fault_and_pauses_before_it(chainsim: Chainsim) -> None:
+    done = chainsim("run", "programme", "--fault", "crash at=10:15 for=10s", "--json")
+    summary = json.loads(done.stdout)
+    assert (summary["exit_code"], summary["view_changes"]) == (0, 1)
+    assert summary["height"] < 200
+
+
+@pytest.mark.parametrize("command", ["dashboard", "--help", "run --help", "run"])
+def test_first_attempts_name_the_live_programme(chainsim: Chainsim, command: str) -> None:
+    done = chainsim(*command.split())
+    assert "run programme --live" in done.stdout + done.stderr
+
+
+@pytest.mark.parametrize(("at", "loads"), [("2h", 2), ("5d12h", 1)])  # the second is a Saturday
+def test_live_programme_outlasts_a_late_fault(
+    monkeypatch: pytest.MonkeyPatch, at: str, loads: int
+) -> None:
+    monkeypatch.setattr("chainsim.dashboard.terminal.usable", lambda: True)
+    scenario = load("programme", with_options(for_dashboard(()), [], [f"crash at={at}"]))
+    assert scenario.duration > scenario.faults[0].at
+    assert scenario.workload[0].stop >= 30 * 60_000_000
+    assert sum(isinstance(each, Trades) for each in scenario.workload) == loads

@@ -40,12 +40,12 @@ def test_each_scenario_has_one_line_with_its_whole_name(chainsim: Chainsim, widt
         assert len(line) <= width or line.strip() in listed
 
 
-def test_six_uncut_starters_come_first_and_the_rest_have_a_subject(chainsim: Chainsim) -> None:
+def test_seven_uncut_starters_come_first_and_the_rest_have_a_subject(chainsim: Chainsim) -> None:
     text = chainsim("list", COLUMNS="80").stdout
     assert text.startswith("Start here\n  quick ")
     assert "…" not in text.partition("\n\n")[0]
     listed = groups(text)
-    assert len(listed["Start here"]) == 6
+    assert len(listed["Start here"]) == 7
     assert "Other" not in listed
 
 

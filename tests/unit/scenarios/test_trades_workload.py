@@ -138,6 +138,24 @@ def test_wrong_price_is_refused_with_a_remedy(old, new, path, remedy):
     assert (error.path, remedy in error.message) == (path, True), error.message
 
 
+def test_later_trades_know_the_holdings_that_earlier_ones_have_left():
+    def later_trades(earlier_rate: str) -> list:
+        first = f'{{ kind = "trades", rate = "{earlier_rate}", stop = "20s" }}'
+        loads = f'workload=[{first}, {{ kind = "trades", rate = "1/s", start = "30s" }}]'
+        return bodies(PROGRAMME, tx.DvpPropose, loads, of_verbs=False)[-5:]
+
+    assert later_trades("1/m") != later_trades("2/s")
+
+
+def test_party_that_is_left_out_neither_buys_nor_sells():
+    trades = bodies(PROGRAMME, tx.DvpPropose, 'workload[0].without=["bank-a"]', of_verbs=False)
+    accounts = {leg.source for trade in trades for leg in (trade.delivery, trade.payment)}
+    assert "fund/cash" in accounts
+    assert "bank-a/cash" not in accounts
+    with pytest.raises(ScenarioErrors, match='did you mean "fund"'):
+        load_text(PROGRAMME, overrides=['workload[0].without=["fnud"]'])
+
+
 def test_second_trades_workload_is_refused():
     twice = 'workload=[{ kind = "trades", rate = "1/s" }, { kind = "trades", rate = "1/m" }]'
     with pytest.raises(ScenarioErrors, match="would sell the same holdings"):

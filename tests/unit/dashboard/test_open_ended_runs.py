@@ -1,0 +1,120 @@
+"""The markets that ``--live`` lengthens: typing into them, and saving, replaying and rewinding."""
+
+from __future__ import annotations
+
+import gc
+from pathlib import Path
+
+import pytest
+
+from chainsim.dashboard import scenario_file
+from chainsim.dashboard.app import App
+from chainsim.dashboard.live_run import LiveRun
+from chainsim.dashboard.replay_check import ReplayCheck
+from chainsim.exit_codes import ExitCode
+from chainsim.results.run_result import RunResult
+from chainsim.runs.build import Simulation, build
+from chainsim.runs.recorded import Played, run_recorded
+from chainsim.runs.replay import replay
+from chainsim.simulation.scheduler import gc_disabled
+from chainsim.trace.recorder import Recorder
+from scenarios.loader import load
+from scenarios.schema import Scenario
+from tests.cases import sized
+from tests.unit.dashboard.support import arrive, finish, live, press, until, unwatched
+
+SECOND_US = 1_000_000
+VERBS = (
+    "pay 10 USD from bank-a to mallory",
+    "issue 1m USD SUKUK to asia-fund",
+    "sell 10 oz GOLD from ministry to bank-b",
+    "redeem 5 tonnes WHEAT from asia-fund",
+    "freeze mallory",
+    "unfreeze mallory",
+    "license exchange-c",
+    "onboard ann by exchange-c country AE",
+    "admit exchange-c",
+    "expel regulator",
+    "suspend exchange-a",
+    "revoke exchange-b",
+)
+
+
+def market(*settings: str, name: str = "programme") -> Scenario:
+    return load(name, ["consensus.signatures=fast", *settings])
+
+
+def saved(run: LiveRun, folder: Path) -> RunResult:
+    return build(load(str(scenario_file.save(run, folder)))).run()
+
+
+@pytest.mark.parametrize("protocol", sized(["pbft"], ["pbft", "qbft"]))
+def test_all_twelve_verbs_succeed_in_the_programme_and_repeat(protocol: str) -> None:
+    app = App(live(market(f"consensus.protocol={protocol}")), 1_000)
+    for number, line in enumerate(VERBS):
+        until(app.run, (10 + 2 * number) * SECOND_US)
+        press(app, ":", *line, "enter")
+    watched, again = finish(app.run), unwatched(app.run.scenario)
+    results = [row.got for row in again.expectations if row.subject == "verb"]
+    assert results[7:] == ["OK"] * 12
+    assert (watched.digest, watched.exit_code, again.exit_code) == (again.digest, 0, 0)
+
+
+@pytest.mark.parametrize("end_ms", sized([0, 1_300, 5_400], range(0, 12_000, 230)))
+def test_saved_run_ends_at_the_time_reached_and_judges_no_later_step(
+    end_ms: int, tmp_path: Path
+) -> None:
+    run = LiveRun(market(), Recorder, is_lengthened=True)
+    until(run, end_ms * 1_000)
+    assert "digest" not in scenario_file.promise(run)
+    result = saved(run, tmp_path)
+    assert (result.virtual_time_us, result.exit_code) == (max(1, end_ms * 1_000), 0)
+    assert list(result.chain) == list(run.leave().chain)
+    assert (result.value_date.unsettled, result.value_date.refused) == (0, 0)
+    assert [row.got for row in result.expectations if "no result" in row.got] == []
+
+
+@pytest.mark.parametrize("name", ["sandbox", "programme"])
+def test_run_saved_after_a_rewind_repeats_every_watched_block(name: str, tmp_path: Path) -> None:
+    app = App(LiveRun(market(name=name), Recorder, is_lengthened=True), 1_000)
+    until(app.run, 3 * SECOND_US)
+    press(app, ":", *"crash leader for 1m; pay 1 USD from bank-a to bank-b", "enter")
+    until(app.run, 12 * SECOND_US)
+    press(app, *"g2", "enter")
+    result = saved(app.run, tmp_path)
+    until(app.run, 12 * SECOND_US)
+    assert (list(result.chain), result.exit_code) == (list(app.run.leave().chain), 0)
+
+
+@pytest.mark.parametrize("events", sized([3], range(0, 40, 3)))
+def test_replay_of_an_interrupted_run_stops_where_it_did(events: int, tmp_path: Path) -> None:
+    def play(scenario: Scenario, new_recorder) -> Played:
+        run = LiveRun(scenario, new_recorder)
+        until(run, 3 * SECOND_US)
+        for _ in range(events):
+            run.step()
+        return Played(scenario, run.simulation, run.leave())
+
+    scenario = market("--fault=crash exchange-b at=2s for=10s")
+    recorded = run_recorded(scenario, tmp_path, "milestones", player=play)
+    replayed = replay(scenario, Path(recorded.run_dir), compares_results=True)
+    assert (replayed.equal, replayed.interrupted) == (True, False)
+    assert replayed.summary.virtual_time_us == recorded.virtual_time_us
+
+    check = ReplayCheck(Path(recorded.run_dir))
+    run = LiveRun(scenario, check.recorder, cut_us=check.cut_us)
+    assert finish(run).virtual_time_us == recorded.virtual_time_us
+    assert check.status(run).startswith("equal as far as it was recorded")
+    assert check.exit_code(run) == ExitCode.INTERRUPTED
+
+
+def test_rewinding_frees_earlier_executions() -> None:
+    run = live(market())
+    with gc_disabled():
+        for _ in range(2):
+            until(run, 2 * SECOND_US)
+            run.go_to(SECOND_US)
+            arrive(run)
+        gc.unfreeze()
+        simulations = [each for each in gc.get_objects() if type(each) is Simulation]
+    assert [each for each in simulations if each.scenario is run.scenario] == [run.simulation]
