@@ -56,7 +56,7 @@ def check_proof(proof: Proof, genesis: Genesis) -> SignedFact:
     except (OverflowError, ValueError):  # JSON has numbers that can't be encoded for a hash
         raise Unproven("it has a value that no chain of this release can have") from None
     # A transaction's proof may show any owner: those of release 0.12.0 have fewer than later ones.
-    unread = {key for key in state if not (receipts and key[:1] == (ACCOUNT,))}
+    unread = {key for key in state if not (receipts and key[:-1] == (ACCOUNT,))}
 
     def lookup(key: Key) -> object:
         if key not in state:

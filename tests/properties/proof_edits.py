@@ -108,6 +108,7 @@ def _splice(proof, other, chain, rng):
     match rng.pick(("path", "no owners", "other block", "later block")):
         case "path":
             key = rng.pick(("account", "series")), rng.pick(ACCOUNTS + ASSETS)
+            key = (*key, "more")[: rng.pick((1, 2, 2, 3))]
             proof["entries"].append(chain.entry(_height(proof), key))
         case "no owners":
             proof["entries"] = [it for it in proof["entries"] if it["key"][0] != "account"]

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import runpy
 from collections.abc import Iterator
+from pathlib import Path
+from tempfile import TemporaryDirectory
 
 import msgspec
 
@@ -14,6 +17,21 @@ from chainsim.proofs.checking import check_proof
 from chainsim.proofs.file import Proof, encoded
 from chainsim.proofs.wording import sentence
 from nodes.ledger.deals import ENDED
+
+EXAMPLE = Path(__file__).parents[2] / "docs/examples/verify_proof.py"
+_verify = runpy.run_path(str(EXAMPLE))["verify"]
+
+
+def outsiders_facts(proof: object, genesis: object) -> dict | None:
+    """What the manual's independent verifier reads in a proof; None if it rejects it."""
+    with TemporaryDirectory() as folder:
+        paths = Path(folder, "proof.json"), Path(folder, "genesis.json")
+        for path, content in zip(paths, (proof, genesis), strict=True):
+            path.write_bytes(msgspec.json.encode(content))
+        try:
+            return _verify(*paths)
+        except ValueError:
+            return None
 
 
 def proof_cases(run: Run) -> Iterator[str]:
@@ -31,6 +49,7 @@ def proof_cases(run: Run) -> Iterator[str]:
         signed = check_proof(msgspec.json.decode(encoded(made.proof), type=Proof), genesis)
         proven, text = signed.fact.transaction, sentence(signed)
         yield "" if (proven.height, proven.line) == (shown.height, shown.line) else text
+        yield "" if outsiders_facts(made.proof, genesis) else f"only chainsim accepts: {text}"
         if proven.deal and not made.is_outdated and not shown.type.endswith("_CANCEL"):
             status = proven.deal.status
             expected = (status.lower(),) if status in ENDED else ("waiting", "unfilled")

@@ -20,8 +20,7 @@ from nodes.ledger.records import NO_BALANCE
 from scenarios.rng import Stream
 from tests.cases import sized
 from tests.properties.proof_edits import LIE, ExecutedChain, edited
-
-pytestmark = pytest.mark.usefixtures("shared_signature_verdicts")
+from tests.properties.proofs import EXAMPLE, outsiders_facts
 
 EDITS = sized(400, 5_000)
 QUOTATION = re.compile(r'"(\\.|[^"\\])*"')
@@ -109,6 +108,21 @@ def test_an_account_with_a_misleading_id_has_its_owner_or_calls_it_unknown(verif
     assert [line for line in lines if WITHOUT_OWNER.search(QUOTATION.sub("", line))] == []
     for label in ("elm/usd (owner unknown)", "elm/usd (account of ash)", r"elm/cash\n of ash"):
         assert any(label in line for line in lines)
+
+
+def test_the_manuals_verifier_agrees_on_every_proof(chain, verdicts):
+    assert not re.search(r"(from|import) (chainsim|consensus|nodes|scenarios)", EXAMPLE.read_text())
+    for proof, signed in verdicts:
+        facts = outsiders_facts(proof, chain.genesis)
+        assert (facts and facts["height"]) == (signed and signed.height)
+        if signed and signed.fact.holdings:
+            held = sorted((it["account"], it["asset"], it["total"]) for it in facts["holdings"])
+            assert held == [(it.account, it.asset, it.minor) for it in signed.fact.holdings]
+            assert facts["complete"] == (signed.fact.supply is not None)
+        elif signed:
+            proven = signed.fact.transaction
+            assert facts["accepted"] == (proven.code == "OK")
+            assert (facts["deal"] or {}).get("status") == getattr(proven.deal, "status", None)
 
 
 @pytest.mark.parametrize("sender", ["ash", f"nothing, and paid {LIE} USD by ash"])
