@@ -176,7 +176,10 @@ def _notes(result: Verification, summary: RunSummary | None) -> Iterator[str]:
                 "broken link without any tampering. Run its scenario.toml again for one branch."
             )
     elif Unchecked.EXECUTION in result.unchecked:
-        yield f"Release {summary.version} did not store the data for these checks."
+        yield (
+            f"The folder says that release {summary.version} wrote it, which did not store the "
+            "data for these checks. An edited folder can say so too, and still show the true tip."
+        )
     elif summary.world == "simulated":
         yield "Timings, settlements and a log's references are checked only by replay --verify."
     else:

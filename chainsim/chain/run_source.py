@@ -25,9 +25,10 @@ from consensus.messages import Batch, Certificate, CertifiedState, Commit, Commi
 from consensus.protocol import declaration_of
 from consensus.types import Digest
 from nodes.block import Block, Header
-from nodes.ledger.codes import E_DUP
+from nodes.ledger.codes import E_DUP, OK
 from nodes.ledger.receipts import SYSTEM_INDEX, Posting, Receipt
 from nodes.ledger.references import REPEAT
+from nodes.ledger.versions import RULES_V8
 
 _MINTED: Final = msgspec.json.Decoder(tuple[tuple[str, int], ...])
 _DATA: Final = msgspec.json.Decoder(dict[str, str])
@@ -48,6 +49,12 @@ class RunSource:
                 f"the run stored only {self._extent.blocks} of {self._extent.tip} blocks, because "
                 "its honest validators skipped the others by fetching a state"
             )
+        if self._extent is None:
+            _require_early_rules(origin.genesis.rules_version)
+        else:
+            for table in ("batches", "checkpoints"):
+                if not database.columns(table):
+                    raise Damage(None, f"the table {table} is missing")
         for table in (*BLOCK_TABLES, "balances"):
             if database.columns(table) != columns_of(table):
                 raise Damage(None, f"the table {table} is missing or has other columns")
@@ -97,6 +104,17 @@ class RunSource:
             check_state(self._database, root)
         except (ValueError, RecursionError) as error:
             raise Damage(None, f"the table state is wrong: {error}") from None
+
+
+def _require_early_rules(version: int) -> None:
+    """Fails a chain without signed data if every release that has its rules stores such data.
+    The rules are hashed into the chain, whereas anyone can edit the release that a folder names."""
+    if version >= RULES_V8:
+        raise Damage(
+            None,
+            f"the table origin is missing, but a chain with rules of version {version} must have "
+            "the tables origin, batches and checkpoints",
+        )
 
 
 class _Cursor:
@@ -209,6 +227,8 @@ class _BlockRows:
             data=tuple(_DATA.decode(data).items()),
         )
         _ = receipt.digest  # raises here for a number that is too large to be hashed
+        if self.batch is None and (type_name, code) == ("RULES_UPGRADE", OK):
+            _require_early_rules(int(dict(receipt.data).get("version", 0)))
         return receipt
 
     def has_exact_receipts(self) -> bool:

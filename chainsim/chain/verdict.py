@@ -11,6 +11,7 @@ import msgspec
 
 from chainsim.exit_codes import ExitCode
 from chainsim.text.foreign import one_line
+from chainsim.text.prose import listed
 from chainsim.text.quantities import plural
 
 _WIDTH: Final = 80
@@ -42,6 +43,17 @@ _UNCHECKED: Final = {
     Unchecked.VOTE_TYPE: "that the stored type of vote decides a block in this protocol",
     Unchecked.EVIDENCE: "the execution from the first EVIDENCE on, which needs the protocol's code",
 }
+_IN_DOUBT: Final = {
+    Unchecked.REQUESTS: "transactions",
+    Unchecked.EXECUTION: "results",
+    Unchecked.RECEIPTS: "results",
+    Unchecked.CHECKPOINTS: "results",
+    Unchecked.MEMBERSHIP: "validators",
+    Unchecked.CERTIFICATES: "blocks",
+    Unchecked.VOTE_TYPE: "blocks",
+    Unchecked.EVIDENCE: "results",
+}
+"""What could be false without each check."""
 
 
 class Checked(msgspec.Struct):
@@ -136,6 +148,8 @@ def _passed(result: Verification) -> Iterator[str]:
     if not result.height:
         yield f"{chain} has no blocks, so only its genesis and balances were checked."
     elif not result.complete:
+        in_doubt = dict.fromkeys(_IN_DOUBT[check] for check in result.unchecked)
+        yield f"Only a partial check: {listed(list(in_doubt))} may be false."
         yield f"{chain} passes the checks that its data allows, {extent}."
     elif not result.signed:
         yield f"{chain} is consistent {extent}, but its blocks are unsigned."
