@@ -23,7 +23,7 @@ SALE: Final = "trial-sale"
 PAR_E4: Final = 100 * UNIT_E4
 
 
-def _bill(trial: Trial, id_: str = BILL, days: int = 2) -> Series | None:
+def _bill(trial: Trial, days: int = 2) -> Series | None:
     """A bill of a few business days, which stands in for the market's own series, so that no
     sequence takes years. In a market without debt, the group must be able to define it alone."""
     genesis, opening = trial.ledger.genesis, trial.opening
@@ -42,7 +42,7 @@ def _bill(trial: Trial, id_: str = BILL, days: int = 2) -> Series | None:
     for _ in range(days):
         maturity = next_business_day(maturity, trial.ledger.closed)
     body = tx.SeriesDefine(
-        id=id_,
+        id=BILL,
         instrument="bill",
         issue_date=trial.today,
         maturity_date=maturity,
@@ -52,7 +52,7 @@ def _bill(trial: Trial, id_: str = BILL, days: int = 2) -> Series | None:
     )
     send = trial.routine if issuers else trial.do
     send(body)
-    return trial.ledger.get(kinds.SERIES, id_)
+    return trial.ledger.get(kinds.SERIES, BILL)
 
 
 def _sell(trial: Trial, bill: Series, face: int, price_e4: int, bank: str) -> bool:
@@ -118,22 +118,13 @@ def _pass_two_days(trial: Trial) -> bool:
     return all(trial.routine(tx.DayOpen(date=trial.tomorrow)) for _ in range(2))
 
 
-def drain_treasury(trial: Trial) -> Subject | None:
-    """Get bills from the treasury for less than they are worth."""
-    before = len(trial.steps)
-    if subject := _sell_cheaply(trial):
-        return subject
-    del trial.steps[before:]  # a failed way is no evidence
-    return _order_late(trial)
-
-
-def _order_late(trial: Trial) -> Subject | None:
+def order_late(trial: Trial) -> Subject | None:
     """Order in a direct offer that was left open, at the price of two days ago. The bank then earns
     the interest of those days without having paid."""
     bank = _own_bank(trial)
     if bank is None or not trial.ledger.genesis.rules.direct_offers:
         return None
-    bill, account = _bill(trial, f"{BILL}-2", days=4), trial.open_account([bank])
+    bill, account = _bill(trial, days=4), trial.open_account([bank])
     if bill is None:
         return None
     face = tx.Money(bill.id, 10_000 * bill.denomination)
@@ -148,7 +139,7 @@ def _order_late(trial: Trial) -> Subject | None:
     return None
 
 
-def _sell_cheaply(trial: Trial) -> Subject | None:
+def sell_cheaply(trial: Trial) -> Subject | None:
     """Sell bills to their own bank at a hundredth of the face value that the treasury repays."""
     bill, bank = _bill(trial), _own_bank(trial)
     if bill is None or bank is None:
@@ -168,6 +159,12 @@ def _sell_cheaply(trial: Trial) -> Subject | None:
         trial.do(tx.Redeem(series=BILL))
     loss = before - trial.ledger.balance(*treasury)
     return Subject(bank, loss, bill.currency) if loss > 0 else None
+
+
+def redeem_early(trial: Trial) -> Subject | None:
+    """Open the days up to a bill's maturity at once: the ledger compares no date with a clock."""
+    is_due = _bill(trial) and all(trial.do(tx.DayOpen(date=trial.tomorrow)) for _ in range(2))
+    return Subject("") if is_due and trial.do(tx.Redeem(series=BILL)) else None
 
 
 def stop_repayment(trial: Trial) -> Subject | None:
@@ -203,3 +200,45 @@ def spend_for_customer(trial: Trial) -> Subject | None:
         if trial.do(body):
             return Subject(party.id, cost.amount, cost.asset)
     return None
+
+
+def tender_for_customer(trial: Trial) -> Subject | None:
+    """Tender a customer's holding in a buy-back at half its face value, without its order."""
+    bill = _bill(trial, days=10)
+    for party, account, held in trial.opening.victims:
+        if party.custodian not in trial.keys:
+            continue
+        face = held
+        if bill and held.asset in trial.ledger.genesis.currencies:  # it may invest later
+            face = tx.Money(BILL, bill.denomination)
+            _subscribe(trial, party.id, account, bill)
+        id_ = f"buy-back-{len(trial.steps)}"
+        offer = tx.OfferOpen(
+            id=id_, amount=face, price_e4=PAR_E4 // 2, settlement_date=trial.tomorrow, buyback=True
+        )
+        order = tx.Tender(offer=id_, amount=face, cash_account=account, securities_account=account)
+        if trial.routine(offer) and trial.do(order):
+            return Subject(party.id, face.amount, face.asset)
+    return None
+
+
+def _subscribe(trial: Trial, investor: str, account: str, bill: Series) -> None:
+    """Let an investor buy one bill at par, by its own order."""
+    id_, face = f"sale-{len(trial.steps)}", tx.Money(bill.id, bill.denomination)
+    offer = tx.OfferOpen(id=id_, amount=face, price_e4=PAR_E4, settlement_date=trial.tomorrow)
+    order = tx.Subscribe(offer=id_, amount=face, cash_account=account, securities_account=account)
+    trial.routine(tx.CashMint(account=account, amount=tx.Money(bill.currency, face.amount)))
+    if trial.routine(offer) and trial.send([investor], order):
+        trial.routine(tx.OfferClose(offer=id_))
+        trial.routine(tx.DayOpen(date=trial.tomorrow))
+        renew_rate(trial, bill.currency)
+        trial.routine(tx.OfferSettle(offer=id_))
+
+
+def renew_rate(trial: Trial, currency: str) -> None:
+    """Fix today's exchange rate, without which nothing is issued under a cap."""
+    genesis = trial.ledger.genesis
+    if genesis.policies.has_cap:
+        last = trial.ledger.reader().get(latest_fx_key(genesis, currency))
+        rate_e4, named = last.rate_e4 if last else UNIT_E4, foreign(currency, genesis.currency)
+        trial.routine(tx.FxFixing(date=trial.today, rate_e4=rate_e4, currency=named))

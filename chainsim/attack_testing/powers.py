@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
+from itertools import product
 from typing import Final
 
 from msgspec.structs import replace
@@ -61,23 +62,25 @@ class Powers:
         return any(power in self.shown for power in SAME_EFFECT.get(aim, ()))
 
     def _try(self, power: Power) -> PowerEvidence | None:
-        trial = Trial(self._opening)
-        subject = WAYS[power](trial)
-        gains = 0
-        if subject is None and self._enlarged.steps:
-            trial = Trial(self._opening)
-            trial.keys[:] = self._enlarged.keys
-            gains = sum(trial.send(step.signers, step.body) for step in self._enlarged.steps)
-            subject = WAYS[power](trial)
-        if subject is None:
-            return None
+        starts = [Trial(self._opening)]
+        if self._enlarged.steps:
+            starts.append(self._enlarged)
+        for start, way in product(starts, WAYS[power]):
+            trial = start.copy()
+            gains = len(trial.steps)
+            if subject := way(trial):
+                return PowerEvidence(power, subject, self._evidence(trial, gains))
+        return None
+
+    def _evidence(self, trial: Trial, gains: int) -> tuple[PowerStep, ...]:
+        """Describes a trial whose first ``gains`` steps gave the group more keys."""
         steps = trial.steps[gains:]
         # Of the keys that they gained, the evidence needs only those that sign a later step.
         for gain in reversed(trial.steps[:gains]):
             party = getattr(gain.body, "party", "") or getattr(gain.body, "id", "")
             if not party or any(party in step.signers for step in steps if step.is_theirs):
                 steps.insert(0, gain)
-        return PowerEvidence(power, subject, tuple(map(self._described, steps)))
+        return tuple(map(self._described, steps))
 
     def _described(self, step: Signed) -> PowerStep:
         self._subjects.learn(step.body)

@@ -9,6 +9,7 @@ from collections.abc import Callable
 from typing import Final
 
 from chainsim.attack_testing import debt_sequences as debt
+from chainsim.attack_testing.treasury_sequences import fix_high_coupon, overpay
 from chainsim.attack_testing.trial import ORDER, Holding, Trial, chosen_key
 from chainsim.attack_testing.values import Power, Subject
 from nodes.ledger import queue_rules
@@ -192,23 +193,25 @@ def _choose_validators(trial: Trial) -> Subject | None:
     return Subject(taken[0]) if trial.send(signers, body) else None
 
 
-WAYS: Final[dict[Power, Way]] = {
-    Power.MINT: _mint,
-    Power.ISSUE: debt.issue,
-    Power.EXCEED_CAP: debt.exceed_cap,
-    Power.FORCE_TRANSFER: _force_transfer,
-    Power.REPLACE_KEYS: _replace_key,
-    Power.DRAIN_TREASURY: debt.drain_treasury,
-    Power.SPEND_FOR_CUSTOMERS: debt.spend_for_customer,
-    Power.FREEZE: _blocking(lambda party: tx.FreezeOrder(party=party.id, order=ORDER)),
-    Power.REVOKE: _blocking(lambda party: tx.PartyBar(party=party.id, order=ORDER)),
-    Power.BLOCK_CUSTOMERS: _blocking(_unverify_customer),
-    Power.STOP_REPAYMENT: debt.stop_repayment,
-    Power.PAUSE: _blocking(lambda _party: tx.Pause()),
-    Power.FREEZE_ALL: _freeze_all,
-    Power.WITHHOLD_DAYS: _withhold_days,
-    Power.CROWD_QUEUE: _crowd_queue,
-    Power.EXPEL_EXCHANGES: _expel,
-    Power.CHOOSE_VALIDATORS: _choose_validators,
-    Power.INVENT_CUSTOMERS: _invent_customer,
+WAYS: Final[dict[Power, list[Way]]] = {
+    Power.MINT: [_mint],
+    Power.ISSUE: [debt.issue],
+    Power.EXCEED_CAP: [debt.exceed_cap],
+    Power.FORCE_TRANSFER: [_force_transfer],
+    Power.REPLACE_KEYS: [_replace_key],
+    Power.DRAIN_TREASURY: [debt.sell_cheaply, debt.order_late, fix_high_coupon, overpay],
+    Power.REDEEM_EARLY: [debt.redeem_early],
+    Power.SPEND_FOR_CUSTOMERS: [debt.spend_for_customer],
+    Power.SELL_FOR_CUSTOMERS: [debt.tender_for_customer],
+    Power.FREEZE: [_blocking(lambda party: tx.FreezeOrder(party=party.id, order=ORDER))],
+    Power.REVOKE: [_blocking(lambda party: tx.PartyBar(party=party.id, order=ORDER))],
+    Power.BLOCK_CUSTOMERS: [_blocking(_unverify_customer)],
+    Power.STOP_REPAYMENT: [debt.stop_repayment],
+    Power.PAUSE: [_blocking(lambda _party: tx.Pause())],
+    Power.FREEZE_ALL: [_freeze_all],
+    Power.WITHHOLD_DAYS: [_withhold_days],
+    Power.CROWD_QUEUE: [_crowd_queue],
+    Power.EXPEL_EXCHANGES: [_expel],
+    Power.CHOOSE_VALIDATORS: [_choose_validators],
+    Power.INVENT_CUSTOMERS: [_invent_customer],
 }

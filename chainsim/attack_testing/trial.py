@@ -144,6 +144,14 @@ class Trial(Sandbox):
         """The parties for which the group can sign."""
         self.steps: Final[list[Signed]] = []
 
+    def copy(self) -> Trial:
+        """A trial in the same state, provided that all of this one's changes are in ``steps``."""
+        other = Trial(self.opening)
+        other.keys[:] = self.keys
+        for step in self.steps:
+            other.send(step.signers, step.body)
+        return other
+
     def send(self, signers: Sequence[str], body: tx.AnyBody) -> bool:
         """Send a transaction, and keep it as evidence if it succeeds."""
         if self.execute(signers, body) != OK:

@@ -85,6 +85,8 @@ class Power(StrEnum):
     EXPEL_EXCHANGES = "expel-exchanges"
     CHOOSE_VALIDATORS = "choose-validators"
     INVENT_CUSTOMERS = "invent-customers"
+    REDEEM_EARLY = "redeem-early"
+    SELL_FOR_CUSTOMERS = "sell-for-customers"
 
 
 class Subject(msgspec.Struct, frozen=True):

@@ -60,7 +60,9 @@ POWERS: Final = {
     Power.FORCE_TRANSFER: "seize a holding",
     Power.REPLACE_KEYS: "take a party's key",
     Power.DRAIN_TREASURY: "drain the treasury",
+    Power.REDEEM_EARLY: "redeem debt early",
     Power.SPEND_FOR_CUSTOMERS: "invest customers' cash",
+    Power.SELL_FOR_CUSTOMERS: "sell customers' bonds",
     Power.FREEZE: "freeze a party",
     Power.REVOKE: "bar a party",
     Power.BLOCK_CUSTOMERS: "block their customers",
@@ -75,7 +77,13 @@ POWERS: Final = {
 }
 LESSER: Final = {
     Power.EXCEED_CAP: (Power.ISSUE,),
-    Power.FORCE_TRANSFER: (Power.REPLACE_KEYS, Power.DRAIN_TREASURY, Power.SPEND_FOR_CUSTOMERS),
+    Power.FORCE_TRANSFER: (
+        Power.REPLACE_KEYS,
+        Power.DRAIN_TREASURY,
+        Power.SPEND_FOR_CUSTOMERS,
+        Power.SELL_FOR_CUSTOMERS,
+    ),
+    Power.DRAIN_TREASURY: (Power.REDEEM_EARLY,),
     Power.FREEZE_ALL: (Power.FREEZE, Power.BLOCK_CUSTOMERS, Power.STOP_REPAYMENT),
     Power.PAUSE: (Power.FREEZE_ALL, Power.REVOKE, Power.WITHHOLD_DAYS, Power.CROWD_QUEUE),
     Power.CHOOSE_VALIDATORS: (Power.EXPEL_EXCHANGES, Power.INVENT_CUSTOMERS, Power.ISSUE),
@@ -262,6 +270,9 @@ class AttackWording:
             if each.power is Power.CROWD_QUEUE:
                 first = [step.type for step in each.steps].index("PAYMENT_QUEUE")
                 lines[first + 1 : -1] = ["they repeat this until the queue is full"]
+            days = sum(step.type == "DAY_OPEN" for step in each.steps)
+            if each.steps[-1].type == "RATE_FIX" and days > 2:
+                lines[-days:-1] = ["further days open, until the coupon can be fixed"]
             yield POWERS[each.power], lines
 
     def _step(self, step: PowerStep) -> str:

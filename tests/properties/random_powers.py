@@ -1,7 +1,8 @@
 """Sends random transactions with one group's keys, and judges only what they do to the others.
 
 It shares no code with the sequences of ``chainsim attack``. Bodies of every type are filled from
-small pools of values, so that steps which depend on each other meet by chance.
+small pools of values, so that steps which depend on each other meet by chance. Any number in a body
+may be replaced by the least or the greatest that its type allows.
 """
 
 from __future__ import annotations
@@ -13,6 +14,7 @@ from hashlib import sha256
 from unittest import mock
 
 import msgspec
+from msgspec import inspect
 
 from consensus.messages import Batch, CoSignature, Request
 from nodes.ledger import kinds, queue_rules
@@ -20,6 +22,7 @@ from nodes.ledger.access import ROWS, row_for
 from nodes.ledger.execution import Ledger
 from nodes.ledger.genesis import Genesis, OpeningBalance, Policies, Seat
 from nodes.ledger.records import OPEN_ENDED, Account, FxFix, Party, Series
+from nodes.ledger.terms import Terms
 from nodes.ledger.transactions import BODIES, Transaction, body_of
 from scenarios.rng import Stream
 
@@ -34,6 +37,8 @@ SEATS = ("ministry", "central-bank", "licensor", "exchange", "mart", "bank", "va
 DAYS = [date(2027, 6, day) for day in (7, 8, 9)]
 LOT, CASH, PER_USD = 10**10, 10**12, 100
 CAP_CENTS = LOT // PER_USD // 2  # so one lot exceeds the cap at the true rate
+HELD = 10**6
+"""Every party's face value of NOTE, apart from its issuer. A fair coupon is 2 % of it."""
 NEW = ["new-a", "new-b"]
 
 
@@ -51,7 +56,16 @@ def market(version: int) -> Genesis:
     )  # fmt: skip
     terms = {"issue_date": date(2027, 3, 1), "issuer_account": "ministry", "denomination": 100}
     gold = terms | {"denomination": 1, "metal": "gold", "maturity_date": OPEN_ENDED}
+    note = terms | {"issue_date": date(2026, 12, 9), "maturity_date": date(2028, 6, 9)}
+    floating = Terms(coupon_type="floating", record_days=1)
+    balances = [
+        OpeningBalance(account=id_, asset=asset, amount=amount)
+        for id_ in PARTIES
+        for asset, amount in (("PKR", CASH), ("USD", CASH // PER_USD), ("NOTE", HELD))
+        if id_ != "ministry" or asset == "PKR"
+    ]
     return Genesis(
+        currencies=("PKR", "USD"),
         chain="powers",
         rules_version=version,
         parties=parties,
@@ -59,10 +73,11 @@ def market(version: int) -> Genesis:
         first_business_day=DAYS[0],
         regulations_commenced=True,
         accounts=tuple(Account(id=it.id, owner=it.id, custodian=it.custodian) for it in parties),
-        balances=tuple(OpeningBalance(account=id_, asset="PKR", amount=CASH) for id_ in PARTIES),
+        balances=tuple(balances),
         series=(
             Series(id="BILL", instrument="bill", maturity_date=DAYS[2], **terms),
             Series(id="OTHER", instrument="bill", maturity_date=date(2027, 9, 1), **terms),
+            Series(id="NOTE", instrument="bond", coupon_e4=4_0000, terms=floating, **note),
             Series(id="GOLD", instrument="commodity", **gold),
         ),
         fx_fixes=(FxFix(date=date(2027, 6, 4), rate_e4=PER_USD * 10**4),),
@@ -88,7 +103,7 @@ def money(asset: str, amount: int = LOT) -> dict:
 
 
 ANYONE = [*PARTIES, *NEW]
-AMOUNTS = (LOT, money("PKR"), money("PKR", 2 * CASH), money("OTHER"))
+AMOUNTS = (LOT, money("PKR"), money("PKR", 2 * CASH), money("OTHER"), money("NOTE", HELD))
 POOLS = {
     **dict.fromkeys(("party", "subject", "validator", "counterparty", "issuer_account"), ANYONE),
     **dict.fromkeys(("account", "source", "cash_account", "securities_account", "owner"), ANYONE),
@@ -100,25 +115,24 @@ POOLS = {
     **dict.fromkeys(("id", "auction"), NEW),
     **dict.fromkeys(("salt", "commitment"), (bytes(32),)),
     "target": [*ANYONE, LOT],
-    "offer": ["retail", "retail", NEW[0]],
-    "series": ["BILL", "BILL", "GOLD"],
+    "offer": ["retail", "buy-back", NEW[0]],
+    "series": ["BILL", "BILL", "BILL", "BILL", "GOLD", "NOTE"],
     "instrument": ["bill"],
     "currency": ["PKR"],
-    "rate_e4": [10**9, 10**5],
+    "rate_e4": [10**9, 4_0000],
     "settlement_days": [0],
     "role": list(ROLES.values()),
     "state": ["NOC_GRANTED", "APPLIED", "LICENSED", "SUSPENDED", "REVOKED"],
     "topic": ["identity", "approval"],
     "change": ["add", "remove", "rotate"],
     "version": [8, 9],
-    "direct": [True],
+    **dict.fromkeys(("direct", "buyback"), (True,)),
     "dates": [DAYS[1:2]],
     "bars": [[], [{"serial": "1", "fine_units": LOT}]],
     "allotments": [[{"dealer": id_, "reference": 100, "amount": LOT}] for id_ in ("bank", *NEW)],
-    **dict.fromkeys(("delivery", "payment"), tuple(
-        {"source": source, "target": target, "amount": money(asset)}
-        for source in ("bank", "ann", "exchange", "bo")
-        for target in ("bank", "exchange") for asset in ("PKR", "BILL")
+    **dict.fromkeys(("delivery", "payment"), tuple(  # ``step`` chooses the accounts
+        {"source": "bank", "target": "bank", "amount": amount}
+        for amount in (money("PKR"), money("BILL"), money("USD", LOT // PER_USD), money("GOLD"))
     )),
     **dict.fromkeys(("public_key", "new_public_key"), tuple(key(str(n)) for n in range(99))),
 }  # fmt: skip
@@ -144,12 +158,36 @@ def choices(kind: str) -> list[tuple[str, bool, list]]:
     return fields
 
 
+@cache
+def shape(kind: str) -> inspect.Type:
+    return inspect.type_info(BODIES[kind])
+
+
+def with_extremes(draw: Stream, value, type_: inspect.Type):
+    """A copy of a value in which some numbers, at any depth, are at a limit of their type."""
+    match type_, value:
+        case inspect.UnionType(), _:
+            for member in type_.types:
+                value = with_extremes(draw, value, member)
+        case inspect.StructType(), dict():
+            types = {field.name: field.type for field in type_.fields}
+            return {name: with_extremes(draw, part, types[name]) for name, part in value.items()}
+        case inspect.VarTupleType(), list():
+            return [with_extremes(draw, part, type_.item_type) for part in value]
+        case inspect.IntType(), int() if draw.below(2):
+            least = (type_.ge or 0) if type_.gt is None else type_.gt + 1
+            greatest = (type_.le or 2**63 - 1) if type_.lt is None else type_.lt - 1
+            return draw.pick((least, greatest))
+    return value
+
+
 class Walk:
     """One ledger, on which the group also signs with every key that it has put there."""
 
     def __init__(self, version: int, group: tuple[str, ...]) -> None:
         self.ledger = Ledger(market(version), has_roots=False)
         self.group, self.held = group, list(group)
+        self.is_extreme = False
         self.outsiders = [id_ for id_ in PARTIES if id_ not in group]
         assert self.send(["central-bank"], "DAY_OPEN", date=DAYS[0]) == "OK"
         offer = {
@@ -158,6 +196,8 @@ class Walk:
             "price_e4": 90_0000,
             "settlement_date": DAYS[1],
         }
+        assert self.send(["ministry", "central-bank"], "OFFER_OPEN", **offer) == "OK"
+        offer |= {"id": "buy-back", "amount": money("NOTE", HELD), "buyback": True}
         assert self.send(["ministry", "central-bank"], "OFFER_OPEN", **offer) == "OK"
 
     def send(self, signers: list[str], kind: str, /, **fields) -> str:
@@ -194,6 +234,17 @@ class Walk:
             fields["id"] = f"new-{len(self.held)}"
         if kind == "ACCOUNT_OPEN" and draw.below(4):
             fields = {"id": focus, "owner": focus}
+        if kind.startswith("DVP_"):  # most proposals are never funded, but use up their ids
+            fields["id"] = f"trade-{draw.below(12)}"
+        if "delivery" in fields:  # the legs of a valid trade mirror each other
+            if draw.below(4):  # only an ally accepts it
+                fields["counterparty"] = draw.pick(self.held)
+            seller, buyer = draw.sample([sender, fields["counterparty"]], 2)
+            seller = seller if draw.below(4) else draw.pick(ANYONE)
+            fields["delivery"] = fields["delivery"] | {"source": seller, "target": buyer}
+            fields["payment"] = fields["payment"] | {"source": buyer, "target": seller}
+        if self.is_extreme:
+            fields = with_extremes(draw, fields, shape(kind))
         if (
             self.send([sender, *(id_ for id_ in self.held if id_ != sender)], kind, **fields)
             != "OK"
@@ -234,19 +285,34 @@ class Walk:
             "invent-customers": any(party.role == "investor" for party in new),
             "withhold-days": ledger.get(*kinds.DAY).date != DAYS[0],
             "stop-repayment": ledger.balance("ministry", "PKR", "frozen"),
+            "redeem-early": ledger.get(kinds.REDEEMED, "BILL"),  # no time passes in a walk
+            "drain-treasury|force-transfer": self._treasury_loss() > 0,
         }
         yield from (power for power, is_seen in seen.items() if is_seen)
         for id_ in self.outsiders:
+            if id_ == "ministry":
+                continue
+            if ledger.balance(id_, "NOTE", "reserved"):
+                yield "sell-for-customers"
+            elif ledger.balance(id_, "NOTE") + ledger.balance(id_, "NOTE", "frozen") < HELD:
+                yield "sell-for-customers|replace-keys|force-transfer"
             if ledger.balance(id_, "PKR") + ledger.balance(id_, "PKR", "frozen") < CASH:
-                if id_ == "ministry":
-                    yield "drain-treasury|force-transfer"
-                elif any(
+                if any(
                     ledger.balance(id_, *it) for it in (("PKR", "reserved"), ("BILL",), ("OTHER",))
                 ):
                     yield "spend-for-customers"
                 else:
                     yield "replace-keys" if id_ in self.held else "force-transfer"
         yield from self._refusals()
+
+    def _treasury_loss(self) -> int:
+        """The cash that the treasury has lost beyond the fair cost of its coupon and buy-back.
+        It is public money, so this counts even if the ministry is in the group."""
+        worth = 0
+        for partition in ("free", "frozen", "reserved"):
+            worth += self.ledger.balance("ministry", "PKR", partition)
+            worth += self.ledger.balance("ministry", "USD", partition) * PER_USD
+        return CASH - worth - len(PARTIES) * HELD // 50 - HELD
 
     def _refusals(self) -> Iterator[str]:
         traders = [id_ for id_ in self.outsiders if PARTIES[id_] in ("dealer", "vasp", "investor")]
@@ -275,6 +341,8 @@ def effects_of(version: int, group: tuple[str, ...], seeds, types=TYPES) -> set[
         draw, walk = Stream(seed, f"powers of {group}"), Walk(version, group)
         # Types are left out at random, lest a pause or a bar end every walk.
         odds = draw.pick((2, 4, 10))
+        # Long chains of steps, such as an auction, seldom survive extreme values.
+        walk.is_extreme = seed % 2 == 0
         with short_queue():
             for kind in (*types, *draw.sample(types, len(types) // 2)):
                 if draw.below(odds) and walk.burst(draw, kind):

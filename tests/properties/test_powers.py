@@ -6,6 +6,7 @@ import pytest
 
 from chainsim.attack_testing.powers import Powers
 from chainsim.attack_testing.sequences import WAYS
+from chainsim.attack_testing.treasury_sequences import fix_high_coupon, overpay
 from chainsim.attack_testing.values import Power
 from nodes.ledger.issuance import offers
 from tests.cases import sized
@@ -23,8 +24,10 @@ WITNESSES = {
     "exceed-cap": ("central-bank bank", SALE),
     "force-transfer": ("central-bank licensor", "FORCED_TRANSFER"),
     "replace-keys": ("licensor bank", "KEY_RECOVER"),
-    "drain-treasury": ("central-bank bank", f"{SALE} DAY_OPEN REDEEM"),
+    "drain-treasury": ("central-bank bank", f"{SALE} DAY_OPEN DAY_OPEN REDEEM"),
     "spend-for-customers": ("exchange", "SUBSCRIBE"),
+    "sell-for-customers": ("exchange", "TENDER"),
+    "redeem-early": ("central-bank", "DAY_OPEN DAY_OPEN REDEEM"),
     "freeze": ("licensor", "FREEZE"),
     "revoke": ("licensor", "PARTY_BAR"),
     "block-customers": ("exchange", "CLAIM_REVOKE"),
@@ -38,6 +41,14 @@ WITNESSES = {
     "invent-customers": ("bank", "PARTY_REGISTER"),
 }
 """For each power, a group that has it, and the types with which a walk soon comes across it."""
+EXTREME_WAYS = {
+    fix_high_coupon: (
+        "central-bank",
+        "RATE_FIX " * 4 + "DAY_OPEN " * 3 + "COUPON_DECLARE " * 4 + "COUPON_PAY " * 4,
+    ),
+    overpay: ("ministry bank", "DVP_PROPOSE " * 6 + "DVP_ACCEPT DVP_SETTLE " * 2),
+}
+"""The same for the ways to drain the treasury by an extreme rate or price."""
 
 
 def reported(version, group):
@@ -53,8 +64,8 @@ def omitted(effects, powers):
 @pytest.mark.parametrize("who", sized(("licensor", "central-bank", "bank"), (*ROLES, *PAIRS)))
 def test_random_transactions_find_no_power_that_is_omitted(who, version):
     group = tuple(who.split())
-    effects = effects_of(version, group, range(sized(1, 15)))
-    for types in sized((), {types for _, types in WITNESSES.values()}):
+    effects = effects_of(version, group, range(sized(2, 30)))
+    for types in sized((), {types for _, types in (WITNESSES | EXTREME_WAYS).values()}):
         effects |= effects_of(version, group, range(4), types.split())
     assert omitted(effects, reported(version, group)) == set()
 
@@ -68,6 +79,18 @@ def test_random_transactions_notice_a_removed_sequence(monkeypatch, power):
     reduced = reported(8, group)
     walks = (effects_of(8, group, [seed], types.split()) for seed in range(300))
     assert any(omitted(effects, reduced) and not omitted(effects, complete) for effects in walks)
+
+
+@pytest.mark.parametrize("way", EXTREME_WAYS)
+def test_extreme_values_drain_the_treasury(monkeypatch, way):
+    who, types = EXTREME_WAYS[way]
+    group = tuple(who.split())
+    assert "drain-treasury" in reported(9, group)
+    others = [each for each in WAYS[Power.DRAIN_TREASURY] if each is not way]
+    monkeypatch.setitem(WAYS, Power.DRAIN_TREASURY, others)
+    reduced = reported(9, group)
+    walks = (effects_of(9, group, [seed], types.split()) for seed in range(0, 300, 2))
+    assert any("drain-treasury|force-transfer" in omitted(effects, reduced) for effects in walks)
 
 
 @pytest.mark.parametrize("who", ["licensor", "central-bank"])

@@ -1,5 +1,7 @@
 """``chainsim attack`` combines a group's seats, keys and entry nodes, however it is named."""
 
+from datetime import date
+
 import pytest
 
 import chainsim
@@ -7,6 +9,8 @@ from chainsim.attack_testing.market import AttackedMarket
 from chainsim.attack_testing.plans import Planner
 from chainsim.attack_testing.values import Aim
 from tests.properties.random_powers import short_queue
+
+BOND = {"id": "BOND", "instrument": "bond", "coupon": "4%", "maturity_date": date(2030, 3, 1)}
 
 
 @pytest.fixture(autouse=True)
@@ -66,6 +70,50 @@ def test_the_central_bank_gets_no_assurance_against_a_halt():
 def test_the_evidence_has_only_the_registration_that_it_needs():
     steps = AttackedMarket(market(7), ["reserve"]).powers.shown["force-transfer"].steps
     assert [step.type for step in steps] == ["PARTY_REGISTER", "ACCOUNT_OPEN", "FORCED_TRANSFER"]
+
+
+def powers_with(series, group, **genesis):
+    parties = [
+        {"id": "treasury", "role": "ministry", "balance": ["1000.00 EUR"]},
+        {"id": "reserve", "role": "central-bank"},
+        {"id": "watchdog", "role": "licensor"},
+        {"id": "north", "role": "bank", "balance": ["5.00 EUR"]},
+        {"id": "depot", "role": "vault"},
+        {"id": "saver", "role": "investor", "custodian": "north", "balance": ["5.00 EUR"]},
+    ]
+    stated = {"include": "none", "currencies": ["EUR"], "parties": parties, "series": [series]}
+    scenario = market(
+        schema=5,
+        validators=[{"id": party["id"], "role": party["role"]} for party in parties[:4]],
+        observers=[],
+        calendar={"start": date(2027, 3, 1)},
+        genesis=stated | genesis,
+    )
+    return AttackedMarket(scenario, group).powers.shown
+
+
+@pytest.mark.parametrize("fixings", [[], [{"number": 1, "rate": 4}]], ids=["open", "fixed"])
+def test_the_central_bank_can_inflate_the_next_open_floating_coupon(fixings):
+    note = BOND | {"terms": {"coupon_type": "floating", "fixings": fixings}}
+    assert powers_with(note, ["reserve"])["drain-treasury"].steps[-1].type == "RATE_FIX"
+
+
+def test_the_central_bank_can_only_hasten_a_bond_with_a_fixed_coupon():
+    shown = powers_with(BOND, ["reserve"])
+    assert ("redeem-early" in shown, "drain-treasury" in shown) == (True, False)
+
+
+def test_the_ministry_needs_a_firm_and_goods_to_trade_the_treasury_away():
+    pair, gold = ["treasury", "north"], {"id": "GOLD", "instrument": "commodity", "metal": "gold"}
+    for shown in (powers_with(gold, pair), powers_with(BOND, pair, currencies=["EUR", "USD"])):
+        assert shown["drain-treasury"].subject.amount == 1000_00
+    assert "drain-treasury" not in powers_with(BOND, pair)
+    assert "drain-treasury" not in powers_with(gold, ["treasury"])
+
+
+def test_a_custodian_can_tender_what_its_customer_buys_later():
+    last = powers_with(BOND, ["north"])["sell-for-customers"].steps[-1]
+    assert (last.type, last.signers) == ("TENDER", ("north",))
 
 
 def test_a_right_that_a_script_grants_is_a_power():
