@@ -73,8 +73,10 @@ def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         covered = remark(outcome, judged) if outcome.ok else ""
         name = f"{verb.spec} ({verb.spec.origin or _plans(rows)[0].path})"
         result = line(name, wanted in (outcome.code, IGNORED), wanted, got, covered)
-        if is_cut(scenario) and not outcome.code and step.at_us > scenario.duration:
-            result = unjudged(result, "it is planned after the end of the run")
+        # A user may save at any moment, but a test must wait for the steps that are due.
+        may_be_open = step.at_us > scenario.duration or scenario.expect.set_aside is not None
+        if is_cut(scenario) and may_be_open and not outcome.code and outcome.receipt is None:
+            result = unjudged(result, "the run ends before its result")
         yield result
 
 

@@ -60,7 +60,7 @@ def test_all_twelve_verbs_succeed_in_the_programme_and_repeat(protocol: str) -> 
     assert (watched.digest, watched.exit_code, again.exit_code) == (again.digest, 0, 0)
 
 
-@pytest.mark.parametrize("end_ms", sized([0, 1_300, 5_400], range(0, 12_000, 230)))
+@pytest.mark.parametrize("end_ms", sized([0, 1_300, 2_070, 5_400], range(0, 12_000, 230)))
 def test_saved_run_ends_at_the_time_reached_and_judges_no_later_step(
     end_ms: int, tmp_path: Path
 ) -> None:
