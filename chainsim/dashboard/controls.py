@@ -81,5 +81,4 @@ class Controls(Display):
         except OSError as error:
             self.say(f"can't write: {error.strerror}")
         else:
-            same = "has the same faults" if self.run.REAL else "gives the same digest"
-            self.say(f"wrote {path}: run ./{path} {same}")
+            self.say(f"wrote {path}: run ./{path} {scenario_file.promise(self.run)}")

@@ -83,7 +83,7 @@ def test_list_json_has_all_shipped_scenarios_introductory_first() -> None:
     assert code == 0
     names = [row["name"] for row in json.loads(text)]
     assert sorted(names) == list(loader.shipped())
-    assert names[:3] == ["quick", "sandbox", "programme"]  # what a newcomer should see first
+    assert names[:3] == ["quick", "sandbox", "sovereign-day"]  # what a newcomer should see first
     bases = ["explore-base", "explore-money", "explore-twins"]
     assert [name for name in names if name in bases] == bases
     assert names.index(bases[0]) > len(names) - 6, "explore bases come last"
