@@ -45,6 +45,8 @@ def json_schema() -> dict[str, Any]:
     _allow_shorthands(definitions["Scenario"])
     _describe_tuning(definitions["Consensus"]["properties"]["tuning"])
     definitions = _as_written(definitions)
+    # A commodity's price is an amount of money, which has too many notations for a pattern.
+    del definitions["SeriesSpec"]["properties"]["price"]["pattern"]
     _allow_extension(definitions)
     return {
         "$schema": "https://json-schema.org/draft/2020-12/schema",
