@@ -111,6 +111,10 @@ def _mean_finality(tables: Tables) -> Value:
 
 # Rates
 
+MIN_VERB_GAP_US: Final = 10
+"""Verbs without a time are planned a few microseconds apart, only to keep their order. Below this
+mean gap they count as due at once, and so have no rate."""
+
 
 def _rate(step: Callable[[RequestRow], int | None], tables: Tables) -> Value:
     """The hourly rate at which requests reached a stage, whose time ``step`` returns.
@@ -126,6 +130,8 @@ def _rate(step: Callable[[RequestRow], int | None], tables: Tables) -> Value:
     is_behind = any(row.open and step(row) is None for row in rows)
     last_us = max(rows[-1].due_us, max(times_us, default=0), requests.end_us * is_behind)
     span_us = counted.within(rows[0].due_us, last_us)
+    if span_us < MIN_VERB_GAP_US * len(rows) and any(row.plan and row.plan.verb for row in rows):
+        return None
     steps = max(0, sum(at_us in counted for at_us in times_us) - 1)
     return Fraction(steps * HOUR_US, span_us) if span_us > 0 else None
 
