@@ -131,6 +131,11 @@ def _token(state: LedgerState, series: Series, sums: _Sums) -> Token:
     )
 
 
+def class_of(series: Series) -> str:
+    """``bill``, ``bond``, ``sukuk`` or ``commodity``."""
+    return {"mtb": "bill", "pib": "bond"}.get(series.instrument, series.instrument)
+
+
 def percent(part: int, whole: int | None) -> Decimal | None:
     """A share with two decimals; None if there is no whole."""
     return round(Decimal(100 * part) / whole, 2) if whole else None

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from decimal import Decimal
 
 from chainsim.browse.layout import Screen, Section, TableRow
@@ -33,25 +33,35 @@ def programme_screen(value: Programme, limit: int | None) -> Screen:
 def _cap(value: Programme) -> str:
     if not (value.cap and value.cap_used and value.cap_unused):
         return "There is no cap on issuance."
-    share = _share(percent(value.cap_used.minor, value.cap.minor))
+    used = share(percent(value.cap_used.minor, value.cap.minor))
     return (
-        f"Of the cap of {_cash(value.cap)}, {_cash(value.cap_used)} ({share}) are used and "
+        f"Of the cap of {_cash(value.cap)}, {_cash(value.cap_used)} ({used}) are used and "
         f"{_cash(value.cap_unused)} are unused."
     )
 
 
+def abroad(tokens: Sequence[Token]) -> str:
+    """The share held abroad of some tokens that have the same unit."""
+    outstanding = sum(token.outstanding.minor for token in tokens)
+    foreign = unknown = 0
+    for token in tokens:
+        if token.abroad:
+            foreign += token.abroad.minor
+            unknown += token.unknown_country.minor
+        else:
+            unknown += token.outstanding.minor
+    if outstanding and unknown == outstanding:
+        return "unknown"
+    return ("≥ " if unknown else "") + share(percent(foreign, outstanding))
+
+
 def _row(token: Token) -> TableRow:
-    abroad = _share(token.abroad_percent)
-    if token.outstanding.minor and (not token.abroad or token.unknown_country == token.outstanding):
-        abroad = "unknown"
-    elif token.unknown_country.minor:
-        abroad = f"≥ {abroad}"
     return (
         link(token.id, "asset"),
         f"{token.outstanding.major:,f} {token.unit}",
-        _share(token.cap_percent),
+        share(token.cap_percent),
         f"{token.holders:,}",
-        abroad,
+        abroad([token]),
         ", ".join(map(_cash, token.turnover)) or "none",
     )
 
@@ -70,5 +80,6 @@ def _cash(amount: Amount) -> str:
     return f"{amount.major:,f} {amount.asset}"
 
 
-def _share(share: Decimal | None) -> str:
-    return "-" if share is None else f"{share} %"
+def share(value: Decimal | None) -> str:
+    """A percentage, or a dash if there is none."""
+    return "-" if value is None else f"{value} %"

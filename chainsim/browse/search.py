@@ -16,7 +16,7 @@ from msgspec.structs import replace
 from chainsim.browse.blocks import BlockReader
 from chainsim.browse.entries import FAILED, TYPE_LISTS, UNSETTLED, Entries, id_of, references_of
 from chainsim.browse.holdings import Holdings
-from chainsim.browse.programme import programme_of
+from chainsim.browse.programme import class_of, programme_of
 from chainsim.browse.values import Entry, Match, Matches, Outcome, Shown, Transactions
 from chainsim.chain import lookup
 from chainsim.exit_codes import Refused
@@ -157,7 +157,7 @@ class Search:
         for id_, series in self._source.assets.items():
             aliases[id_] = ["cash"]
             if series:
-                kind = {"mtb": "bill", "pib": "bond"}.get(series.instrument, series.instrument)
+                kind = class_of(series)
                 aliases[id_] = [series.name, series.isin, series.metal, kind, f"{kind}s"]
         ids = _named(name, aliases)
         return self._holdings.asset(ids[0]) if len(ids) == 1 else self._assets(name, ids)

@@ -169,7 +169,7 @@ KEYS: Final[dict[str, Key]] = {
     "space": Key(lambda app: app.player.toggle_pause(), "pause or continue"),
     ":": Key(App.ask_command, "type a command: pay, issue, sell, any fault, heal"),
     "r": Key(App.open_receipt, "open the block with the receipt of your last payment or verb"),
-    "tab": Key(App.switch_view, "switch between the market and the consensus view"),
+    "tab": Key(App.switch_view, "switch between the programme, the market and the consensus view"),
     ".": Key(lambda app: app.player.step_event(), "run one event"),
     ">": Key(lambda app: app.player.step_block(), "run to the next block"),
     "+": Key(lambda app: app.player.change_speed(1), "faster"),

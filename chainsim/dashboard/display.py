@@ -5,8 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
+from msgspec.structs import replace
+
 from chainsim import wall_clock
 from chainsim.dashboard import commands, layout, panels
+from chainsim.dashboard.collector import Collector
 from chainsim.dashboard.facts import BlockRow
 from chainsim.dashboard.live_faults import (
     LiveFault,
@@ -19,9 +22,10 @@ from chainsim.dashboard.panels.footer import footer, help_rows, menu_rows
 from chainsim.dashboard.panels.headline import header, status
 from chainsim.dashboard.player import Player
 from chainsim.dashboard.probe import take_probe
+from chainsim.dashboard.programme import RegisterReader
 from chainsim.dashboard.prompt import Prompt
 from chainsim.dashboard.rows import Row, cells, row, span
-from chainsim.dashboard.scene import Collector, Scene, Statement, properties, statements
+from chainsim.dashboard.scene import Scene, Statement, properties, statements
 from chainsim.dashboard.screen import Cell, FrameHistory
 from chainsim.text.names import shown_node
 from chainsim.trace.quorums import groups
@@ -47,7 +51,8 @@ class Display:
         self._collector: Final = Collector()
         self._panels: Final = panels.PanelCache()
         self._history: Final = FrameHistory()
-        self._shows_market = run.model.info.has_market and run.model.info.clock.is_real
+        self._registers: Final = RegisterReader()
+        self.tab = run.model.info.tabs[0]
         self._party = min(run.simulation.context.clients, default="")
         self._selected = 0
         self._chosen: tuple[Sequence, View] | None = None
@@ -76,6 +81,10 @@ class Display:
         """Shows a temporary message in the footer."""
         self._message = text
         self._message_until_ns = wall_clock.now_ns() + MESSAGE_NS
+
+    @property
+    def _shows_market(self) -> bool:
+        return self.tab == "market"
 
     def _node(self) -> str:
         if self._shows_market and self._party:
@@ -133,8 +142,8 @@ class Display:
         self.say("no later block is final yet" if step > 0 else "no earlier block is kept")
 
     def switch_view(self) -> None:
-        """Changes between the market view and the consensus view."""
-        self._shows_market, self._overlay = not self._shows_market, ""
+        """Changes to the next of the run's views."""
+        self.tab, self._overlay = self.run.model.info.tab_after(self.tab), ""
         self._history.forget(0)
 
     def scroll(self, lines: int) -> None:
@@ -161,7 +170,9 @@ class Display:
                 return _with_footer(preview, bottom, width, height)
         top = [*header(scene, width), *status(scene, width, height)]
         found: list[Cell] = [(0, y, width, one) for y, one in enumerate(top)]
-        end = min(height - 1, max(height - len(bottom), len(top) + MIN_PANEL_ROWS))
+        # A prompt covers the panels, so that they keep their place when it opens.
+        closed = footer(replace(scene, prompt=None), width) if scene.prompt else bottom
+        end = min(height - 1, max(height - len(closed), len(top) + MIN_PANEL_ROWS))
         for place in layout.arrange(width, range(len(top), end), scene, self._overlay):
             rows = place.rows or self._rows(place.panel, scene, place.width, place.height)
             found += [(place.x, y, place.width, one) for y, one in enumerate(rows, place.y)]
@@ -201,11 +212,12 @@ class Display:
         sides = groups(running, voting.links.dead_at(run.now_us), voting.committee)
         apart = cut_off(sides, voting.committee).difference(margin.taking_part)
         service, is_idle = run.service(), player.idle()
-        has_figures = run.over or not self._shows_market
+        has_figures = run.over or self.tab == "consensus"
         reading = self._collector.reading(run, is_idle=is_idle, is_shown=has_figures)
         verdict = statements(run.result) if run.result else []
         verdict += [self._replay(run)] if self._replay else []
         message = self._message if wall_clock.now_ns() < self._message_until_ns else ""
+        fork = self._collector.fork(run, is_idle=is_idle)
         return Scene(
             info=run.model.info,
             model=run.model,
@@ -224,11 +236,12 @@ class Display:
             speed="in real time" if run.REAL else show_speed(player.pace.speed),
             stretch="waiting for you" if self.holds_clock() else player.stretch,
             read_market=lambda: self._collector.market(run).for_frame(is_idle=is_idle),
-            shows_market=self._shows_market,
+            read_register=lambda: self._registers.for_frame(run, fork, is_idle=is_idle),
+            tab=self.tab,
             party=self._party,
             selected=-1 if self._shows_market else self._selected_row,
             chosen=self._chosen,
-            fork=self._collector.fork(run, is_idle=is_idle),
+            fork=fork,
             kept_out=tuple(run.simulation.measurement.service.censors.kept_out()),
             filter=self._filter,
             log_back=self._log_back,

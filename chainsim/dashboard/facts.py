@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Final
+from typing import Final, Literal
 
 import msgspec
 from rich.cells import cell_len
 
+from chainsim.results.story.names import unique_roles
 from chainsim.runs.build import Simulation
+from chainsim.text.amounts import scenario_units
 from chainsim.text.moments import Clock, clock_of
 from chainsim.text.names import shown_node
 from consensus.declaration import Declaration
@@ -21,10 +23,13 @@ from scenarios.market.genesis import has_assets
 from scenarios.market.genesis_merge import merged
 from scenarios.market.party_names import distinct_names, obscured_names
 from scenarios.plan.newcomers import all_ledger_nodes
-from scenarios.schema import Validator
+from scenarios.schema import LONG_RUN_US, Validator
 
 MAX_NAME_CELLS: Final = 24
 """A validator with a longer name is shown by its id, because the table has no room for it."""
+
+Tab = Literal["programme", "market", "consensus"]
+"""The views through which the Tab key cycles."""
 
 
 class RunInfo(msgspec.Struct, frozen=True, kw_only=True):
@@ -46,6 +51,9 @@ class RunInfo(msgspec.Struct, frozen=True, kw_only=True):
     """By id, the names that the ids of parties don't spell."""
     names: Mapping[NodeId, str] = {}
     """By id, the names under which validators are shown."""
+    parties: Mapping[str, str] = {}
+    """By id, the names that parties have in the report."""
+    has_series: bool = False
     has_assets: bool = False
     has_market: bool = False
     """Whether the run is a simulation with assets, and so has a market view."""
@@ -58,6 +66,27 @@ class RunInfo(msgspec.Struct, frozen=True, kw_only=True):
     def name(self, id_: NodeId) -> str:
         """The scenario's name for a validator, or else its id."""
         return self.names.get(id_, id_)
+
+    def party(self, id_: str) -> str:
+        """The report's name for a party, or else its id."""
+        return self.parties.get(id_, id_)
+
+    @property
+    def tabs(self) -> tuple[Tab, ...]:
+        """The run's views, beginning with the one that it opens with."""
+        if not self.has_market:
+            return ("consensus",)
+        if self.has_series:
+            return "programme", "market", "consensus"
+        return ("market", "consensus") if self.clock.is_real else ("consensus", "market")
+
+    def tab_after(self, tab: Tab) -> Tab:
+        return self.tabs[(self.tabs.index(tab) + 1) % len(self.tabs)]
+
+    @property
+    def is_short(self) -> bool:
+        """Whether the run takes only a small part of a 24-hour day."""
+        return self.clock.is_real and self.duration_us <= LONG_RUN_US
 
     @property
     def ids(self) -> tuple[NodeId, ...]:
@@ -102,6 +131,7 @@ def run_info(simulation: Simulation, given: int) -> RunInfo:
     ids = {*(node.id for node in nodes), *context.clients.values()}
     words = {term: own for term, own in context.protocol.words.items() if term not in ids}
     names = distinct_names({node.id: node.name for node in nodes if node.name})
+    parties = merged(scenario).parties
     return RunInfo(
         scenario=scenario.name,
         seed=scenario.seed,
@@ -112,7 +142,13 @@ def run_info(simulation: Simulation, given: int) -> RunInfo:
         protocol=msgspec.structs.replace(context.protocol, words=words),
         faults=planned(scenario.faults, given),
         opening=context.opening,
-        party_names=obscured_names(merged(scenario).parties),
+        party_names=obscured_names(parties),
+        parties={
+            **unique_roles({party.id: party.role for party in parties}),
+            **distinct_names({party.id: party.name for party in parties if party.name}),
+            **{node.id: node.name for node in nodes if node.name},
+        },
+        has_series=bool(scenario_units(scenario).series),
         names={id_: name for id_, name in names.items() if cell_len(name) <= MAX_NAME_CELLS},
         has_assets=has_assets(scenario),
         has_market=has_assets(scenario) and simulation.world.KIND == "simulated",

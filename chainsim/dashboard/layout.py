@@ -2,8 +2,8 @@
 
 There is one column up to 109 cells, two up to 169, and three beyond. The table of votes stands
 above the first two. Earlier panels in a column get their preferred height first; the panel marked
-``GROWS`` takes the remaining rows. The market view has one column, and from 160 cells on the
-consensus panels beside it.
+``GROWS`` takes the remaining rows. The programme view and the market view have one column, and from
+160 cells on the consensus panels beside it.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ import msgspec
 
 from chainsim.dashboard.panels.flow import fault_rows
 from chainsim.dashboard.panels.market import overdue_height
+from chainsim.dashboard.panels.programme import licences
 from chainsim.dashboard.panels.votes import table_rows, votes
 from chainsim.dashboard.rows import Row
 from chainsim.dashboard.scene import Scene
@@ -27,6 +28,10 @@ MIN_TABLE_ROWS: Final = 14
 """The height that the table of votes may take even if that is over half of the screen."""
 TALL: Final = 30
 """From this many rows for panels on, the blocks stand in the wider of two columns."""
+MAX_LISTED: Final = 7
+"""A low programme view has rows for this many validators."""
+MIN_LIST_ROWS: Final = 12
+"""The rows that the holdings, the due items and the deals need together."""
 GROWS: Final = 0
 
 
@@ -56,10 +61,13 @@ def arrange(width: int, lines: range, scene: Scene, overlay: str = "") -> list[P
         return [Place(overlay, 0, top, width, rows)]
     if scene.shows_market and width < BOTH_VIEWS:
         return _column(_market(scene, width, rows), 0, top, width, rows)
-    if scene.shows_market:
+    if scene.tab == "programme" and width < BOTH_VIEWS:
+        return _narrow_programme(scene, width, lines)
+    if scene.tab != "consensus":
         right = max(79, width * 45 // 100)
         left = width - right - 1
-        places = _column(_market(scene, left, rows), 0, top, left, rows)
+        sizes = _market(scene, left, rows) if scene.shows_market else _programme(scene, left, rows)
+        places = _column(sizes, 0, top, left, rows)
         return places + _below_table(scene, left + 1, lines, [(_consensus(scene, rows), right)])
     if width < TWO_COLUMNS:
         return _below_table(scene, 0, lines, [(_single(scene, rows), width)])
@@ -113,6 +121,38 @@ def _column(sizes: list[PanelSize], x: int, y: int, width: int, rows: int) -> li
         places.append(Place(panel, x, y, width, height))
         y += height
     return places
+
+
+def _narrow_programme(scene: Scene, width: int, lines: range) -> list[Place]:
+    """Places the table of votes, and below it the panels of the programme view."""
+    if scene.fork:
+        return _below_table(scene, 0, lines, [([*_branches(scene), ("deals", GROWS, 3)], width)])
+    is_brief = scene.is_calm and len(lines) < TALL and not scene.chosen
+    space = 2 + min(len(scene.info.nodes), MAX_LISTED) if is_brief else table_rows(scene)
+    space = min(space, MIN_TABLE_ROWS, len(lines) - 4)  # the cap and one entry stay in sight
+    table = votes(scene, width, space, with_totals=not is_brief)[: len(lines)]
+    table += [()] * (space - len(table))
+    rows = len(lines) - len(table)
+    sizes = _programme(scene, width, rows, "log" if scene.filter or scene.log_back else "deals")
+    below = _column(sizes, 0, lines.start + len(table), width, rows)
+    return [Place("votes", 0, lines.start, width, len(table), tuple(table)), *below]
+
+
+def _programme(scene: Scene, width: int, rows: int, activity: str = "deals") -> list[PanelSize]:
+    """The panels of the programme view. The programme is shown whole, or folds to its title."""
+    held = scene.market.held
+    is_stuck = bool(held) and (held[0].is_overdue or not scene.is_calm)
+    whole = 2 + len(scene.register.groups) + len(licences(scene, width))
+    if rows - whole < MIN_LIST_ROWS:
+        height = 1 if is_stuck or rows - whole < 2 else whole
+        return [("programme", height, height), ("due" if is_stuck else activity, GROWS, 2)]
+    return [
+        ("programme", whole, whole),
+        ("holdings", 3 + min(len(scene.register.parties), rows // 4), 5),
+        ("due", rows // 4 if held else 3, 3),
+        (activity, GROWS, 4),
+        ("day", 2, 2),
+    ]
 
 
 def _market(scene: Scene, width: int, rows: int) -> list[PanelSize]:

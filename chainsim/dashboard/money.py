@@ -22,9 +22,9 @@ from nodes.block import Block
 from nodes.ledger.closed_days import ClosedDays
 from nodes.ledger.execution import Ledger
 from nodes.ledger.instruments.schedule import schedule
-from nodes.ledger.kinds import DAY, PROGRAMME, SERIES, UPCOMING
+from nodes.ledger.kinds import DAY, SERIES, UPCOMING
 from nodes.ledger.receipts import Receipt
-from nodes.ledger.records import Party, Series
+from nodes.ledger.records import Series
 
 
 class Money:
@@ -108,15 +108,10 @@ class SeriesStatus(msgspec.Struct, frozen=True):
 
 
 class LedgerStatus(msgspec.Struct, frozen=True):
-    """The ledger's business day, use of its issuance cap, licences and bonds at one height."""
+    """The ledger's business day and its series at one height."""
 
     height: int = 0
     day: datetime.date | None = None
-    cap_used_cents: int = 0
-    cap_cents: int = 0
-    """0 if the market has no cap."""
-    licences: tuple[tuple[str, str], ...] = ()
-    """(firm, licence state) of every firm that needs a licence, in the order of registration."""
     series: tuple[SeriesStatus, ...] = ()
     decimals: tuple[tuple[str, int], ...] = ()
 
@@ -147,15 +142,10 @@ def ledger_status(
     if ledger is None or (before != LedgerStatus() and ledger.height == before.height):
         return before
     day = ledger.get(*DAY)
-    programme = ledger.get(*PROGRAMME)
-    parties = (value for value in ledger.entries().values() if type(value) is Party)
     return LedgerStatus(
         height=ledger.height,
         day=None if day is None else day.date,
-        cap_used_cents=0 if programme is None else programme.locked_cents,
-        cap_cents=ledger.genesis.policies.programme_cap_cents or 0,
         decimals=ledger.genesis.decimals,
-        licences=tuple((p.id, p.licence) for p in parties if p.role == "vasp"),
         series=tuple(
             _series(ledger, series)
             for series in (ledger.get(SERIES, asset) for asset in sorted(assets))

@@ -5,18 +5,19 @@ from __future__ import annotations
 import datetime
 from collections import Counter
 from collections.abc import Callable, Iterable
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 import msgspec
 
 from chainsim.checks.base import NotApplicable
 from chainsim.dashboard.ballots import Ballot
-from chainsim.dashboard.facts import RunInfo
+from chainsim.dashboard.facts import RunInfo, Tab
 from chainsim.dashboard.live_run import LiveRun
-from chainsim.dashboard.margin import Margin, margin
-from chainsim.dashboard.market.reader import Market, MarketReader
-from chainsim.dashboard.money import LedgerStatus, ledger_status
+from chainsim.dashboard.margin import Margin
+from chainsim.dashboard.market.reader import Market
+from chainsim.dashboard.money import LedgerStatus
 from chainsim.dashboard.probe import NodeProbe, Probe
+from chainsim.dashboard.programme import Register
 from chainsim.dashboard.prompt import Prompt
 from chainsim.dashboard.readings import Reading
 from chainsim.dashboard.view_model import ViewModel
@@ -32,6 +33,8 @@ from chainsim.results.service.periods import Service
 from chainsim.trace.inability import Inability
 from consensus.lazy import lazy
 from consensus.types import Committee, NodeId, Sequence, View
+
+MIN_AXIS_US: Final = 30_000_000
 
 
 class Property(msgspec.Struct, frozen=True):
@@ -84,7 +87,8 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     stretch: str = ""
     """The description of the automatic pace; empty at a fixed speed."""
     read_market: Callable[[], Market]
-    shows_market: bool = False
+    read_register: Callable[[], Register]
+    tab: Tab
     party: NodeId = ""
     """The client of the selected party."""
     selected: int = 0
@@ -112,6 +116,32 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     def market(self) -> Market:
         """The state of the market, which is read only if a panel shows it."""
         return self.read_market()
+
+    @lazy
+    def register(self) -> Register:
+        return self.read_register()
+
+    @property
+    def shows_market(self) -> bool:
+        return self.tab == "market"
+
+    @lazy
+    def is_calm(self) -> bool:
+        """Whether all validators take part, and the network serves under an undisputed leader."""
+        if self.fork or self.callers or not self.primary:
+            return False
+        is_serving = all(period.state == "serving" for period in self.service.periods[-1:])
+        return is_serving and len(self.margin.taking_part) == self.margin.n
+
+    @lazy
+    def axis_us(self) -> int:
+        """The end of a time axis that covers what has been played, and the planned faults. It grows
+        by doubling, so that the marks stay in place in between."""
+        planned_us = [fault.until_us or fault.from_us or 0 for fault in self.info.faults]
+        end_us = MIN_AXIS_US
+        while end_us <= max([self.now_us, *planned_us]):
+            end_us *= 2
+        return min(end_us, self.info.duration_us)
 
     def fork_account(self, name: Name = str) -> ForkAccount:
         assert self.fork is not None
@@ -215,80 +245,6 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 def most_common_view(nodes: Iterable[NodeProbe]) -> tuple[View, int]:
     """The nodes' most common current or pending view (the highest in a tie), and its count."""
     return max(Counter(node.view for node in nodes).items(), key=lambda it: (it[1], it[0]))
-
-
-class Collector:
-    """Computes and caches a scene's expensive parts: quorum margin, ledger status and figures."""
-
-    def __init__(self) -> None:
-        self._status = LedgerStatus()
-        self._status_of: tuple[int, int] = (-1, -1)
-        self._margin_of: tuple[object, ...] = ()
-        self._margin: Margin | None = None
-        self._reading: Reading | None = None
-        self._market: MarketReader | None = None
-        self._fork: Fork | None = None
-        self._fork_of: tuple[int, ...] = ()
-
-    def margin(self, run: LiveRun, probe: Probe) -> Margin:
-        """The number of further failures of honest validators that the quorum can survive."""
-        voting = run.voting
-        committee, cut = voting.committee, voting.lost_links(run.now_us)
-        byzantine = {node.id for node in probe.nodes if node.byzantine}
-        with_byzantine = [id_ for id_ in committee.ids if id_ not in voting.out]
-        running = [id_ for id_ in with_byzantine if id_ not in byzantine]
-        key = (running, with_byzantine, cut, committee)
-        if self._margin is None or key != self._margin_of:
-            known = {node.id: node.role for node in run.model.info.nodes}
-            roles = {id_: known.get(id_, "") for id_ in committee.ids}
-            found = margin(roles, running, cut, committee.fault_bound, gossip=voting.gossip)
-            if found.halted:
-                best = margin(
-                    roles, with_byzantine, cut, committee.fault_bound, gossip=voting.gossip
-                )
-                found = (
-                    best if best.halted else msgspec.structs.replace(found, needs_byzantine=True)
-                )
-            self._margin, self._margin_of = found, key
-        return self._margin
-
-    def ledger_status(self, run: LiveRun) -> LedgerStatus:
-        """The ledger's status, read again only after a new block or a re-execution."""
-        key = (run.executions, run.model.height)
-        if key != self._status_of:
-            before = LedgerStatus() if key[0] != self._status_of[0] else self._status
-            self._status_of = key
-            self._status = ledger_status(run.ledger(), run.model.money.issued, before)
-        return self._status
-
-    def fork(self, run: LiveRun, *, is_idle: bool) -> Fork | None:
-        """The fork so far. Finding the culprits is slow, so a moving run is read once per new
-        block. A paused one also shows who has executed a known block since then."""
-        if run.result is not None:
-            return run.result.fork
-        forks = run.simulation.measurement.forks
-        executions = run.model.executions if is_idle else 0
-        key = (run.executions, len(forks.tree.first_seen_us), executions)
-        if key != self._fork_of:
-            self._fork, self._fork_of = forks.fork(), key
-        return self._fork
-
-    def market(self, run: LiveRun) -> MarketReader:
-        # Each execution of the run has its own log, and so has each branch that its chain takes.
-        source = run.simulation.measurement.settlements, len(run.simulation.plan)
-        if self._market is None or self._market.source != source:
-            self._market = MarketReader(run)
-        return self._market
-
-    def reading(self, run: LiveRun, *, is_idle: bool, is_shown: bool) -> Reading:
-        """The run's figures, which are measured again only if the screen shows them."""
-        if self._reading is None:
-            self._reading = Reading(run)
-        elif is_shown:
-            self._reading = self._reading.for_frame(
-                run, lambda: self.market(run).tables(), is_idle=is_idle
-            )
-        return self._reading
 
 
 def statements(result: RunResult) -> list[Statement]:

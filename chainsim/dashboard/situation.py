@@ -165,7 +165,7 @@ def _lack(scene: Scene, ballot: Ballot) -> str:
     return f"for an honest validator to receive enough equal {votes[-1]} votes"
 
 
-def quorum(scene: Scene) -> str:
+def quorum(scene: Scene, *, with_roles: bool = True) -> str:
     """Says how many more failures would halt the ledger, or why it has no quorum."""
     margin = scene.margin
     if margin.halted:
@@ -184,7 +184,7 @@ def quorum(scene: Scene) -> str:
     # If any k validators suffice, k roles with one validator each add no information.
     informative = [c for c in margin.coalitions if not margin.anyone or len(c.groups) < c.members]
     text += f"{margin.more} more failures {'halt' if margin.anyone else 'can halt'} it"
-    if informative and len(present) > 1:
+    if with_roles and informative and len(present) > 1:
         return f"{text} (by role: {summarise_roles(informative, present)})."
     return f"{text}."
 

@@ -11,6 +11,7 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from chainsim.checks.context import CheckContext
+from chainsim.checks.results import all_receipts
 from chainsim.dashboard import highlights, notices
 from chainsim.dashboard.ballots import ACCEPTED, BLOCKS_KEPT, COMMITTED, Ballots
 from chainsim.dashboard.facts import BlockRow, RunInfo
@@ -34,6 +35,9 @@ from chainsim.trace.records import (
 )
 from consensus.types import Committee, NodeId, Sequence
 from nodes.block import Block
+from nodes.ledger.codes import OK
+from nodes.ledger.receipts import Receipt
+from scenarios.plan.probe import PROBE
 
 MILESTONES: Final = (ACCEPTED, "prepared", COMMITTED)
 """The ``Reached`` events of normal voting."""
@@ -70,6 +74,9 @@ class ViewModel:
         )
         self.log: Final[deque[Record]] = deque(maxlen=LOG_KEPT)
         self.news: Final[deque[Record]] = deque(maxlen=NEWS_KEPT)
+        self.receipts: Final[deque[tuple[int, Receipt, bytes]]] = deque(maxlen=NEWS_KEPT)
+        """The latest receipts that may tell of a deal or a refusal, each with its time and its
+        encoded transaction. The ledger's own actions have no transaction."""
         self.notable: Final[list[int]] = []
         """Times of faults, view changes, proofs of misbehaviour and market events, in order."""
         self.highlights: Final[dict[int, str]] = {}
@@ -171,6 +178,7 @@ class ViewModel:
             refused = refusals_in(block, self._copies)
             self.money.on_block(block, self._copies)
             self.subjects.learn_block(block)
+            self._keep_receipts(record.at_us, block)
             self._announce_licences(record.at_us, block)
             if name := highlights.of_block(block, self.money.issued):
                 self._highlight(record.at_us, name)
@@ -186,6 +194,15 @@ class ViewModel:
         )
         self.blocks.append(row)
         self._log(record)
+
+    def _keep_receipts(self, at_us: int, block: Block) -> None:
+        for receipt in all_receipts(block):
+            if not receipt.client:
+                self.receipts.append((at_us, receipt, b""))
+            elif receipt.postings or receipt.code != OK:
+                operation = block.batch.requests[receipt.index].operation
+                if operation != PROBE and (receipt.height, receipt.index) not in self._copies:
+                    self.receipts.append((at_us, receipt, operation))
 
     # Clients
 

@@ -8,9 +8,11 @@ from typing import Any, Final
 
 from chainsim.dashboard.facts import RunInfo
 from chainsim.dashboard.notices import Notice
+from chainsim.text.amounts import OUNCES, Units
 from chainsim.text.moments import Clock
 from chainsim.text.names import shown_node
 from chainsim.text.quantities import plural
+from chainsim.text.scales import scale_of
 from chainsim.trace import records
 from chainsim.trace.records import (
     Accused,
@@ -22,6 +24,8 @@ from chainsim.trace.records import (
     TimerExpired,
     Violation,
 )
+
+_SUFFIXES: Final = {"million": "m", "billion": "bn", "trillion": "tn"}
 
 _STATES: Final = {
     "down": "process is down",
@@ -105,6 +109,24 @@ def stamp(clock: Clock, at_us: int, digits: int = 3) -> str:
     seconds, fraction_us = divmod(at_us, 1_000_000)
     exact = clock.time(at_us, exact=True) if clock.is_real else f"{seconds}.{fraction_us:06d}"
     return exact[: digits - 6 or None]
+
+
+def short_unit(asset: str, units: Units) -> str:
+    """An asset's unit for a narrow column."""
+    return units.series.get(asset, asset).replace(OUNCES, "oz")
+
+
+def short_number(minor: int, asset: str, units: Units) -> str:
+    """A quantity that is rounded as in the report, for a narrow column: ``1.50m`` or ``60,000``."""
+    scale = scale_of([minor], units.series.get(asset, asset), decimals=units.decimals)
+    if not scale.multiple and minor % scale.minor == 0:
+        return f"{minor // scale.minor:,}"
+    return scale.number(minor) + _SUFFIXES.get(scale.multiple, "")
+
+
+def short_amount(minor: int, asset: str, units: Units) -> str:
+    """A quantity with its unit: ``1.50m USD`` or ``60,000 oz``."""
+    return f"{short_number(minor, asset, units)} {short_unit(asset, units)}"
 
 
 def sparkline(values: Sequence[int | None]) -> str:

@@ -30,7 +30,7 @@ def run(command: str, session: Session) -> tuple[int, str]:
         # The market's 45 minutes would outlast the terminal's time-out.
         words += ["--set", "duration=40s", "--set", "workload[0].stop=12s"]
         with Person(session.folder, "-m", *words) as terminal:
-            terminal.sees("NOW")
+            terminal.sees("QUORUM")
             terminal.press(":" + re.search(r"`(pay [^`]+)`", README)[1] + "\r")
             terminal.sees("in block")
             terminal.press("+" * 10)

@@ -12,8 +12,10 @@ from scenarios.loader import load, load_text, resolved_toml
 from tests.unit.dashboard.support import (
     HOUR_US,
     finish,
+    in_view,
     karachi_down,
     live,
+    press,
     screen,
     small,
     table_row,
@@ -63,7 +65,7 @@ def test_frame_of_a_finished_run_matches_golden_file(golden: Golden) -> None:
 
 
 def test_three_column_frame_matches_golden_file(golden: Golden) -> None:
-    app = App(live(load("sovereign-day")), 1_000)
+    app = in_view(App(live(load("sovereign-day")), 1_000), "consensus")
     until(app.run, 52_000_000)
     golden("dashboard-wide-200.txt", frame(app, 200, 60))
 
@@ -76,6 +78,16 @@ def test_market_frames_during_and_after_an_outage_match_golden_files(golden: Gol
         app.press(key)
     until(app.run, app.run.now_us + HOUR_US // 60)
     golden("dashboard-market-settled-80.txt", frame(app, 80, 24))
+
+
+def test_programme_frames_in_calm_and_in_a_partition_match_golden_files(golden: Golden) -> None:
+    app = App(live(load("programme")), 1_000)
+    until(app.run, 12_500_000)
+    golden("dashboard-programme-80.txt", frame(app, 80, 24))
+    golden("dashboard-programme-160.txt", frame(app, 160, 45))
+    press(app, *":partition ministry,central-bank", "enter", "escape")
+    until(app.run, 25_000_000)
+    golden("dashboard-programme-halted-80.txt", frame(app, 80, 24))
 
 
 @pytest.mark.parametrize("key", ["?", "b", "f", "enter"])

@@ -79,7 +79,7 @@ SHOTS = (
         (
             (" ", ("PAUSED",)),
             ("g2021-03-04T15:00\r", ("PAUSED", "15:00:00.000000")),
-            ("f2", ("crash of Karachi",)),
+            ("\tf2", ("crash of Karachi",)),
             ("g+1h\r", ("PAUSED", "16:00:00.000000", "WAITING")),
             ("\x1b", ("q quit",)),
         ),
@@ -109,7 +109,11 @@ SHOTS = (
         "dashboard-fork",
         (100, 30),
         ("run", "fork-bond", "--live"),
-        (("\t", ("tab market",)), ("g1h\r", ("OVER", "FORK", "Branches")), ("\x1b", ("q quit",))),
+        (
+            ("\t\t", ("tab programme",)),
+            ("g1h\r", ("OVER", "FORK", "Branches")),
+            ("\x1b", ("q quit",)),
+        ),
         "chainsim run fork-bond --live: two ledgers",
     ),
 )
@@ -121,7 +125,7 @@ def take(shot: Shot) -> str:
         tempfile.TemporaryDirectory() as folder,
         Person(Path(folder), "-m", "chainsim", *shot.arguments, size=shot.size) as person,
     ):
-        person.sees("NOW")
+        person.sees("QUORUM")
         for keys, words in shot.acts:
             person.press(keys)
             person.sees(*words)

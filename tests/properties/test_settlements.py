@@ -19,7 +19,7 @@ from chainsim.report.observed import observe
 from tests.cases import sized
 from tests.properties import settlement_oracle as oracle
 from tests.properties.settlement_markets import market, nested_outages
-from tests.unit.dashboard.support import finish, live, screen
+from tests.unit.dashboard.support import finish, in_view, live, screen
 
 OUTCOMES = ("on_time", "late", "failed", "open")
 
@@ -83,7 +83,7 @@ def test_all_outputs_give_the_totals_of_the_exported_table(seed, tmp_path):
     (varied,) = chainsim.vary(run.scenario, {"seed": [seed]}).table.rows()
     compared = {it.name: it.values[0] for it in compare([run.folder] * 2).rows}
     suite = junit.of_run("run", run.summary, run.scenario.expect).output
-    app = App(live(run.scenario), None)
+    app = in_view(App(live(run.scenario), None), "consensus")
     finish(app.run)
     dashboard = screen(app, 240, 200)
     report = first_screen(run)

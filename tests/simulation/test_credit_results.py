@@ -14,7 +14,7 @@ from chainsim.results.money import remedy
 from chainsim.results.money.summary.values import TotalHarm
 from chainsim.results.story.facts import story_of
 from scenarios.loader import load
-from tests.unit.dashboard.support import HOUR_US, live, screen, until
+from tests.unit.dashboard.support import HOUR_US, in_view, live, screen, until
 
 pytestmark = pytest.mark.usefixtures("shared_runs")
 
@@ -140,7 +140,7 @@ def test_the_verdict_on_a_remedy_states_overnight_credit(debt, verdict, clause):
 
 
 def test_the_dashboard_shows_credit_and_calls_nothing_overnight_during_the_day():
-    app = App(live(load(NAME, BASE)), 1_000)
+    app = in_view(App(live(load(NAME, BASE)), 1_000), "market")
     until(app.run, 25 * HOUR_US // 2)
     for size in ((80, 24), (200, 60)):
         text = screen(app, *size)

@@ -23,7 +23,7 @@ from chainsim.runs.recorded import run_recorded
 from nodes.ledger.execution import Ledger
 from scenarios.loader import load
 from tests.simulation.obligations_market import OVERDRAWN, scenario, totals
-from tests.unit.dashboard.support import live, screen, until
+from tests.unit.dashboard.support import in_view, live, screen, until
 from tests.unit.report.summaries import banner
 
 SERVICED = """
@@ -296,7 +296,7 @@ def test_a_queued_payment_is_not_settled_while_it_waits() -> None:
 
 def test_the_dashboard_names_a_default_once_the_payment_day_is_over() -> None:
     run = live(scenario())
-    app = App(run, None)
+    app = in_view(App(run, None), "consensus")
     until(run, 15_000_000)
     assert "overdue" not in screen(app, 80, 24)
     until(run, 16_000_000)

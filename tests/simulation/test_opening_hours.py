@@ -27,7 +27,7 @@ from scenarios.market.genesis import make_genesis
 from scenarios.plan.openings import hours_of
 from scenarios.plan.submissions import submissions
 from tests.simulation.opening_hours_market import market
-from tests.unit.dashboard.support import live, screen, until
+from tests.unit.dashboard.support import in_view, live, screen, until
 
 SECOND = 1_000_000
 DAYS = '{ kind = "days", start = "0s" }'
@@ -265,7 +265,7 @@ def test_the_idle_cost_of_closed_hours_is_deducted_from_a_run():
 
 def test_the_dashboard_shows_that_the_market_is_closed_and_what_missed_the_close():
     scenario = market(transfers("26T09:00", "26T18:00"), outage=("26T13:30", "26T15:30"))
-    app = App(live(scenario), 1_000)
+    app = in_view(App(live(scenario), 1_000), "consensus")
     until(app.run, 50 * SECOND)
     assert "··· market closed; " in screen(app, 80, 24)
     until(app.run, 120 * SECOND)

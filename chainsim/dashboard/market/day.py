@@ -8,6 +8,7 @@ from itertools import accumulate
 from typing import Final, NamedTuple
 
 from chainsim.dashboard.market.items import Item
+from chainsim.text.moments import SECOND_US
 
 INTERVALS: Final = 288
 """The intervals of a day; each takes five minutes of a real one."""
@@ -30,8 +31,10 @@ class Day(NamedTuple):
 class Days:
     """Collects the value of items in one currency. Each counts on the day it was planned for."""
 
-    def __init__(self, day_us: int, currency: str) -> None:
-        self.interval_us: Final = -(-day_us // INTERVALS)
+    def __init__(self, day_us: int, currency: str, *, is_short: bool) -> None:
+        """A run that ``is_short`` is followed second by second."""
+        self._intervals: Final = day_us // SECOND_US if is_short else INTERVALS
+        self.interval_us: Final = -(-day_us // self._intervals)
         self._currency: Final = currency
         self._due: Final[dict[int, Counter[int]]] = defaultdict(Counter)
         self._settled: Final[dict[int, Counter[int]]] = defaultdict(Counter)
@@ -44,9 +47,11 @@ class Days:
             row, value = item.rows[0], sign * item.value.value
             times_us = (item.planned_us, item.ended_us, row.due.at_us)
             interval = min(us for us in times_us if us is not None) // self.interval_us
-            self._due[interval // INTERVALS][interval] += value
+            self._due[interval // self._intervals][interval] += value
             if row.settled_us is not None:
-                self._settled[interval // INTERVALS][row.settled_us // self.interval_us] += value
+                self._settled[interval // self._intervals][row.settled_us // self.interval_us] += (
+                    value
+                )
 
     def clear(self) -> None:
         self._due.clear()
@@ -55,8 +60,8 @@ class Days:
     def today(self, now_us: int, provisional: list[Item]) -> Day:
         """The present day, including some items that may still change."""
         last = now_us // self.interval_us
-        day = last // INTERVALS
-        intervals = range(day * INTERVALS, last + 1)
+        day = last // self._intervals
+        intervals = range(day * self._intervals, last + 1)
         self.add(provisional)
         due, settled = (
             list(accumulate(values.get(interval, 0) for interval in intervals))

@@ -20,13 +20,10 @@ from chainsim.results.money.summary.value_date import value_date
 from chainsim.results.money.summary.values import Settlements
 from chainsim.results.money.table import SettlementTable
 from chainsim.results.money.valuation import Valuation
-from chainsim.results.story.names import unique_roles
 from chainsim.results.tables import Tables
 from chainsim.results.transactions.request_log import RequestRow
 from chainsim.text.subjects import DEFINING, Subjects
 from consensus.types import NodeId
-from scenarios.market.genesis_merge import merged
-from scenarios.market.party_names import distinct_names
 from scenarios.plan.order import body_of
 
 ROWS_PER_FRAME: Final = 100
@@ -86,10 +83,9 @@ class MarketReader:
         if simulation.genesis.currencies[1:]:
             planned = measurement.settlements.read(requests, is_idle=False)
             self._currency = planned.sole_currency or self._currency
-        self._days: Final = Days(day_us, self._currency)
+        self._days: Final = Days(day_us, self._currency, is_short=info.is_short)
         self._is_late = False
         self._is_delayed = False
-        self._names: Final = _names(run)
         # An upcoming step may refer to an auction or a series that is not on the ledger yet.
         self._subjects: Final = Subjects.of(simulation.genesis)
         for step in requests.planned:
@@ -164,7 +160,7 @@ class MarketReader:
             steps=steps,
             absent=run.simulation.measurement.log.absent,
             books=suite.audit.books,
-            names=self._names,
+            names=run.model.info.parties,
             subjects=self._subjects,
         )
 
@@ -211,12 +207,3 @@ def _extended_until_us(table: SettlementTable) -> int | None:
 
 def _ended_us(item: Item) -> int:
     return item.ended_us or 0
-
-
-def _names(run: LiveRun) -> dict[str, str]:
-    nodes, parties = run.model.info.nodes, merged(run.scenario).parties
-    return {
-        **unique_roles({party.id: party.role for party in parties}),
-        **distinct_names({party.id: party.name for party in parties if party.name}),
-        **{node.id: node.name for node in nodes if node.name},
-    }

@@ -12,11 +12,13 @@ from chainsim.dashboard.panels import (
     agreement,
     chain,
     day,
+    deals,
     events,
     flow,
     market,
     money,
     network,
+    programme,
 )
 from chainsim.dashboard.rows import Row, heading
 from chainsim.dashboard.scene import Scene
@@ -53,15 +55,23 @@ def _market_key(scene: Scene) -> object:
     return scene.market, scene.party
 
 
+def _parties_key(scene: Scene) -> object:
+    return _market_key(scene), scene.register if scene.info.has_series else None
+
+
+def _programme_key(scene: Scene) -> object:
+    return scene.register, scene.model.height, scene.today, bool(scene.fork), scene.margin.halted
+
+
 def _money_key(scene: Scene) -> object:
     market = scene.market if scene.info.has_assets else None
-    return scene.model.height, scene.ledger, scene.reading.money, market
+    return scene.model.height, scene.ledger, scene.reading.money, market, scene.register
 
 
 def _faults_key(scene: Scene) -> object:
     acted = tuple(scene.model.history.faults)
-    place = scene.now_us * 1_000 // scene.info.duration_us
-    return acted, scene.info.faults, scene.probe.deeds, place
+    place = scene.now_us * 1_000 // scene.axis_us
+    return acted, scene.info.faults, scene.probe.deeds, place, scene.axis_us
 
 
 PANELS: Final[dict[str, Panel]] = {
@@ -73,9 +83,12 @@ PANELS: Final[dict[str, Panel]] = {
     "timeline": Panel("Faults", flow.timeline, _faults_key),
     "log": Panel("Events", events.log, _log_key),
     "properties": Panel("Checks", events.properties, lambda scene: scene.properties),
+    "programme": Panel("", programme.programme, _programme_key),
+    "holdings": Panel("Parties", programme.holdings, _parties_key),
+    "deals": Panel("Activity", deals.deals, _programme_key),
     "due": Panel("Due", market.due, _market_key),
     "activity": Panel("Activity", market.activity, _market_key),
-    "parties": Panel("Parties", market.parties, _market_key),
+    "parties": Panel("Parties", market.parties, _parties_key),
     "day": Panel("The day", day.day, _market_key),
 }
 """All panels, by the names that ``layout`` uses."""
@@ -128,6 +141,10 @@ def _title(title: str, scene: Scene, name: str, width: int) -> Row:
         note += f" ({scene.log_back} lines back)"
     if name == "parties":
         note = f": {len(scene.market.parties):,}, troubled ones first"
+    if name == "deals" and scene.fork:
+        note = " before the fork"
+    if name == "holdings":
+        note = f": {len(scene.register.parties):,}, troubled ones and holders first"
     if name == "day" and not scene.info.clock.is_real:
         title = "The run"
     if name == "due" and (until_us := scene.market.extended_until_us):

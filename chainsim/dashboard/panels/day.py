@@ -41,7 +41,9 @@ def _chart(scene: Scene, width: int, height: int) -> list[Row]:
     """Draws the running totals over the opening hours, and below them the axis."""
     today, hours, clock = scene.market.day, scene.service.hours, scene.info.clock
     from_us, until_us = today.start_us, today.start_us + INTERVALS * today.interval_us
-    if hours and clock.is_real:
+    if scene.info.is_short:
+        until_us = scene.axis_us
+    elif hours and clock.is_real:
         from_us, until_us = hours.of_day_at(scene.now_us)
     until_us = max(until_us, scene.now_us)
     edges_us = [from_us + (until_us - from_us) * column // width for column in range(width + 1)]

@@ -54,16 +54,14 @@ def _spark(name: str, values: Sequence[int | None], peak: str) -> Row:
 
 
 def timeline(scene: Scene, width: int, height: int) -> list[Row]:
-    """Draws past, active and planned faults over the run's duration; │ marks the current time."""
+    """Draws past, active and planned faults over time; │ marks the current time."""
     faults = scene.info.faults
     if not faults:
         return [row(span(" none planned: inject one with c, i, b or f", "dim"))]
     label = min(34, max(16, width * 2 // 5))
     chart = max(10, width - label - len("   inactive"))
-    clock, duration_us = scene.info.clock, scene.info.duration_us
-    axis = (
-        clock.span(0, duration_us) if clock.is_real else f"0 s{seconds(duration_us):>{chart - 3}}"
-    )
+    clock, end_us = scene.info.clock, scene.axis_us
+    axis = clock.span(0, end_us) if clock.is_real else f"0 s{seconds(end_us):>{chart - 3}}"
     rows = [row(span(axis.rjust(label + chart + 2), "head"))]
     acted: dict[int, list[FaultLine]] = {}
     for each in scene.model.history.faults:
@@ -98,17 +96,17 @@ def _active(windows: list[FaultLine]) -> bool:
 
 def _fault(scene: Scene, fault: PlannedFault, acted: list[FaultLine], form: tuple[int, int]) -> Row:
     label, chart = form
-    duration_us = scene.info.duration_us
+    end_us = scene.axis_us
     marks = ["·"] * chart
 
     def place(at_us: int) -> int:
-        return min(chart - 1, at_us * chart // duration_us)
+        return min(chart - 1, at_us * chart // end_us)
 
     def draw(from_us: int, until_us: int, mark: str) -> None:
         for cell in range(place(from_us), place(max(from_us, until_us - 1)) + 1):
             marks[cell] = mark
 
-    until_us = duration_us if fault.until_us is None else fault.until_us
+    until_us = end_us if fault.until_us is None else fault.until_us
     if fault.from_us is not None and scene.now_us <= until_us:
         draw(max(fault.from_us, scene.now_us), max(until_us, fault.from_us), "░")
     for each in acted:

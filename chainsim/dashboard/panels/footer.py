@@ -46,10 +46,13 @@ def _applies(key: str, protocol: Declaration) -> bool:
 
 def _hints(scene: Scene) -> list[tuple[str, str]]:
     """The hints of the current view, the most useful first."""
+    tab = scene.info.tab_after(scene.tab)
+    first = {"?": "help", "tab": tab, ":": "command", "space": "pause", "f": "faults"}
+    if scene.tab == "programme":
+        return list((first | dict(HINTS)).items())
     if scene.shows_market:
-        first = {"?": "help", "tab": "consensus", ":": "command", "space": "pause", "f": "faults"}
         return [hint for hint in (first | dict(HINTS)).items() if hint[0] not in MARKET_LACKS]
-    return [HINTS[0], ("tab", "market"), *HINTS[1:]] if scene.info.has_market else list(HINTS)
+    return [HINTS[0], ("tab", tab), *HINTS[1:]] if scene.info.has_market else list(HINTS)
 
 
 def footer(scene: Scene, width: int) -> list[Row]:

@@ -64,13 +64,14 @@ def header(scene: Scene, width: int) -> list[Row]:
     what = "replay of " if scene.recorded else ""
     clock, end_us, day = scene.info.clock, scene.info.duration_us, scene.ledger.day
     time = stamp(clock, scene.now_us, 6 if mode == "PAUSED" else 3)
+    is_business = scene.tab != "consensus"
     if clock.is_real:
-        time = f"{scene.today:%a} " * scene.shows_market + f"{scene.today} {time}"
+        time = f"{scene.today:%a %F} {time}" if is_business else f"{scene.today} {time}"
     else:
         time += f" of {end_us // 1_000_000} s" + (f" ({scene.today})" if scene.today else "")
     pieces = [
         f" {what}{scene.info.scenario}",
-        *((time, state) if scene.shows_market else (state, time)),
+        *((time, state) if is_business else (state, time)),
         f"height {scene.model.height}",
         scene.info.say("view {}", scene.view),
         f"stops at: {scene.breakpoint}" if scene.breakpoint else "",
@@ -93,6 +94,8 @@ def status(scene: Scene, width: int, height: int) -> list[Row]:
     forked = scene.fork_account().heading if scene.fork else ""
     culprits = sentences(guilt(scene.fork, (), scene.info.name)) if scene.fork else ""
     forgeries = sentences([rejected(scene.probe.rejected)])
+    is_brief = scene.tab == "programme" and height < LARGE_SCREEN_ROWS
+    quorum = situation.quorum(scene, with_roles=not is_brief)
     by_importance = {
         "fork": _paragraph("FORK", "alarm", forked, width, "bad"),
         "leader": _paragraph(
@@ -104,11 +107,13 @@ def status(scene: Scene, width: int, height: int) -> list[Row]:
         "censorship": _paragraph("CENSORED", "alarm", situation.censorship(scene), width),
         "remarks": _verdict(scene.verdict[1:], width),
         "money": _money(scene, width),
-        "quorum": _paragraph("QUORUM", margin_style, situation.quorum(scene), width),
+        "quorum": _paragraph("QUORUM", margin_style, quorum, width),
         "attacks": _paragraph("ATTACK", "warn", situation.attacks(scene), width),
         "outages": _paragraph("OUT", "warn", situation.outages(scene), width),
         "rejected": _paragraph("FORGED", "warn", forgeries, width),
     }
+    if is_brief and scene.is_calm:  # the table of votes says as much
+        del by_importance["leader"], by_importance["progress"]
     panel_rows = FORK_PANEL_ROWS if scene.fork else PANEL_ROWS
     space = max(height - 2 - panel_rows, min(height - 6, MIN_ROWS))
     shown: dict[str, list[Row]] = {}
@@ -120,7 +125,7 @@ def status(scene: Scene, width: int, height: int) -> list[Row]:
     spare = min(space, height // 10)
     if height < LARGE_SCREEN_ROWS:
         spare = min(spare, height // 3 - sum(map(len, shown.values())))
-    if scene.shows_market:
+    if scene.tab != "consensus":
         shown["figures"] = [_service(scene, width)] if spare and height >= LARGE_SCREEN_ROWS else []
     elif spare > 0:
         shown["figures"] = [_service(scene, width), *_figures(scene, width)][:spare]

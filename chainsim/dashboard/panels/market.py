@@ -14,6 +14,7 @@ from chainsim.dashboard.market.items import Item
 from chainsim.dashboard.market.standing import waiting_state
 from chainsim.dashboard.rows import Row, Span, cells, row, span
 from chainsim.dashboard.scene import Scene
+from chainsim.dashboard.wording import short_amount
 from chainsim.results.money.summary import wording as amounts
 from scenarios.schema import LONG_RUN_US
 
@@ -39,7 +40,11 @@ def due(scene: Scene, width: int, height: int) -> list[Row]:
     if largest and upcoming[1:] and largest not in upcoming:
         upcoming[-1] = largest
     for item in upcoming:
-        when = _deadline(scene, item) if item.planned_us is None else _time(scene, item.planned_us)
+        when = (
+            _deadline(scene, item)
+            if item.planned_us is None
+            else short_time(scene, item.planned_us)
+        )
         rows += _entry(scene, span("next".ljust(STATE), "dim"), item, span(when, "dim"), width)
     return rows or [row(span(" nothing more is due", "dim"))]
 
@@ -61,7 +66,7 @@ def _label(scene: Scene, item: Item) -> str:
 
 def _held(scene: Scene, item: Item, width: int | None) -> list[Row]:
     if item.is_under_way:
-        since = span(f"since {_time(scene, item.planned_us or 0)}", "dim")
+        since = span(f"since {short_time(scene, item.planned_us or 0)}", "dim")
         return _entry(scene, span(_label(scene, item).ljust(STATE), "dim"), item, since, width)
     label = _label(scene, item).upper().ljust(STATE)
     lead = span(label, "bad" if item.is_overdue else "warn")
@@ -82,28 +87,28 @@ def _more(scene: Scene, label: str, items: list[Item]) -> str:
 def _deadline(scene: Scene, item: Item) -> str:
     if not item.rows or (due_us := item.rows[0].due.at_us) is None:
         return ""
-    return f"{'due' if due_us > scene.now_us else 'was due'} {_time(scene, due_us)}"
+    return f"{'due' if due_us > scene.now_us else 'was due'} {short_time(scene, due_us)}"
 
 
 def activity(scene: Scene, width: int, height: int) -> list[Row]:
     """Draws the latest transactions; if the recent ones don't fit, the largest of those."""
     market = scene.market
     column = max(
-        (len(_time(scene, item.ended_us or 0)) for item in market.ended[:height]), default=0
+        (len(short_time(scene, item.ended_us or 0)) for item in market.ended[:height]), default=0
     )
 
     def entry(item: Item) -> list[Row]:
-        when = span(_time(scene, item.ended_us or 0).rjust(column), "dim")
+        when = span(short_time(scene, item.ended_us or 0).rjust(column), "dim")
         return _entry(scene, when, item, wording.result(market, item), width)
 
     recent = [item for item in market.ended if (item.ended_us or 0) >= market.recent_us]
-    if scene.info.clock.is_real and scene.info.duration_us <= LONG_RUN_US:
+    if scene.info.is_short:
         recent = []  # at real speed, the user can follow every transaction
     rows = [entry(item) for item in market.ended[:height]]
     if len(recent) <= height and sum(map(len, rows[: len(recent)])) <= height:
         return [line for lines in rows for line in lines] or [row(span(" nothing yet", "dim"))]
     recent.sort(key=lambda item: -item.worth)
-    since = f"since {_time(scene, market.recent_us)}"
+    since = f"since {short_time(scene, market.recent_us)}"
     rows = list(map(entry, recent[:height]))
     return _with_rest(rows, recent, height, lambda it: f"{_more(scene, since, it)}; largest first")
 
@@ -129,7 +134,7 @@ def _with_rest(
     return rows
 
 
-def _time(scene: Scene, at_us: int) -> str:
+def short_time(scene: Scene, at_us: int) -> str:
     """A time to the minute, with its day unless that is today; a short run shows seconds."""
     if (moment := scene.info.clock.moment(at_us)) is None:
         return scene.info.clock.time(at_us)
@@ -141,7 +146,8 @@ def _time(scene: Scene, at_us: int) -> str:
 def parties(scene: Scene, width: int, height: int) -> list[Row]:
     """Draws each party's cash, debts and connection. The selected one is always shown."""
     market, currency = scene.market, scene.market.currency
-    clients = list(market.parties)[:height]
+    holdings = _holdings(scene) if scene.info.has_series and market.parties and height > 2 else []
+    clients = list(market.parties)[: height - len(holdings)]
     if clients and scene.party not in clients:
         clients[-1] = scene.party
     rows = []
@@ -166,4 +172,18 @@ def parties(scene: Scene, width: int, height: int) -> list[Row]:
                 span(credit or change, "dim"),
             )
         )
+        if is_selected:
+            rows += holdings
     return rows
+
+
+def _holdings(scene: Scene) -> list[Row]:
+    """A row with the tokens of the selected party, if it has any."""
+    own = scene.register.holdings.get(scene.market.parties[scene.party].id)
+    if not own:
+        return []
+    units = scene.model.subjects.units
+    held = [
+        f"{short_amount(own[id_], id_, units)} {id_}" for id_ in sorted(own.keys() & units.series)
+    ]
+    return [row(span(f"   holds {', '.join(held)}", "dim"))] if held else []

@@ -3,21 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Final
 
 from chainsim.dashboard.market import wording as market_wording
 from chainsim.dashboard.market.reader import Market
 from chainsim.dashboard.money import LedgerStatus, Money, SeriesStatus
+from chainsim.dashboard.panels.programme import cap_gauge, licences
 from chainsim.dashboard.rows import Row, cells, row, span
 from chainsim.dashboard.scene import Scene
-from chainsim.dashboard.wording import bar
 from chainsim.results.money.summary import row_wording as wording
 from chainsim.results.money.summary.obligations import BREACHES, FAILURES
 from chainsim.text.parties import labelled
 from chainsim.text.quantities import plural
 from nodes.ledger.currencies import COMMODITY_UNITS
-
-FREE_TO_TRADE: Final = "LICENSED"
 
 
 def money(scene: Scene, width: int, height: int) -> list[Row]:
@@ -37,10 +34,10 @@ def money(scene: Scene, width: int, height: int) -> list[Row]:
     rows += _counts(books)
     if scene.info.has_assets:
         rows += _totals(scene.market)
-    if ledger.cap_cents and ledger.series:
-        rows.append(_cap(ledger))
+    if ledger.series and scene.register.programme.cap:
+        rows.append(row(f" cap {cap_gauge(scene)}"))
     rows += [_series(each, ledger) for each in ledger.series]
-    rows += [_licence(firm, state) for firm, state in ledger.licences]
+    rows += licences(scene, width)
     space = height - len(rows)
     if space > 1:
         rows.append(row(span(" largest balances, and change since the start", "head")))
@@ -102,12 +99,6 @@ def _counts(books: Money) -> Iterator[Row]:
         yield row(span(f" {plural(books.refused, 'transaction')} refused", "dim"))
 
 
-def _cap(ledger: LedgerStatus) -> Row:
-    tenths = ledger.cap_used_cents * 1000 // ledger.cap_cents
-    gauge = bar(ledger.cap_used_cents, ledger.cap_cents, 10)
-    return row(f" issuance limit {gauge} {tenths // 10}.{tenths % 10} % used")
-
-
 def _series(each: SeriesStatus, ledger: LedgerStatus) -> Row:
     if each.unit in COMMODITY_UNITS:
         return row(f" {cells(each.id, 16)} ", span(f"in {each.unit}", "dim"))
@@ -117,9 +108,3 @@ def _series(each: SeriesStatus, ledger: LedgerStatus) -> Row:
     due = "LATE:" if ledger.day is not None and each.pays < ledger.day else due
     style = "dim" if due == "coupon" else "warn" if due == "DUE:" else "bad"
     return row(f" {cells(each.id, 16)} ", span(f"{due} {each.coupon} on {each.pays}", style))
-
-
-def _licence(firm: str, state: str) -> Row:
-    style = "ok" if state == FREE_TO_TRADE else "bad" if state == "REVOKED" else "warn"
-    mark = "✓" if state == FREE_TO_TRADE else "✗" if state in ("REVOKED", "LAPSED") else "•"
-    return row(f" {cells(firm, 16)} licence ", span(f"{mark} {state}", style))

@@ -35,11 +35,13 @@ def table_rows(scene: Scene) -> int:
     return len(scene.info.nodes) + (2 if scene.info.protocol.opaque else 5)
 
 
-def votes(scene: Scene, width: int, height: int) -> list[Row]:
+def votes(scene: Scene, width: int, height: int, *, with_totals: bool = True) -> list[Row]:
     """Draws the table, and joins ever more rows of validators until it fits into ``height``.
     If even the shortest table is higher, that is returned."""
     states = {node.id: state_of(scene, node) for node in scene.probe.nodes}
     columns = _main_columns(scene)
+    if not with_totals:
+        columns = [column._replace(totals={}) for column in columns]
     # Rows are joined if they agree in the columns that are compared: at first in all of them, then
     # regardless of the height, which is the last column, and at last in their state alone.
     groupings = [_groups(scene, states, it) for it in (None, columns, columns[:-1], [])]

@@ -19,7 +19,7 @@ from chainsim.explore.shrink.listing import step_lines
 from chainsim.terminal.summary import print_summary
 from scenarios.loader import load, load_text
 from scenarios.workload.script import Script, Step
-from tests.unit.dashboard.support import finish, live, screen
+from tests.unit.dashboard.support import finish, in_view, live, screen
 
 pytestmark = pytest.mark.usefixtures("shared_runs")
 
@@ -147,7 +147,10 @@ def test_no_output_of_a_shipped_scenario_has_a_raw_amount(chainsim, shipped_run,
 
 
 def test_dashboard_gives_each_abbreviated_amount_its_unit() -> None:
-    app = App(live(load("stale-vault-attestation", ["consensus.signatures=fast"])), 1_000)
+    app = in_view(
+        App(live(load("stale-vault-attestation", ["consensus.signatures=fast"])), 1_000),
+        "consensus",
+    )
     finish(app.run)
     wide = screen(app, 200, 60)
     assert re.search(r"✓ [\d,]+\.\d{3} fine ounces", wide)

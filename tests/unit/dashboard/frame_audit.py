@@ -20,7 +20,7 @@ from chainsim.trace.records import Agreed, Executed, Sent
 from consensus.messages import Proposal, Vote
 from consensus.types import Digest, NodeId, Sequence, View
 from scenarios.schema import Scenario
-from tests.unit.dashboard.support import finish, live, screen, until
+from tests.unit.dashboard.support import finish, in_view, live, screen, until
 
 SIZES = ((80, 24), (120, 40), (200, 60))
 
@@ -36,8 +36,7 @@ class Audit:
         digest, moments_us = _turning_points(scenario)
         self._app = App(live(scenario), 1_000)
         run = self._app.run
-        if run.model.info.has_market and run.model.info.clock.is_real:
-            self._app.press("tab")
+        in_view(self._app, "consensus")
         self._listen(run.simulation)
         for at_us in moments_us:
             until(run, at_us)

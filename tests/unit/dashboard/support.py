@@ -7,6 +7,7 @@ from functools import cache
 
 from chainsim import wall_clock
 from chainsim.dashboard.app import App
+from chainsim.dashboard.facts import Tab
 from chainsim.dashboard.live_run import LiveRun
 from chainsim.dashboard.rows import cells
 from chainsim.results.run_result import RunResult
@@ -106,9 +107,16 @@ def until(run: LiveRun, at_us: int) -> None:
     run.advance(at_us, wall_clock.now_ns() + EVER_NS)
 
 
+def in_view(app: App, tab: Tab) -> App:
+    """Presses Tab until the dashboard shows one of its views."""
+    tabs = app.run.model.info.tabs
+    press(app, *["tab"] * ((tabs.index(tab) - tabs.index(app.tab)) % len(tabs)))
+    return app
+
+
 def karachi_down() -> App:
     """``sovereign-week`` on Thursday at 16:15; the user crashed Karachi at 15:00."""
-    app = App(live(load("sovereign-week")), 1_000)
+    app = in_view(App(live(load("sovereign-week")), 1_000), "market")
     until(app.run, 87 * HOUR_US)
     for key in ("f", "2", "escape"):
         app.press(key)

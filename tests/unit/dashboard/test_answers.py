@@ -11,7 +11,7 @@ from chainsim.dashboard.situation import summarise_roles
 from chainsim.results.validators.coalitions import smallest
 from consensus.types import quorum_size, weak_quorum_size
 from scenarios.loader import load
-from tests.unit.dashboard.support import label, live, screen, table_row, until
+from tests.unit.dashboard.support import in_view, label, live, screen, table_row, until
 
 FAST = ("consensus.signatures=fast",)
 MOMENTS = {
@@ -102,7 +102,7 @@ def test_money_line_reports_a_safety_violation() -> None:
     ],
 )
 def test_quorum_line_names_the_halting_roles_at_80_columns(at_us: int, wanted: str) -> None:
-    app = App(live(load("sovereign-day", FAST)), 1_000)
+    app = in_view(App(live(load("sovereign-day", FAST)), 1_000), "consensus")
     until(app.run, at_us)
     assert label(screen(app, 80, 24), "QUORUM").endswith(wanted)
 

@@ -10,7 +10,7 @@ from chainsim import wall_clock
 from chainsim.dashboard.app import App
 from chainsim.dashboard.pacing import AUTOMATIC
 from scenarios.loader import load
-from tests.unit.dashboard.support import EVER_NS, live, screen, unwatched
+from tests.unit.dashboard.support import EVER_NS, in_view, live, screen, unwatched
 
 TICKS_PER_S = 10
 
@@ -18,7 +18,7 @@ TICKS_PER_S = 10
 def test_week_passes_in_three_minutes_with_the_same_digest(monkeypatch: pytest.MonkeyPatch) -> None:
     ticks = Counter[str]()
     monkeypatch.setattr(wall_clock, "now_ns", lambda: ticks.total() * 10**9 // TICKS_PER_S)
-    app = App(live(load("sovereign-week")), AUTOMATIC)
+    app = in_view(App(live(load("sovereign-week")), AUTOMATIC), "market")
     while not app.run.over and ticks.total() < 180 * TICKS_PER_S:
         app.tick(EVER_NS)
         ticks[app.player.stretch] += 1
@@ -31,8 +31,7 @@ def test_week_passes_in_three_minutes_with_the_same_digest(monkeypatch: pytest.M
 
 
 def test_clock_waits_for_an_overlay_until_the_user_sets_a_speed() -> None:
-    app = App(live(load("sovereign-week")), AUTOMATIC)
-    app.press("tab")
+    app = in_view(App(live(load("sovereign-week")), AUTOMATIC), "consensus")
     app.press("enter")
     app.tick(EVER_NS)
     assert "▶ waiting for you  2021-03-01 00:00:00.000" in screen(app, 80, 24)

@@ -17,6 +17,7 @@ from tests.unit.dashboard.support import (
     HOUR_US,
     PAYMENT,
     finish,
+    in_view,
     live,
     press,
     screen,
@@ -182,7 +183,7 @@ def stored(run: LiveRun) -> object:
 
 
 def test_verbs_join_the_running_simulation_as_if_the_file_had_them() -> None:
-    app = market(at_us=1_200_000)  # the scenario's own ordered steps are yet to come
+    app = in_view(market(at_us=1_200_000), "market")  # its own ordered steps are yet to come
     command(app, "pay 1 USD from mallory to bank-a", 100_000)
     command(app, f"{SPLIT}; sell 100 USD BOND from bank-a to bank-b for 99 USD")
     command(app, PAY)
@@ -191,7 +192,7 @@ def test_verbs_join_the_running_simulation_as_if_the_file_had_them() -> None:
     for each in (app, saved):
         until(each.run, 9_000_000)
     assert "WAITING 10.00 USD Bank A to Bank B due 03-02 00:00" in drawn(app)
-    assert drawn(app) == drawn(saved)
+    assert drawn(app) == drawn(in_view(saved, "market"))
     for each in (app, saved):
         command(each, "heal")
     assert stored(app.run) == stored(saved.run)
@@ -214,18 +215,20 @@ def test_typed_issues_of_gold_and_the_scenarios_own_are_all_backed(at_us: int) -
 
 
 def test_the_first_frames_show_running_validators_seconds_and_no_rate() -> None:
-    app = market(at_us=0)
+    app = in_view(market(at_us=0), "market")
     assert "4 of 4 validators take part" in drawn(app)
     press(app, "tab")
     for at_us in (0, 50_000, 500_000, 1_050_000):
         until(app.run, at_us)
         assert "under 1/h" not in screen(app, 160, 45)
-    press(app, "tab", *"g3", "enter")
+    press(in_view(app, "market"), *"g3", "enter")
     assert "00:00:02 100,000.00 USD trade" in drawn(app)
 
 
 def test_a_small_payment_leads_the_activity_of_a_short_run() -> None:
-    assert "─ 00:00:05 10.00 USD Bank A to Bank B" in command(market(5_000_000), PAY, 1_000_000)
+    assert "─ 00:00:05 10.00 USD Bank A to Bank B" in command(
+        in_view(market(5_000_000), "market"), PAY, 1_000_000
+    )
 
 
 def test_stranger_replaces_a_validator_at_the_prompt() -> None:

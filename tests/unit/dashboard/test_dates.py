@@ -12,7 +12,7 @@ from chainsim.exit_codes import Refused
 from chainsim.runs.build import build
 from scenarios.loader import load, load_text
 from scenarios.schema import Scenario
-from tests.unit.dashboard.support import arrive, finish, label, live, screen, small, until
+from tests.unit.dashboard.support import arrive, finish, in_view, label, live, screen, small, until
 
 FRIDAY: Final = """
 schema = 1
@@ -82,8 +82,7 @@ def go(app: App, text: str) -> None:
 
 
 def test_run_with_real_days_shows_dates_clock_times_and_party_names() -> None:
-    app = App(live(friday()), 1_000)
-    app.press("tab")
+    app = in_view(App(live(friday()), 1_000), "consensus")
     go(app, "2021-03-05T00:10")
     app.press("c")
     text = screen(app, 200, 60)

@@ -21,6 +21,7 @@ from tests.unit.dashboard.support import (
     arrive,
     baseline,
     finish,
+    in_view,
     label,
     live,
     screen,
@@ -47,7 +48,7 @@ def label_style(app: App, name: str) -> str:
 )
 @pytest.mark.usefixtures("shared_runs")
 def test_final_frame_shows_the_figures_of_the_summary(scenario: Scenario, tmp_path: Path) -> None:
-    app = App(live(scenario), 1_000)
+    app = in_view(App(live(scenario), 1_000), "consensus")
     for at_us in range(0, scenario.duration, scenario.duration // 7):
         until(app.run, at_us)
         screen(app, 200, 60)  # reading the tables early must not change them

@@ -18,6 +18,7 @@ from tests.unit.dashboard.support import (
     HOUR_US,
     arrive,
     finish,
+    in_view,
     karachi_down,
     label,
     live,
@@ -112,7 +113,7 @@ def test_crash_of_a_city_is_saved_with_the_same_digest_and_amounts(tmp_path: Pat
 
 
 def test_next_event_stops_at_the_opening_of_an_auction() -> None:
-    app = App(live(load("sovereign-week")), 1_000)
+    app = in_view(App(live(load("sovereign-week")), 1_000), "market")
     press(app, "n")
     app.tick(EVER_NS)
     assert "auction pib-51 is open" in screen(app, 80, 24)

@@ -1,10 +1,12 @@
 """The dashboard's trade counts agree with the summary's, and its licences with the ledger's."""
 
 import chainsim
-from chainsim.dashboard.money import LedgerStatus, Money, ledger_status
+from chainsim.dashboard.app import App
+from chainsim.dashboard.money import Money
 from chainsim.runs.build import build
 from scenarios.loader import load
 from tests.unit.browse.market import market, sent
+from tests.unit.dashboard.support import finish, in_view, live, screen
 
 
 def test_trade_cancelled_by_a_legal_order_is_not_counted_as_open() -> None:
@@ -18,7 +20,6 @@ def test_trade_cancelled_by_a_legal_order_is_not_counted_as_open() -> None:
 
 def test_an_exchange_that_registers_during_the_run_has_its_licence_listed() -> None:
     scenario = market(sent("reg", "PARTY_REGISTER", id="oak", role="vasp"))
-    simulation = build(chainsim.load(scenario))
-    simulation.run()
-    status = ledger_status(simulation.world.node("v0").ledger, (), LedgerStatus())
-    assert status.licences == (("fir", "LICENSED"), ("oak", "NONE"))
+    app = in_view(App(live(chainsim.load(scenario)), 1_000), "consensus")
+    finish(app.run)
+    assert "licensed: fir; no licence: oak" in screen(app, 200, 60)

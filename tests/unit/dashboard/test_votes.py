@@ -10,7 +10,16 @@ from chainsim.trace.records import Sent, Signed
 from consensus.messages import Commit
 from scenarios.loader import load, load_text
 from tests.unit.dashboard.frame_audit import Audit
-from tests.unit.dashboard.support import TEXT, finish, label, live, screen, table_row, until
+from tests.unit.dashboard.support import (
+    TEXT,
+    finish,
+    in_view,
+    label,
+    live,
+    screen,
+    table_row,
+    until,
+)
 
 FAST = "consensus.signatures=fast"
 
@@ -112,8 +121,7 @@ def test_joined_rows_keep_the_leader_and_each_state() -> None:
 
 
 def test_fork_shows_its_branches_and_disputed_balances_at_80_columns() -> None:
-    app = paused("fork-bond", 0)
-    app.press("tab")
+    app = in_view(paused("fork-bond", 0), "consensus")
     fork = finish(app.run).fork
     text = screen(app, 80, 24)
     assert fork

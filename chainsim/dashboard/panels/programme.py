@@ -1,0 +1,127 @@
+"""The panels of the programme: its cap, tokens and exchanges, and the parties' holdings."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from rich.cells import cell_len
+
+from chainsim.browse.programme import Token, class_of, percent
+from chainsim.browse.programme_screen import abroad, share
+from chainsim.dashboard.rows import Row, cells, heading, row, span, wrapped
+from chainsim.dashboard.scene import Scene
+from chainsim.dashboard.wording import bar, short_amount, short_number, short_unit
+from chainsim.text.prose import first_few
+from nodes.ledger.records import UNKNOWN_COUNTRY
+
+LICENCES: Final = {"NONE": "no licence", "NOC_GRANTED": "NOC only"}
+"""The states of a licence whose names don't say what they mean."""
+MIN_LABEL_CELLS: Final = 10
+
+
+def cap_gauge(scene: Scene) -> str:
+    """The use of the cap on issuance."""
+    cap, used = scene.register.programme.cap, scene.register.programme.cap_used
+    if not (cap and used):
+        return "no cap on issuance"
+    units = scene.model.subjects.units
+    part, whole = (short_amount(each.minor, each.asset, units) for each in (used, cap))
+    return f"{bar(used.minor, cap.minor, 10)} {part} of {whole}"
+
+
+def licences(scene: Scene, width: int) -> list[Row]:
+    """Lists the exchanges by the state of their licence."""
+    firms = defaultdict(list)
+    for firm in scene.register.programme.exchanges:
+        firms[LICENCES.get(firm.licence, firm.licence.lower())].append(scene.info.party(firm.id))
+    text = "; ".join(f"{state}: {', '.join(first_few(names))}" for state, names in firms.items())
+    return [row(f" {line}") for line in wrapped(text, width - 1, len(text))]
+
+
+def programme(scene: Scene, width: int, height: int) -> list[Row]:
+    """Draws the cap as the title, a row for each token or class, and the exchanges."""
+    register, title = scene.register, "Programme"
+    if scene.fork:
+        title += f" on branch {scene.fork.measured[0]}"
+    if scene.margin.halted and register.programme.height < scene.model.height:
+        title += f" after block {register.programme.height:,}"  # no running validator has more
+    table = [["token", "outstanding", "of cap", "holders", "abroad", "turnover"]]
+    table += [_group(scene, name, tokens) for name, tokens in register.groups.items()]
+    head, *lines = _aligned(table, width)
+    return [
+        heading(f"{title}: {cap_gauge(scene)}", width),
+        row(span(head if lines else " no series is defined yet", "head")),
+        *map(row, lines),
+        *licences(scene, width),
+    ][:height]
+
+
+def _group(scene: Scene, name: str, tokens: list[Token]) -> list[str]:
+    register, cap = scene.register, scene.register.programme.cap
+    units = scene.model.subjects.units
+    label = f"{name}, {len(tokens)} series"
+    if name == tokens[0].id:
+        series = register.series[name]
+        label = f"{name:<5} " + ", ".join(filter(None, (class_of(series), series.underlying)))
+    outstanding, foreign = "mixed units", "-"
+    if register.can_add(tokens):
+        total = sum(token.outstanding.minor for token in tokens)
+        outstanding, foreign = short_amount(total, tokens[0].id, units), abroad(tokens)
+    cap_cents = sum(token.cap_used.minor for token in tokens if token.cap_used)
+    paid = Counter[str]()
+    for token in tokens:
+        paid.update({cash.asset: cash.minor for cash in token.turnover})
+    return [
+        label,
+        outstanding,
+        share(percent(cap_cents, cap.minor if cap else None)),
+        f"{sum(1 for party in register.parties if register.held(party, tokens)):,}",
+        foreign,
+        ", ".join(short_amount(paid[asset], asset, units) for asset in sorted(paid)) or "none",
+    ]
+
+
+def holdings(scene: Scene, width: int, height: int) -> list[Row]:
+    """Draws each party's cash and tokens: troubled parties first, and then the holders."""
+    register, currency = scene.register, scene.market.currency
+    troubles = {}
+    for party in scene.market.parties.values():
+        if party.absence or party.to_pay:
+            troubles[party.id] = party.absence.upper() or "TO PAY"
+
+    def rank(id_: str) -> tuple[bool, bool, bool, str]:
+        assets = register.holdings[id_].keys()
+        return id_ not in troubles, assets.isdisjoint(register.series), not assets, id_
+
+    shown = sorted(register.parties, key=rank)[: height - 2]
+    units = scene.model.subjects.units
+    table = [["", "", "cash", *register.groups], ["", "", currency]]
+    for tokens in register.groups.values():
+        table[1].append(short_unit(tokens[0].id, units) if register.can_add(tokens) else "")
+    for id_ in shown:
+        name = f"{troubles.get(id_, '')} {scene.info.party(id_)}".lstrip()
+        country = register.parties[id_].country.replace(UNKNOWN_COUNTRY, "")
+        cash = short_number(register.holdings[id_][currency], currency, units)
+        held = [_holding(scene, id_, tokens) for tokens in register.groups.values()]
+        table.append([name, country, cash, *held])
+    styles = ["head", "head", *("warn" if id_ in troubles else "" for id_ in shown)]
+    return [row(line) for line in zip(_aligned(table, width), styles, strict=True)]
+
+
+def _holding(scene: Scene, party: str, tokens: list[Token]) -> str:
+    held = scene.register.held(party, tokens)
+    if not held:
+        return "·"
+    if not scene.register.can_add(tokens):
+        return f"{len(held)} series"
+    return short_number(sum(held), tokens[0].id, scene.model.subjects.units)
+
+
+def _aligned(table: Sequence[Sequence[str]], width: int) -> Iterator[str]:
+    """Yields a table's lines. If space is short, the labels of the first column are cut."""
+    longest, *widths = (max(map(cell_len, column)) for column in zip(*table, strict=True))
+    space = max(MIN_LABEL_CELLS, width - 1 - sum(widths) - 2 * len(widths))
+    for label, *figures in table:
+        yield " " + "  ".join((cells(label, min(longest, space)), *map(str.rjust, figures, widths)))

@@ -1,0 +1,147 @@
+"""The programme view has the figures of ``show``, and one line for each deal or refusal."""
+
+from __future__ import annotations
+
+import re
+from decimal import Decimal
+
+import pytest
+
+import chainsim
+from chainsim.dashboard.app import App
+from scenarios.loader import load, load_text
+from tests.unit.dashboard.support import finish, in_view, live, press, screen, until
+
+MARKET = """
+schema = 6
+name = "tokens"
+duration = "5m"
+calendar.start = 2027-03-01
+validators = 4
+consensus.signatures = "fast"
+steps = [
+  { issue = "100 USD B0", to = "ash" },
+  { issue = "300 USD B1", to = "ash" },
+  { issue = "2 oz GOLD", to = "ash" },
+  { sell = "100 USD B1", from = "ash", to = "oak", for = "99 USD" },
+  { pay = "5 USD", from = "ash", to = "oak" },
+  { issue = "6 oz GOLD", to = "ash", expect_code = "E_CAP" },
+]
+
+[genesis]
+include = "none"
+currencies = ["USD"]
+country = "PK"
+policies.programme_cap = "1000 USD"
+parties = [
+  { id = "ministry", role = "ministry" },
+  { id = "cb", role = "central-bank" },
+  { id = "vault", role = "vault" },
+  { id = "ash", role = "bank", balance = ["900 USD"] },
+  { id = "oak", role = "bank", country = "AE", balance = ["900 USD"] },
+]
+series = [
+  { id = "GOLD", instrument = "commodity", price = "100 USD" },
+  { id = "SILVER", instrument = "commodity", price = "1 USD" },
+"""
+BILL = '{{ id = "B{}", instrument = "bill", maturity_date = 2027-06-01, price = 98 }},\n'
+
+
+def market(bills: int = 2) -> App:
+    app = App(live(load_text(MARKET + "".join(map(BILL.format, range(bills))) + "]")), 1_000)
+    until(app.run, 10_000_000)
+    return app
+
+
+def cells_after(text: str, start: str) -> list[str]:
+    found = re.search(rf"^ {start}  +(.*)$", text, re.MULTILINE)
+    assert found, text
+    return re.split("  +", found[1])
+
+
+def is_rounded(cell: str, exact: Decimal) -> bool:
+    number = cell.split(maxsplit=1)[0].replace(",", "")
+    size = {"m": 10**6, "n": 10**9}.get(number[-1], 1)
+    return abs(Decimal(number.rstrip("mbn")) - exact / size) <= Decimal("0.005")
+
+
+def test_figures_equal_those_that_show_reads_from_the_saved_run(tmp_path) -> None:
+    app = App(live(load("programme")), 1_000)
+    until(app.run, 5_000_000)
+    screen(app, 80, 40)  # an earlier frame must leave no stale figures
+    digest = finish(app.run).digest
+    text = screen(app, 80, 40)
+    saved = chainsim.run("programme", out=tmp_path)
+    assert saved.summary.digest == digest
+    shown = saved.chain.programme()
+    assert len(shown.tokens) == 5
+    assert is_rounded(re.findall("Programme: [■□]+ (.*) of", text)[0], shown.cap_used.major)
+    for token in shown.tokens:
+        outstanding, *shares, turnover = cells_after(text, rf"{token.id} +\w+(?:, \w+)?")
+        assert shares == [f"{token.cap_percent} %", str(token.holders), f"{token.abroad_percent} %"]
+        assert is_rounded(outstanding, token.outstanding.major)
+        assert is_rounded(turnover, token.turnover[0].major)
+
+
+def test_each_deal_and_refusal_takes_one_line() -> None:
+    panel = screen(market(), 80, 50).partition("─ Activity")[2].partition("─ The day")[0]
+    assert sorted(" ".join(line.split()[1:]) for line in panel.strip().splitlines()[1:]) == [
+        "ash buys 100 USD B0 at 98.00 from the finance ministry",
+        "ash buys 300 USD B1 at 98.00 from the finance ministry",
+        "ash transfers 5.00 USD to oak",
+        "oak buys 100 USD B1 at 99.00 from ash",
+        "the finance ministry mints 2.000 fine ounces of GOLD for ash",
+        "✗ the finance ministry, GOLD: 200 USD over the cap",
+    ]
+
+
+def test_a_class_counts_each_holder_once_and_adds_no_different_commodities() -> None:
+    text = screen(market(bills=18), 80, 50)
+    assert cells_after(text, "bill, 18 series") == ["400 USD", "40.00 %", "2", "25.00 %", "99 USD"]
+    assert cells_after(text, "commodity, 2 series") == ["mixed units", "20.00 %", "1", "-", "none"]
+    assert cells_after(text, "ash") == ["PK", "602", "300", "1 series"]
+
+
+def test_market_view_shows_the_holdings_of_the_selected_party() -> None:
+    assert "holds 100 USD B0, 200 USD B1, 2 oz GOLD" in screen(in_view(market(), "market"), 80, 24)
+
+
+def test_holdings_after_a_fork_are_those_of_the_measured_branch() -> None:
+    app = App(live(load("fork-bond")), 1_000)
+    finish(app.run)
+    text = screen(app, 200, 60)
+    assert "Programme on branch A" in text
+    assert cells_after(text, "Elm")[:2] == ["1.01m", "1.00m"]
+    assert " buys " not in text
+
+
+def test_rewinding_takes_back_tokens_and_deals() -> None:
+    app = market()
+    assert "600 USD of 1,000 USD" in screen(app, 80, 24)
+    press(app, *"g0", "enter")
+    text = screen(app, 80, 24)
+    assert cells_after(text, "GOLD  commodity")[0] == "0 oz"
+    assert " buys " not in text
+
+
+@pytest.mark.parametrize("size", [(80, 24), (200, 60)])
+def test_panels_keep_their_place_when_the_prompt_opens(size: tuple[int, int]) -> None:
+    app = market()
+    before = screen(app, *size).splitlines()
+    press(app, ":")
+    above = screen(app, *size).partition("─ Examples")[0].splitlines()
+    assert above[1:] == before[1 : len(above)]
+
+
+def test_time_axis_covers_what_has_been_played() -> None:
+    text = screen(in_view(market(), "market"), 120, 60)
+    assert re.search("due, not settled +00:00:30\n", text)
+
+
+def test_verbs_that_only_follow_each_other_have_no_offered_rate() -> None:
+    payments = re.sub(r"{ (issue|sell) .*", '{ pay = "1 USD", from = "ash", to = "oak" },', MARKET)
+    app = in_view(App(live(load_text(payments + "]")), 1_000), "consensus")
+    rates = finish(app.run).measures.load
+    assert rates.offered_per_hour is None
+    assert rates.final_per_hour
+    assert "offered" not in screen(app, 200, 60)
