@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import datetime
 import re
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from decimal import Decimal
 from difflib import get_close_matches
 from typing import Any, Final
@@ -78,6 +78,35 @@ def did_you_mean(wrong: str, known: Iterable[str]) -> str:
     names = sorted(set(known))
     listed = f"; known: {', '.join(names)}" if 0 < len(names) <= MAX_LISTED else ""
     return nearest(wrong, names) or listed
+
+
+def typing_hint(wrong: str, commands: Iterable[str]) -> str:
+    """A hint like that of ``nearest``, if exactly one command is one typing error away. A looser
+    match can mean the opposite, as ``revoke`` does for ``revive``."""
+    near = {command for command in commands if is_mistyped(wrong, command)}
+    return f'; did you mean "{near.pop()}"?' if len(near) == 1 else ""
+
+
+def is_mistyped(wrong: str, right: str) -> bool:
+    """Whether words differ, apart from case, in at most one letter or one swap of neighbours."""
+    wrong, right = wrong.lower(), right.lower()
+    while wrong and wrong[:1] == right[:1]:
+        wrong, right = wrong[1:], right[1:]
+    swapped = wrong[:2][::-1] + wrong[2:]
+    return right in (wrong[1:], swapped) or right[1:] in (wrong, wrong[1:])
+
+
+def by_group(groups: Mapping[str, Sequence[str]]) -> list[str]:
+    """A line for each group of valid words that is not empty."""
+    return [f"{title}: {', '.join(words)}" for title, words in groups.items() if words]
+
+
+def first_names(names: Iterable[str]) -> list[str]:
+    """At most ``MAX_LISTED`` distinct names, followed by the number of the others."""
+    listed = list(dict.fromkeys(names))
+    if len(listed) > MAX_LISTED:
+        listed[MAX_LISTED:] = [f"and {len(listed) - MAX_LISTED:,} more"]
+    return listed
 
 
 def unknown(path: str, what: str, name: object, known: Collection[str]) -> Iterator[ScenarioError]:

@@ -6,18 +6,21 @@ The line becomes a raw ``[[faults]]`` table, which is then validated like that o
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable
 from typing import Any, Final, get_args, get_origin
 
 import msgspec
+from msgspec.structs import replace
 
 from nodes.byzantine import BEHAVIOURS
-from scenarios.errors import ScenarioError, ScenarioErrors, nearest, quoted
+from scenarios.errors import ScenarioError, ScenarioErrors, by_group, quoted, typing_hint
 from scenarios.faults import FAULTS, Fault, client
 from scenarios.notation import Notation, written
 from scenarios.plan.newcomers import newcomers, without_business
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import Converter
-from scenarios.syntax.overrides import parse_value, split_values
+from scenarios.syntax.overrides import parse_value
+from scenarios.syntax.typed_line import STRING, split_line
 from scenarios.validation.rules import problems
 
 EXAMPLES: Final = {
@@ -42,8 +45,8 @@ EXAMPLES: Final = {
 }
 """Fields with which each kind of fault is valid in the scenario ``sandbox``."""
 
-_SPACED: Final = re.compile(r"\s*([=/]|,(?!\s+[\w.]+\s*=))\s*")
-"""A separator within a field, with its spaces. A comma before the next field is none."""
+_SPACED: Final = re.compile(rf"({STRING})|\s*([=/]|,(?!\s+[\w.]+\s*=))\s*")
+"""A string, or a separator within a field with its spaces. A comma before a field is none."""
 _SELECTING: Final = ("node", "nodes", "from", "to", "groups", "impersonates")
 _NAMING: Final = ("bridge", "receivers", "order", "isolated", "spared", "proposer", "by")
 _SYNONYMS: Final = {"leader": "primary", "all": "all:validators", "random": "random:1"}
@@ -57,31 +60,46 @@ def read_fault_line(text: str, scenario: Scenario, now_us: int) -> Fault:
     table = fault_table(text, f"{now_us}us", validators)
     table = with_ids(table, positions_of(scenario))
     converter = Converter({Fault: FAULTS}, Notation(written(scenario), {}, ()).plain)
-    fault = converter.struct(Fault, table, "faults[0]")
-    errors = converter.errors
-    if not errors:
-        expect = msgspec.structs.replace(scenario.expect, safety="ignore")
-        alone = msgspec.structs.replace(without_business(scenario), faults=(fault,), expect=expect)
-        errors = [error for error in problems(alone) if error.path.startswith("faults")]
-    if errors:
-        kind = table["kind"]
-        named = (ScenarioError(e.path.replace("faults[0]", kind), e.message) for e in errors)
-        raise ScenarioErrors(text, named)
+    fault = converter.struct(Fault, table, table["kind"])
+    if converter.errors:
+        raise ScenarioErrors(text, converter.errors)
     assert isinstance(fault, Fault)
+    expect = replace(scenario.expect, safety="ignore")
+    if errors := problems_alone(fault, replace(scenario, expect=expect)):
+        raise ScenarioErrors(text, errors)
     return fault
 
 
-def fault_table(text: str, default_at: str, validators: list[str]) -> dict[str, Any]:
-    """The raw table of a line. Raises ``ScenarioErrors`` for an unknown kind, or a word that
-    belongs to no field."""
-    kind, *words = split_values(_SPACED.sub(r"\1", text), " \t\n") or [""]
+def problems_alone(fault: Fault, scenario: Scenario) -> list[ScenarioError]:
+    """The errors of a fault as the only one of a scenario. They call it by its kind."""
+    errors = []
+    for error in problems(replace(without_business(scenario), faults=(fault,))):
+        if error.path.startswith("faults"):
+            path = error.path.replace("faults[0]", fault.kind)
+            errors.append(ScenarioError(path, error.message.replace("faults[0]", fault.kind)))
+    return errors
+
+
+def unknown_kind(kind: str, also_valid: Iterable[str] = ()) -> str:
+    """The message for an unknown kind of fault, which lists the kinds by family."""
+    families: dict[str, list[str]] = {}
+    for name, fault in FAULTS.items():
+        families.setdefault(fault.__module__.rpartition(".")[2], []).append(name)
+    hint = typing_hint(kind, [*FAULTS, *also_valid]) or "."
+    listed = "; ".join(by_group(families))
+    return f"unknown kind of fault {quoted(kind)}{hint} The kinds by family are {listed}"
+
+
+def stated_table(text: str) -> dict[str, Any]:
+    """The raw table of the fields that a line states. Raises ``ScenarioErrors`` for an unknown
+    kind, or a word that belongs to no field."""
+    kind, *words = split_line(_SPACED.sub(r"\1\2", text)) or [""]
     words = [word.removesuffix(",") for word in words]
     kind = kind.removeprefix("kind=").lower()
     if kind not in FAULTS and kind in BEHAVIOURS:
         kind, words = "byzantine", [kind, *words]
     if kind not in FAULTS:
-        hint = nearest(kind, [*FAULTS, *BEHAVIOURS]) or f"; known: {', '.join(FAULTS)}"
-        raise _mistake(text, f"unknown kind of fault {quoted(kind)}{hint}")
+        raise _mistake(text, unknown_kind(kind, BEHAVIOURS))
     types = {field.encode_name: field.type for field in msgspec.structs.fields(FAULTS[kind])}
     table: dict[str, Any] = {"kind": kind}
     for key, value in _fields(text, words, types).items():
@@ -94,7 +112,14 @@ def fault_table(text: str, default_at: str, validators: list[str]) -> dict[str, 
             table["nodes"] = _value(key, value, 1)
         else:
             table[key] = _value(key, value, _list_depth(types.get(key)))
-    if "nodes" in types and "nodes" not in table:
+    return table
+
+
+def fault_table(text: str, default_at: str, validators: list[str]) -> dict[str, Any]:
+    """The ``stated_table`` of a line, with defaults for its targets and its time."""
+    table = stated_table(text)
+    kind = table["kind"]
+    if "nodes" in FAULTS[kind].__struct_fields__ and "nodes" not in table:
         table.setdefault("node", "primary")
     if kind == "partition":
         half = len(validators) // 2
@@ -165,12 +190,12 @@ def _value(key: str, text: str, depth: int) -> Any:
     if isinstance(value, list | dict):
         return value
     if text.startswith("{") and text.endswith("}"):
-        pairs = (item.partition("=") for item in split_values(text[1:-1], ", "))
+        pairs = (item.partition("=") for item in split_line(text[1:-1], ", "))
         return {name: _value(name, item, 0) for name, _, item in pairs}
     if depth:
         is_array = text.startswith("[") and text.endswith("]")
         separators = "/|" if depth > 1 and not is_array else ", "
-        items = split_values(text[1:-1] if is_array else text, separators)
+        items = split_line(text[1:-1] if is_array else text, separators)
         return [_value(key, item, depth - 1) for item in items]
     if key in _SELECTING:  # a node with such an id needs quotes
         return f"random:{text}" if text.isdigit() else _SYNONYMS.get(text, value)

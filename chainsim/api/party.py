@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, Final, NoReturn, Self
 
 import trio
 
+from chainsim.api.attributes import PARTY_GROUPS, refuse_unknown
 from chainsim.exit_codes import Refused
 from chainsim.processes.deployed import reading
 from chainsim.processes.deployed.folder import Folder
@@ -48,7 +49,7 @@ class _DeployedParty:
                     f"only simulated parties can {name}(), because it may sign with other "
                     "parties' keys. Send each party's own transactions with submit()"
                 )
-            return object.__getattribute__(self, name)
+            return refuse_unknown(self, name, PARTY_GROUPS)
 
     @cached_property
     def _names(self) -> Names:

@@ -24,6 +24,7 @@ from chainsim.output_files import valid_unicode
 from chainsim.text.foreign import one_line
 from chainsim.text.quantities import plural
 from nodes.ledger import codes
+from scenarios.errors import by_group, first_names, is_mistyped
 
 _KINDS: Final = {
     **dict.fromkeys(("block", "blocks", "height"), "block"),
@@ -43,9 +44,11 @@ _OUTCOMES: Final[dict[str, tuple[str, ...]]] = {
     "unsettled": UNSETTLED,
 }
 _LISTS: Final = (
+    "blocks",
     "transactions",
     "payments",
-    "refused",
+    "trades",
+    "bids",
     "slowest",
     "accounts",
     "parties",
@@ -274,16 +277,24 @@ class Search:
             )
         ids = [*source.parties]
         if not mark:
-            ids += [*source.assets, *source.subjects.owners, *_LISTS]
+            ids += [*source.assets, *source.subjects.owners]
         if name.upper().startswith("E_"):
             ids += _CODES
         known = {full.casefold(): id_ for id_, full in source.parties.items() if full}
         known |= {id_.casefold(): id_ for id_ in ids}
         near = [key for key in known if sender.casefold() in key]
         near += get_close_matches(sender.casefold(), known)
-        nearest = list(dict.fromkeys(known[key] + mark + number for key in near))[:5]
-        hint = f"The nearest names: {', '.join(nearest)}. " if nearest else ""
-        return f"{hint}For a list, use one of: {', '.join(_LISTS)}."
+        outcomes = tuple(dict.fromkeys((*get_args(Outcome), "failed", "unsettled")))
+        nearest = [word for word in (*_LISTS, *outcomes) if is_mistyped(name, word)]
+        nearest += dict.fromkeys(known[key] + mark + number for key in near)
+        hint = f"The nearest names: {', '.join(nearest[:5])}. " if nearest else ""
+        groups = {
+            "For a list, use one of": _LISTS,
+            "By outcome": outcomes,
+            "Parties": first_names(source.parties),
+            "Assets": first_names(source.assets),
+        }
+        return f"{hint}{'. '.join(by_group(groups))}."
 
 
 def _narrowed(found: Found, noun: str) -> Found:

@@ -12,7 +12,7 @@ from functools import partial
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from chainsim.dashboard import command_syntax, commands
+from chainsim.dashboard import command_help, command_syntax, commands
 from chainsim.dashboard.controls import Controls
 from chainsim.dashboard.live_faults import CRASH, ISOLATE
 from chainsim.dashboard.live_run import LiveRun
@@ -139,15 +139,15 @@ class App(Controls):
             self.say("a replay accepts no commands: use run NAME --live")
             return
         self._overlay, self._prompt = "", Prompt("", self._command)
-        self._prompt.words_after = partial(command_syntax.words_after, self.run.simulation)
-        self._prompt.examples = partial(command_syntax.examples, self.run.simulation)
+        self._prompt.words_after = partial(command_help.words_after, self.run)
+        self._prompt.help_for = partial(command_help.examples, self.run)
         self._prompt.history = self._commands
 
     def _command(self, line: str) -> None:
-        first, _, rest = line.lstrip(":; ").partition(";")
-        if first in WORDS_FOR_KEYS:
+        first, *rest = map(str.strip, command_syntax.split_commands(line.lstrip(":; ")) or [""])
+        if first.lower() in WORDS_FOR_KEYS:
             self._prompt = None
-            self._handle(WORDS_FOR_KEYS[first])
+            self._handle(WORDS_FOR_KEYS[first.lower()])
         elif first:
             was_over = self.run.over
             self.say(commands.execute(self.run, first, self.scene().primary))
@@ -155,7 +155,7 @@ class App(Controls):
             self._commands.append(first)
             self.player.playing |= was_over
         if rest:  # queued, because the run may first have to be executed again
-            self._typed_ahead.extendleft(("enter", PASTE + rest.strip()))
+            self._typed_ahead.extendleft(("enter", PASTE + "; ".join(rest)))
 
 
 class Key(NamedTuple):

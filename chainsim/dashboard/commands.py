@@ -4,7 +4,13 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from chainsim.dashboard.command_syntax import COMMANDS, SYNONYMS, read_verb, verb_from
+from chainsim.dashboard.command_syntax import (
+    COMMANDS,
+    command_named,
+    read_verb,
+    unknown_command,
+    verb_from,
+)
 from chainsim.dashboard.facts import BlockRow
 from chainsim.dashboard.live_faults import FaultSwitch, kind_of
 from chainsim.dashboard.live_run import LiveRun
@@ -17,11 +23,13 @@ from nodes.byzantine import BEHAVIOURS
 from nodes.ledger.codes import E_DUP
 from nodes.ledger.transactions import decode
 from scenarios.by_hand import changed_by_hand
-from scenarios.errors import ScenarioErrors, did_you_mean, quoted
-from scenarios.fault_line import fault_table, positions_of, read_fault_line, with_ids
+from scenarios.errors import ScenarioErrors
+from scenarios.fault_line import positions_of, read_fault_line, stated_table, with_ids
+from scenarios.faults import FAULTS
 from scenarios.faults.membership import LASTING, VERB_OF, verb_table
 from scenarios.market.implied import with_workloads
 from scenarios.schema import Scenario
+from scenarios.syntax.typed_line import split_line, unquoted
 from scenarios.validation.rules import problems
 from scenarios.verbs.outcome import VerbOutcome
 from scenarios.verbs.spec import FIELDS, Verb, VerbError
@@ -30,37 +38,40 @@ from scenarios.workload.verbs import Verbs
 
 def execute(run: LiveRun, line: str, leader: str | None) -> str:
     """Executes a command and returns a message. Raises ``Refused`` for a mistake."""
-    word, _, rest = line.strip().partition(" ")
-    kind, message = SYNONYMS.get(word.lower(), word.lower()), ""
-    if run.REAL and run.over:
-        raise Refused("the run is over")
-    if kind in LASTING and kind not in VERB_OF:
-        raise Refused(f"{kind} is planned before the run begins: start the run with --fault")
-    if kind not in (*COMMANDS, *BEHAVIOURS, *VERB_OF):
-        raise Refused(f"unknown command {quoted(word)}{did_you_mean(word, COMMANDS)}")
-    if kind in FIELDS:
-        message = _send(run, read_verb(kind, rest))
-    elif kind in VERB_OF:
-        message = _send(run, _verb_of_fault(run, f"{kind} {rest}", leader))
-    elif kind == "heal":
-        message = _heal(run, rest.strip())
-    else:
-        message = _inject(run, f"{kind} {rest}", leader)
-    run.set_expectations_aside()
-    return message
-
-
-def _verb_of_fault(run: LiveRun, line: str, leader: str | None) -> Verb:
-    ids = positions_of(run.scenario) | ({"primary": leader} if leader else {})
     try:
-        fields = with_ids(fault_table(line, "", []), ids)
-        if not fields.get("at"):
-            fields.pop("at", None)
-        return verb_from(verb_table(fields.pop("kind"), fields))
+        message = _dispatch(run, split_line(line) or [""], leader)
     except ScenarioErrors as error:
         raise Refused(str(error.errors[0])) from None
     except VerbError as error:
         raise Refused(str(error)) from None
+    run.set_expectations_aside()
+    return message
+
+
+def _dispatch(run: LiveRun, words: list[str], leader: str | None) -> str:
+    kind, rest = command_named(words[0]), " ".join(words[1:])
+    if run.REAL and run.over:
+        raise Refused("the run is over")
+    if kind in LASTING and kind not in VERB_OF:
+        raise Refused(f"{kind} is planned before the run begins: start the run with --fault")
+    if kind in FIELDS:
+        return _send(run, read_verb(kind, words[1:]))
+    if kind in VERB_OF:
+        return _send(run, _verb_of_fault(run, f"{kind} {rest}", leader))
+    if kind in FAULTS or kind in BEHAVIOURS:
+        return _inject(run, f"{kind} {rest}", leader)
+    if kind == "heal":
+        return _heal(run, unquoted(rest))
+    if kind in COMMANDS:  # a word for a key, such as undo
+        raise Refused(f"expected nothing after `{kind}`")
+    raise unknown_command(words[0])
+
+
+def _verb_of_fault(run: LiveRun, line: str, leader: str | None) -> Verb:
+    ids = positions_of(run.scenario) | ({"primary": leader} if leader else {})
+    # These changes don't heal, so the leader is not their default target.
+    fields = with_ids(stated_table(line), ids)
+    return verb_from(verb_table(fields.pop("kind"), fields))
 
 
 def _send(run: LiveRun, typed: Verb) -> str:
@@ -69,10 +80,7 @@ def _send(run: LiveRun, typed: Verb) -> str:
         raise Refused(f"with --real, the prompt takes only faults and heal; {kind} in a simulation")
     if not (typed.is_governance or run.simulation.genesis.accounts):
         raise Refused("this scenario has no accounts; chainsim run --live opens a market")
-    try:
-        verb = run.recording.as_added(run.next_us, typed)
-    except VerbError as error:
-        raise Refused(str(error)) from None
+    verb = run.recording.as_added(run.next_us, typed)
     scenario = run.continued()
     _validate(with_workloads(scenario, (*scenario.workload, Verbs(steps=(verb,)))))
     run.send(verb)
@@ -81,10 +89,7 @@ def _send(run: LiveRun, typed: Verb) -> str:
 
 def _inject(run: LiveRun, line: str, leader: str | None) -> str:
     scenario, clock = run.continued(), run.model.info.clock
-    try:
-        fault = read_fault_line(line, scenario, run.next_us)
-    except ScenarioErrors as error:
-        raise Refused(str(error.errors[0])) from None
+    fault = read_fault_line(line, scenario, run.next_us)
     begins_us = fault.begins_us()
     when = "its event" if begins_us is None else clock.at(begins_us, exact=True)
     if begins_us is not None and begins_us < run.next_us:

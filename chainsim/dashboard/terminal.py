@@ -108,46 +108,53 @@ def shows_unicode() -> bool:
 
 
 KEY_NAMES: Final[dict[str, str]] = {
-    Keys.Up.value: "up",
-    Keys.Down.value: "down",
-    Keys.Left.value: "left",
-    Keys.Right.value: "right",
     Keys.PageUp.value: "page-up",
     Keys.PageDown.value: "page-down",
-    Keys.Home.value: "home",
-    Keys.End.value: "end",
-    Keys.Delete.value: "delete",
     Keys.ControlM.value: "enter",
     Keys.ControlJ.value: "enter",
     Keys.ControlH.value: "backspace",
-    Keys.ControlC.value: "ctrl-c",
-    Keys.ControlD.value: "ctrl-d",
-    Keys.ControlL.value: "ctrl-l",
-    Keys.ControlZ.value: "ctrl-z",
-    Keys.ControlU.value: "ctrl-u",
-    Keys.Escape.value: "escape",
     Keys.Tab.value: "tab",
     " ": "space",
+    **{name: name for name in ("up", "down", "left", "right", "home", "end", "delete")},
+    **{f"c-{name}": f"ctrl-{name}" for name in (*"abcdefklnpuwyz", "left", "right", "delete")},
 }
+"""The dashboard's names for the keys of prompt_toolkit. Other special keys are ignored."""
 
 
 class KeyReader:
-    """Decodes raw terminal input into key names. A lone Escape is reported only by ``flush``."""
+    """Decodes raw terminal input into key names.
+
+    A terminal sends Alt as an Escape before the key, and the two become one name such as
+    ``alt-b``. So Escape itself is reported only by ``flush``, when nothing has followed it.
+    """
 
     def __init__(self) -> None:
         self._found: list[str] = []
+        self._follows_escape = False
+        self._is_in_sequence = False
+        """Whether the parser is passing on an unknown control sequence, letter by letter."""
         self._decode: Final = codecs.getincrementaldecoder("utf-8")("replace").decode
         self._parser: Final = Vt100Parser(self._on_key)
 
     def _on_key(self, press: KeyPress) -> None:
-        key = press.key
+        key, has_alt = press.key, self._follows_escape
+        self._follows_escape = key is Keys.Escape
         if isinstance(key, Keys):
+            self._is_in_sequence = False
             if key is Keys.BracketedPaste:
                 self._found.append(PASTE + press.data)
             elif key.value in KEY_NAMES:
-                self._found.append(KEY_NAMES[key.value])
+                # Ctrl-C must quit, whatever came before it.
+                self._report(KEY_NAMES[key.value], has_alt=has_alt and key is not Keys.ControlC)
+        elif self._is_in_sequence:
+            self._is_in_sequence = key < "@"  # until its final byte (ECMA-48, section 5.4)
+        elif has_alt and key in ("[", "O"):
+            self._is_in_sequence = True
         else:
-            self._found.append(KEY_NAMES.get(key, key))
+            self._report(KEY_NAMES.get(key, key), has_alt=has_alt)
+
+    def _report(self, name: str, *, has_alt: bool) -> None:
+        self._found.append(f"alt-{name}" if has_alt else name)
 
     def feed(self, data: bytes) -> list[str]:
         """Parses input bytes and returns the keys that they complete."""
@@ -157,6 +164,9 @@ class KeyReader:
     def flush(self) -> list[str]:
         """Treats the buffered input as complete and returns its keys."""
         self._parser.flush()
+        if self._follows_escape:
+            self._found.append("escape")
+        self._follows_escape = self._is_in_sequence = False
         return self._drain()
 
     def _drain(self) -> list[str]:

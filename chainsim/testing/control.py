@@ -11,10 +11,11 @@ import warnings
 from collections.abc import Callable, Set
 from functools import partial, wraps
 from pathlib import Path
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from msgspec.structs import replace
 
+from chainsim.api.attributes import refuse_unknown
 from chainsim.checks import CHECKS, ELECTIONS
 from chainsim.checks.base import moment
 from chainsim.external.replica import ExternalReplica
@@ -42,10 +43,20 @@ from scenarios.faults.membership import VERB_OF, verb_table
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
 from scenarios.units import UnitError, parse_duration, show_duration
-from scenarios.verbs.spec import Verb
+from scenarios.verbs.spec import FIELDS, Verb
 
 Duration = str | int
 """``"5s"``, ``"20ms"``, or whole microseconds."""
+
+_GROUPS: Final = {
+    "business": ("party", "submit"),
+    "faults": ("crash", "restart", "isolate", "partition", "byzantine", "fault", "heal"),
+    "messages": ("drop", "delay", "mangle"),
+    "time": ("run", "run_for", "run_until", "settle"),
+    "checks": ("always", "check", "reproduces", "result"),
+    "state": dir(Readings),
+}
+"""The groups in which an error lists the attributes of a cluster."""
 
 
 class ClusterFailure(AssertionError):
@@ -117,6 +128,14 @@ class Cluster(Readings):
         )
         self._sessions: Final[dict[str, PartySession]] = {}
         black_box.keep(self, self._recording, 0)
+
+    if not TYPE_CHECKING:  # a type checker would accept every name
+
+        def __getattr__(self, name: str) -> object:
+            if name in FIELDS:
+                message = f"{name} is a verb of a party: call party(ID).{name}(...) on the cluster"
+                raise AttributeError(message, name=name, obj=None)
+            return refuse_unknown(self, name, _GROUPS)
 
     # -- work -------------------------------------------------------------------------
 

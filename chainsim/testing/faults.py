@@ -10,13 +10,12 @@ import msgspec
 
 from chainsim.api.values import importable_name
 from chainsim.testing.errors import WrongUse, as_wrong_use
-from scenarios.faults import Fault
+from scenarios.fault_line import problems_alone, unknown_kind
+from scenarios.faults import FAULTS, Fault
 from scenarios.faults.membership import LASTING
 from scenarios.loader import FAMILIES
-from scenarios.plan.newcomers import without_business
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import Converter
-from scenarios.validation.rules import problems
 
 T = TypeVar("T", bound=msgspec.Struct)
 
@@ -29,6 +28,8 @@ def read_fault(base: Scenario, kind: str, fields: Mapping[str, Any], now_us: int
     A trailing underscore is dropped (``from_``, ``for_``). Raises ``WrongUse`` with the scenario
     loader's message if the fields are invalid.
     """
+    if kind not in FAULTS:
+        raise WrongUse(unknown_kind(str(kind)))
     table = {"kind": kind, **fields}
     if table.get("at") is None and table.get("when") is None:
         table["at"] = f"{now_us}us"
@@ -57,10 +58,8 @@ def check_fault(base: Scenario, fault: Fault, now_us: int) -> None:
             f"{fault.kind} changes the committee by transactions that are planned before the "
             "run: write it into a scenario"
         )
-    alone = msgspec.structs.replace(without_business(base), faults=(fault,), duration=_FAR_US)
-    wrong = [str(error) for error in problems(alone) if error.path.startswith("faults")]
-    if wrong:
-        raise WrongUse("; ".join(wrong).replace("faults[0]", fault.kind))
+    if errors := problems_alone(fault, msgspec.structs.replace(base, duration=_FAR_US)):
+        raise WrongUse("; ".join(map(str, errors)))
     begins_us = fault.begins_us()
     if begins_us is not None and begins_us < now_us:
         raise WrongUse(f"{fault.kind} begins at {begins_us} us, and it is {now_us} us already")

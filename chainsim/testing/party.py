@@ -7,10 +7,11 @@ import warnings
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import cached_property, partial
 from pathlib import Path
-from typing import Any, Final, Generic, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Any, Final, Generic, NamedTuple, TypeVar
 
 from msgspec.structs import replace
 
+from chainsim.api.attributes import PARTY_GROUPS, refuse_unknown
 from chainsim.processes.deployed import orders, outcomes, queries
 from chainsim.processes.deployed.intents import Intent, Result
 from chainsim.processes.deployed.reading import Balance, FoundBy, Lookup
@@ -207,6 +208,11 @@ class Business(Generic[R]):
         self._session: Final = session
         self._timeout_us: Final = timeout_us
         self.id: Final = session.party
+
+    if not TYPE_CHECKING:  # a type checker would accept every name
+
+        def __getattr__(self, name: str) -> object:
+            return refuse_unknown(self, name, PARTY_GROUPS)
 
     def _call(self, send: Callable[[], Pending]) -> R:
         raise NotImplementedError

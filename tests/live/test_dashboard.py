@@ -178,7 +178,11 @@ def test_keys_control_speed_stepping_filters_and_breakpoints(tmp_path: Path) -> 
         person.sees("PAUSED", "stopped at 2.", "v2 prepared height", "view 1")
         person.press("g", "nonsense\r")
         person.sees("nonsense: ")
-        person.press("g", "\x1b", "q")
+        person.press("g")
+        person.sees("go to (12.5", unless=("q quit",))
+        person.press("\x1b")
+        person.sees("q quit")  # a key that follows Escape at once means Alt
+        person.press("q")
         assert person.ends() == 130  # before its end: what was done is kept
         assert person.restored()
     assert summary(tmp_path)["ended"] == "interrupted"

@@ -72,6 +72,8 @@ def test_blocks_and_transactions_are_found_by_the_start_of_their_hash():
     [
         ("bnk-b", "nearest names: bank-b"),
         ("pib-5y", f"nearest names: {BOND}"),
+        ("paymnts", "nearest names: payments"),
+        ("revised", r'"revised". For a list.*By outcome: settled.*Parties: .*bank-b.*Assets: '),
         ("bank-b#9", "last request of bank-b is bank-b#3"),
         ("9" * 30, "last block is 9"),
         ("' OR 1 --\0\udc80", "For a list"),

@@ -1,0 +1,145 @@
+"""Typing at the prompt: editing keys, quotes, completion, forms and unknown words."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+
+from chainsim.dashboard.app import App
+from chainsim.dashboard.command_help import examples, words_after
+from chainsim.dashboard.command_syntax import COMMANDS, read_verb
+from chainsim.dashboard.prompt import Prompt
+from chainsim.dashboard.terminal import KeyReader
+from scenarios.fault_line import stated_table
+from scenarios.loader import load
+from scenarios.syntax.typed_line import split_line
+from tests.unit.dashboard.support import finish, live, press, screen
+
+PAY = "pay 1 USD from bank-a to bank-b"
+
+
+def keys(typed: str) -> list[str]:
+    reader = KeyReader()
+    return [key for byte in typed.encode() for key in reader.feed(bytes([byte]))] + reader.flush()
+
+
+def after_typing(typed: str) -> App:
+    app = App(live(load("sandbox", ["workload[0].stop=3s", "consensus.signatures=fast"])), 1_000)
+    press(app, *keys(typed))
+    return app
+
+
+@pytest.mark.parametrize(
+    ("typed", "names"),
+    [
+        ("\x1bcc", ["alt-c", "c"]),
+        ("\x1b\x1b[D", ["alt-left"]),
+        ("\x1b\x1b", ["escape"]),
+        ("\x1b\x03", ["ctrl-c"]),
+        ("\x1b\x07c", ["c"]),
+        ("\x1b[127;3uc", ["c"]),
+        ("\x1bOpc", ["c"]),
+        ("\x1b[", []),
+    ],
+)
+def test_alt_and_unknown_sequences_give_no_escape_or_hot_key(typed: str, names: list[str]) -> None:
+    assert keys(typed) == names
+
+
+@pytest.mark.parametrize(
+    ("typed", "line"),
+    [
+        ("\x1b\x7f", "pay to bank-|"),
+        ("\x17\x17", "pay |"),
+        ("\x1bb\x1b[1;5D\x1b[1;3D", "pay |to bank-a"),
+        ("\x01\x1bf\x1bd", "pay| bank-a"),
+        ("\x01\x1b[1;5C\x0b", "pay|"),
+        ("\x02\x15", "|a"),
+        ("\x01\x7f\x06\x04\x05\x04", "py to bank-a|"),
+        ("\x17\x7f\x01\x19", "bank-a|pay to"),
+        ("\x1bx\x1b\r", "pay to bank-a|"),
+    ],
+)
+def test_editing_keys_act_as_in_readline(typed: str, line: str) -> None:
+    prompt = Prompt("", pytest.fail, "pay to bank-a")
+    assert all(map(prompt.press, keys(typed)))
+    assert f"{prompt.before}|{prompt.after}" == line
+
+
+def test_alt_keys_crash_no_node_inside_or_outside_the_prompt() -> None:
+    app = after_typing("\x1bc:freeze bnk\x1b\x7fexch")
+    assert screen(app, 80, 24).endswith(": freeze exch\n")
+    assert not app.run.live_faults
+
+
+@pytest.mark.parametrize(
+    ("typed", "reference"),
+    [
+        (' "rent for March"', "rent for March"),
+        ("='due at  noon, a = b'", "due at  noon, a = b"),
+        (' = "to"', "to"),
+        (r' "a \"b\" [c"', 'a "b" [c'),
+        (r' "a\c"', r"a\c"),
+        (" O'Brien's rent", "O'Brien's rent"),
+    ],
+)
+def test_a_verb_keeps_its_quoted_text(typed: str, reference: str) -> None:
+    verb = read_verb("pay", split_line(f"1 USD reference{typed} from a to b"))
+    assert (verb.reference, verb.from_, verb.to) == (reference, "a", "b")
+
+
+def test_a_fault_keeps_its_quoted_text() -> None:
+    assert stated_table('crash node = "a / b" for 1s')["node"] == "a / b"
+
+
+def test_a_quoted_semicolon_ends_no_command() -> None:
+    app = after_typing(f':{PAY} reference "a; crash";{PAY} reference "b;c"; \r')
+    assert [verb.reference for verb in app.run.recording.verbs] == ["a; crash", "b;c"]
+    assert not app.run.live_faults
+
+
+@pytest.mark.parametrize(
+    ("line", "shown"),
+    [
+        (f'{PAY} reference "a; crash', "the closing quote is missing"),
+        ("crash nodes=[v1", "the closing bracket is missing"),
+        (f"{PAY} reference a to b", "`to` is given twice"),
+        ("remove-validator", "name one `node`"),
+        ("revoke-licence", "name one `node`"),
+        ("undo 2", "expected nothing after `undo`"),
+        ("suspend", "EXCHANGE: exchange-a, exchange-b"),
+        ("onboard ann as", "ROLE: investor, bank, exchange, registrar"),
+        ("Send 1 USD", "pay AMOUNT ASSET from PARTY to PARTY [reference TEXT]"),
+        ("slow", "factor=FACTOR"),
+    ],
+)
+def test_an_incomplete_command_is_explained_and_changes_nothing(line: str, shown: str) -> None:
+    app = after_typing(f":{line}\r")
+    assert shown in screen(app, 80, 24)
+    assert app.run.undo() is None
+
+
+def test_an_unknown_command_lists_all_commands_on_a_small_screen() -> None:
+    text = screen(after_typing(":revive v1\r"), 80, 24)
+    assert "governance: onboard, license, suspend, revoke, admit, expel" in text
+    assert set(COMMANDS) <= set(re.findall(r"[\w-]+", text))
+    assert "did you mean" not in text
+
+
+def test_help_for_every_command_leaves_the_digest_unchanged() -> None:
+    run = after_typing("").run
+    for command in COMMANDS:
+        assert examples(run, command)
+    assert finish(run).digest == finish(after_typing("").run).digest
+
+
+def test_completion_and_forms_know_newcomers_until_they_are_undone() -> None:
+    app = after_typing(":onboard htx as exchange; admit zed\r")
+    for text in ("license ", "pay 1 USD to=", "heal;admit ", "crash "):
+        assert "htx" in words_after(app.run, text)
+    for text in ("expel ", "remove-validator node=", "partition groups=v0,"):
+        assert "zed" in words_after(app.run, text)
+    assert "EXCHANGE: exchange-a, exchange-b, htx" in examples(app.run, "revoke")
+    press(app, "u", "u")
+    assert words_after(app.run, "license ") == ["exchange-a", "exchange-b"]
