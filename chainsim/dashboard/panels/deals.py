@@ -66,11 +66,11 @@ def _purchase(scene: Scene, deal: SettledDeal, width: int) -> str:
     if deal.currency != series.currency:
         quote += f" {deal.currency}"
     quantity = short_amount(deal.quantity or 0, deal.asset, subjects.units)
-    line = (
-        f"{scene.info.party(buyer):<10} buys {quantity:>16} "
-        f"{deal.asset:<5} at {quote:>8} from {scene.info.party(seller)}"
-    )
-    return line if cell_len(line) <= width else " ".join(line.split())
+    buyer, seller = scene.info.party(buyer), scene.info.party(seller)
+    aligned = f"{buyer:<10} buys {quantity:>16} {deal.asset:<5} at {quote:>8} from {seller}"
+    if cell_len(aligned) <= width:
+        return aligned
+    return f"{buyer} buys {quantity} {deal.asset} at {quote} from {seller}"
 
 
 def _refusal(scene: Scene, receipt: Receipt, body: tx.Body | None, width: int) -> str:
