@@ -196,3 +196,9 @@ def test_the_dashboard_lists_a_newcomer_only_once_it_has_started():
     run.go_to(500_000)
     arrive(run)
     assert "east" not in run.model.info.ids
+
+
+def test_a_validator_that_turns_while_it_lags_need_not_vote_again():
+    payments = "".join(PAY.replace("5s", f"{second}s") for second in range(2, 26))
+    crash = '{ kind = "crash", node = "north", at = "1s", for = "4s" },'
+    assert unwatched(market(payments, crash + TWO_VOTES)).exit_code == 0

@@ -76,11 +76,18 @@ class Participation(ClusterCheck):
         """The members that trailed the latest block by longer than a fast network allows, each
         with the likely cause. Slow links or hardware extend the bound, so this is no violation."""
         self.cluster.before_block.append(self._on_block)
+        context.roster.on_turn.append(self._on_turn)
 
     def listen(self, recorder: Recorder) -> None:
         super().listen(recorder)
         recorder.subscribe(Agreed, self._on_agreed)
         self._diagnosis.listen(recorder)
+
+    def _on_turn(self, node: NodeId) -> None:
+        """A Byzantine validator need not vote. An absence that was overdue before then stands."""
+        self._trailing.pop(node, None)
+        if node not in self._absent:
+            self._missed.pop(node, None)
 
     def _on_agreed(self, record: Agreed) -> None:
         self._voted |= dict.fromkeys(self._members(), (record.sequence, record.at_us))

@@ -76,7 +76,7 @@ def membership(summary: RunSummary, names: Names) -> Iterator[str]:
         )
         if change.not_caught_up:
             who = names.of(change.not_caught_up)
-            yield f"{who} never caught up with the ledger during that term, and so did not vote"
+            yield f"in that term, {who} never caught up with the ledger, and so did not vote"
     if moves[MAX_SENTENCES:]:
         yield f"{plural(len(moves) - MAX_SENTENCES, 'further change')} of the validators followed"
     if rotations := [change for change in changes if change.rekeyed]:
