@@ -181,9 +181,9 @@ def _notes(result: Verification, summary: RunSummary | None) -> Iterator[str]:
             "data for these checks. An edited folder can say so too, and still show the true tip."
         )
     elif summary.world == "simulated":
-        yield "Timings, settlements and a log's references are checked only by replay --verify."
+        yield "Only replay --verify checks timings, settlements, and what clients sent and got."
     else:
-        yield "Timings, settlements and a log's references are not checked."
+        yield "Timings, settlements, and what clients sent and got are not checked."
 
 
 @without_users_code()

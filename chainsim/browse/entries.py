@@ -155,6 +155,7 @@ class Entries:
             body = tx.Transfer(source="", target=request.payee, amount=money)
             line = transaction_line(request.party, body, subjects, is_accepted=False)
         reason = f"it is in no block of this chain; {_UNORDERED.get(request.outcome, '')}"
+        reason += ", says an unsigned record"
         return Entry(
             id=name,
             sender=request.party,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Sequence
 
 from chainsim.browse.layout import Section, TableRow
@@ -45,7 +46,9 @@ def _statement(statement: Statement, source: Source, limit: int | None) -> Secti
     dates = Dates(source, rows)
     for line in lines:
         place = link(line.height, "block"), dates.time(line.time_us), link(line.transaction)
-        text = f"{line.line} (reference {line.reference})" if line.reference else line.line
+        text = line.line
+        if line.reference:  # The sender chose it, so it must not read as a part of the deal.
+            text += f" (reference {json.dumps(line.reference, ensure_ascii=False)})"
         rows.append((*place, f"{line.change.major:+,f}", f"{line.balance.major:,f}", text))
     title = f"{statement.account} holds {money(source, statement.closing)}"
     if parts := restricted(statement.partitions):

@@ -57,7 +57,10 @@ def read_verb(kind: str, words: list[str]) -> Verb:
     for word in words:
         key, equals, value = word.partition("=")
         if key == "at":
-            raise Refused("a verb begins at once: press Escape, and go to its time with g")
+            raise Refused(
+                "a verb begins at once, and takes no `at`: state a price with `price` or `for`, or "
+                "press Escape and go to a time with g"
+            )
         if key in _VERB_KEYS:
             if key in table:
                 raise Refused(f"`{key}` is given twice; put a text with this word in quotes")

@@ -139,12 +139,14 @@ def _narrow_programme(scene: Scene, width: int, lines: range) -> list[Place]:
 
 
 def _programme(scene: Scene, width: int, rows: int, activity: str = "deals") -> list[PanelSize]:
-    """The panels of the programme view. The programme is shown whole, or folds to its title."""
+    """The panels of the programme view. The programme gives way to what is overdue."""
     held = scene.market.held
     is_stuck = bool(held) and (held[0].is_overdue or not scene.is_calm)
     whole = 2 + len(scene.register.groups) + len(licences(scene, width))
     if rows - whole < MIN_LIST_ROWS:
-        height = 1 if is_stuck or rows - whole < 2 else whole
+        height = min(whole, rows - 2)
+        if is_stuck or height < min(whole, 4):  # a cut table needs four rows to show a token
+            height = 1
         return [("programme", height, height), ("due" if is_stuck else activity, GROWS, 2)]
     return [
         ("programme", whole, whole),

@@ -6,6 +6,7 @@ import re
 
 import pytest
 
+import chainsim
 from chainsim.dashboard.app import App
 from chainsim.dashboard.commands import execute
 from chainsim.dashboard.notices import Notice
@@ -18,6 +19,7 @@ from consensus.common.ballot import Ballot
 from consensus.pbft.normal_case import NormalCase
 from scenarios.loader import load_text
 from tests.mutants.edits import table
+from tests.properties.governed_markets import governed_market
 from tests.unit.dashboard.support import arrive, finish, live, screen, small, until, unwatched
 
 MARKET = """
@@ -199,6 +201,5 @@ def test_the_dashboard_lists_a_newcomer_only_once_it_has_started():
 
 
 def test_a_validator_that_turns_while_it_lags_need_not_vote_again():
-    payments = "".join(PAY.replace("5s", f"{second}s") for second in range(2, 26))
-    crash = '{ kind = "crash", node = "north", at = "1s", for = "4s" },'
-    assert unwatched(market(payments, crash + TWO_VOTES)).exit_code == 0
+    # In this market, south misses a block in a crash, and turns before it is back.
+    assert chainsim.run(chainsim.load(governed_market(1179))).failures == ()

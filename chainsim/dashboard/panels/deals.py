@@ -21,6 +21,7 @@ from nodes.ledger.currencies import USD
 from nodes.ledger.receipts import DVP_EXPIRE, PAYMENT_EXPIRE, Receipt
 from nodes.ledger.refusals import decode_refusal
 from nodes.ledger.settled_deals import SettledDeal, settled_deals
+from scenarios.verbs.outcome import is_harmless
 
 
 def deals(scene: Scene, width: int, height: int) -> list[Row]:
@@ -40,6 +41,8 @@ def deals(scene: Scene, width: int, height: int) -> list[Row]:
 
 def _lines(scene: Scene, receipt: Receipt, body: tx.Body | None, width: int) -> Iterator[Span]:
     subjects, register, data = scene.model.subjects, scene.register, dict(receipt.data)
+    if is_harmless(receipt.type, receipt.code):  # An issue goes on at the day's existing price.
+        return
     if receipt.code != OK:
         yield span(_refusal(scene, receipt, body, width), "bad")
     elif receipt.type in (DVP_EXPIRE, PAYMENT_EXPIRE):

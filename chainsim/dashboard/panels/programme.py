@@ -50,12 +50,16 @@ def programme(scene: Scene, width: int, height: int) -> list[Row]:
     table = [["token", "outstanding", "of cap", "holders", "abroad", "turnover"]]
     table += [_group(scene, name, tokens) for name, tokens in register.groups.items()]
     head, *lines = _aligned(table, width)
-    return [
+    rows = [
         heading(f"{title}: {cap_gauge(scene)}", width),
         row(span(head if lines else " no series is defined yet", "head")),
         *map(row, lines),
         *licences(scene, width),
-    ][:height]
+    ]
+    if 1 < height < len(rows):
+        hidden = len(rows) - height + 1
+        rows[height - 1] = row(span(f" {hidden} more rows need a taller window", "dim"))
+    return rows[:height]
 
 
 def _group(scene: Scene, name: str, tokens: list[Token]) -> list[str]:

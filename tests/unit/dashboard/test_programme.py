@@ -145,3 +145,13 @@ def test_verbs_that_only_follow_each_other_have_no_offered_rate() -> None:
     assert rates.offered_per_hour is None
     assert rates.final_per_hour
     assert "offered" not in screen(app, 200, 60)
+
+
+def test_tokens_that_do_not_fit_are_counted_and_a_second_issue_shows_no_refusal():
+    app = App(live(load("programme", ["consensus.signatures=fast"])), 1_000)
+    until(app.run, 10_000_000)
+    for line in ("issue 100 oz GOLD to asia-fund", "crash exchange-b"):
+        press(app, ":", *line, "enter")
+    until(app.run, 12_000_000)
+    assert "more rows need a taller window" in screen(app, 80, 26)
+    assert "is fixed" not in screen(app, 200, 60)
