@@ -28,6 +28,7 @@ class StableCheckpoints:
         self._honest: Final = honest
         self._encoded: Final[dict[Digest, bytes]] = {}
         """By block hash, since a fork has several blocks at one height. Bytes save memory."""
+        self._at_seal: Final[dict[Digest, CheckpointState]] = {}
         self.height = 0
         """The height of the newest stable checkpoint."""
 
@@ -41,6 +42,13 @@ class StableCheckpoints:
             self._encoded[checkpoint.state.header_hash] = encode(checkpoint)
             self.height = max(self.height, checkpoint.sequence)
 
+    def seal(self, node_of: Callable[[NodeId], object]) -> None:
+        """Notes the last states of a run that goes on only for its checks. The stored chain ends
+        here, so the validators will have passed its last block when they sign."""
+        for node in map(node_of, sorted(self._honest)):
+            if isinstance(node, Validator):
+                self._at_seal.update(_last_state(node))
+
     def add_final_votes(self, node_of: Callable[[NodeId], object]) -> None:
         """Adds the checkpoints on which a quorum of the running honest validators agrees when a
         simulation has ended. They sign for it, so the simulation must not continue afterwards."""
@@ -51,7 +59,7 @@ class StableCheckpoints:
             core = getattr(node.replica, "core", None)
             if not isinstance(core, Core):
                 continue
-            for state, vote in _final_votes(node, core):
+            for state, vote in _final_votes(node, core, self._at_seal or _last_state(node)):
                 committee = core.configurations.at(state.sequence)
                 # A node that miscalculated may have signed another state than it now holds.
                 if vote.sender in committee and vote.digest == state.digest:
@@ -66,15 +74,26 @@ class StableCheckpoints:
         return None if encoded is None else _DECODER.decode(encoded)
 
 
-def _final_votes(node: Validator, core: Core) -> Iterator[tuple[CheckpointState, Checkpoint]]:
-    """A validator's votes that may still be in flight, and its signature of its last state."""
-    yield from core.checkpoints.unstable()
-    last = node.chain.last(1)
-    if not last or core.checkpoints.is_boundary(last[0].header.height):
-        return
-    # No checkpoint is due here, so the last blocks would have no proof. This vote is outside the
-    # protocol: it is neither sent nor traced.
-    state = node.state_after(last[0])
-    epoch = core.configurations.at(state.sequence).epoch
-    if vote := core.sign(Checkpoint(core.chain, epoch, core.id, state.sequence, state.digest)):
-        yield state, vote
+def _last_state(node: Validator) -> dict[Digest, CheckpointState]:
+    """A validator's state by its digest; empty before the first block."""
+    states = map(node.state_after, node.chain.last(1))
+    return {state.digest: state for state in states}
+
+
+def _final_votes(
+    node: Validator, core: Core, last: dict[Digest, CheckpointState]
+) -> Iterator[tuple[CheckpointState, Checkpoint]]:
+    """A validator's votes that may still be in flight, and its signatures of those ``last`` states
+    that its own execution has reached."""
+    in_flight = list(core.checkpoints.unstable())
+    yield from in_flight
+    signed = {state.sequence for state, _ in in_flight}
+    for state in last.values():
+        own = [block.header.hash for block in node.chain.between(state.sequence, state.sequence)]
+        epoch = core.configurations.at(state.sequence).epoch
+        # In a later epoch, the validator may have another key.
+        if state.sequence in signed or own != [state.header_hash] or epoch != core.committee.epoch:
+            continue
+        # This vote is outside the protocol: it is neither sent nor traced.
+        if vote := core.sign(Checkpoint(core.chain, epoch, core.id, state.sequence, state.digest)):
+            yield state, vote

@@ -325,6 +325,7 @@ class Simulation(Setup):
     def seal(self) -> None:
         """Freezes the run's trace digest and measurements; later events reach only the checks."""
         self.measurement.seal("settled" if self.settled() else "duration", self.world.now_us)
+        self.measurement.checkpoints.seal(self.context.node_of)
         self._inform_standbys()  # nodes still move, but sealing ends all subscriptions
 
     def _decided(self) -> bool:

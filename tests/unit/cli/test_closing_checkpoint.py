@@ -68,3 +68,12 @@ def test_only_a_quorum_of_running_honest_validators_signs(tmp_path, second, is_s
     assert result.complete
     assert result.height
     assert result.checked.signed_height == (result.height if is_signed else 0)
+
+
+def test_last_stored_block_is_signed_although_the_run_went_on_for_its_checks(tmp_path):
+    steps = [{"at": at, "from": "bank-a", "tx": "NOOP"} for at in ("1s", "4999ms")]
+    scenario = {"schema": 5, "name": "closing", "duration": "5s", "validators": 4}
+    scenario |= {"genesis": {"include": "market"}, "steps": steps}
+    result = verify_folder(api.run(scenario, out=tmp_path).folder)
+    assert result.complete
+    assert result.checked.signed_height == result.height == 1
