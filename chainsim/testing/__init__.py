@@ -30,6 +30,7 @@ from chainsim.testing.base import ProtocolFactory, make_scenario
 from chainsim.testing.control import CheckFailed, Cluster, ClusterFailure, Injected, NotReached
 from chainsim.testing.errors import NoVerdict, WrongUse
 from chainsim.testing.orders import Order
+from consensus.types import Quorum
 from scenarios.users_checks import Check
 
 __all__ = [
@@ -50,6 +51,7 @@ def cluster(
     *,
     seed: int | None = None,
     protocol: str | ProtocolFactory | None = None,
+    quorum: Quorum | None = None,
     scenario: Source | None = None,
     settings: Settings = (),
     messages: bool = False,
@@ -59,6 +61,7 @@ def cluster(
 
     ``protocol`` is a name of ``consensus.protocol.PROTOCOLS``, a subclass of ``chainsim.Node``, a
     class (or function) that makes a replica of an ``Environment``, or ``"exec:COMMAND"``.
+    ``quorum`` sets ``consensus.quorum``, such as 2 or ``"2f+1"``, to break the protocol on purpose.
     ``scenario`` takes the place of the network of ``n``:
     a shipped name, a file, TOML text, or a ``Scenario``, which always keeps its own seed.
     Without ``seed``, so do the others, and the network of ``n`` has the seed 1.
@@ -68,4 +71,6 @@ def cluster(
     >>> cluster(n=7, seed=3, settings={"network.loss": 0.1}).nodes
     ('r0', 'r1', 'r2', 'r3', 'r4', 'r5', 'r6')
     """
-    return Cluster(make_scenario(n, seed, scenario, settings, protocol, checks), messages=messages)
+    return Cluster(
+        make_scenario(n, seed, scenario, settings, protocol, checks, quorum), messages=messages
+    )

@@ -13,6 +13,7 @@ from chainsim.external import commands
 from chainsim.external.node import Node
 from chainsim.testing.errors import WrongUse, as_wrong_use
 from consensus.protocol import ConsensusProtocol, Environment
+from consensus.types import Quorum
 from scenarios.files.summary import FileSummary
 from scenarios.qbft_spec import usual_spelling
 from scenarios.schema import Scenario
@@ -56,10 +57,13 @@ def make_scenario(
     settings: Settings = (),
     protocol: str | ProtocolFactory | None = None,
     checks: Iterable[object] = (),
+    quorum: Quorum | None = None,
 ) -> Scenario:
     """Load the scenario for the arguments of ``cluster()``. Raises ``WrongUse``."""
     with as_wrong_use():
         changes = list(overrides(settings))
+        if quorum is not None:
+            changes += overrides({"consensus.quorum": quorum})
         if protocol is not None:
             name = json.dumps(protocol_name(protocol), ensure_ascii=False)
             changes.append(f"consensus.protocol={name}")

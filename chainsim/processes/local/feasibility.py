@@ -11,7 +11,7 @@ from scenarios.expect_spec import Expect
 from scenarios.faults import Fault
 from scenarios.places.sites import simulated_sites
 from scenarios.plan.newcomers import all_ledger_nodes
-from scenarios.schema import Scenario, own_values
+from scenarios.schema import Scenario, own_values, simulated_quorum
 from scenarios.validation.fault_budget import is_foreseen
 
 MAX_VALIDATORS: Final = 32
@@ -35,7 +35,7 @@ class Impossible(Refused):
 def possible(scenario: Scenario, *, skip_faults: bool) -> Scenario:
     """Adapts a scenario to real processes, with real signatures. Simulation-only faults raise
     ``Impossible``, or are removed if ``skip_faults`` is set."""
-    if obstacle := simulated_sites(scenario):
+    if obstacle := simulated_sites(scenario) or simulated_quorum(scenario):
         raise Impossible(obstacle)
     consensus = msgspec.structs.replace(scenario.consensus, signatures="ed25519")
     scenario = msgspec.structs.replace(scenario, consensus=consensus)
