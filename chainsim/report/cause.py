@@ -127,7 +127,9 @@ class Causes:
                 f"{spelled(len(ids))} of {spelled(len(members))} validators {verb} "
                 f"({self._names.of(ids)}), and such a network tolerates {spelled(tolerated)}"
             )
-        if is_broken and len(ids) <= tolerated:
+        if is_broken and summary.unsafe_quorum:
+            yield summary.unsafe_quorum.explanation
+        elif is_broken and len(ids) <= tolerated:
             yield "the number of faulty validators does not explain this failure; see the checks"
 
     def _outage(self) -> Iterator[str]:

@@ -49,7 +49,7 @@ from consensus.protocol import is_withheld, known
 from consensus.types import Committee, Member
 from nodes.byzantine import traits_of
 from scenarios.plan.newcomers import all_ledger_nodes
-from scenarios.schema import Scenario
+from scenarios.schema import Scenario, configured_bound
 from scenarios.workload import Submission
 
 MAX_BLOCKS: Final = 3_000
@@ -260,7 +260,7 @@ def _prepared(scenario: Scenario, folder: Path, summary: RunSummary) -> Observed
     first = Committee(
         0,
         (Member(validator.id, b"") for validator in scenario.validators),
-        known(summary.protocol).fault_bound,
+        configured_bound(scenario),
     )
     honest = {node.id for node in all_ledger_nodes(scenario)} - summary.byzantine
     history = History(first, known(summary.protocol), honest or None)

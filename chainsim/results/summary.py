@@ -55,6 +55,7 @@ from chainsim.simulation.status import WorldKind
 from chainsim.text.json_input import decode_json
 from chainsim.text.moments import Clock
 from chainsim.text.quantities import percent, seconds
+from chainsim.trace.unsafe_quorum import UnsafeQuorum
 from consensus.protocol import DEFAULT
 from consensus.rejections import Rejection
 from scenarios.metrics import METRICS
@@ -192,6 +193,8 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
     rejected: dict[Rejection, int] | msgspec.UnsetType = msgspec.UNSET
     """The forgeries that nodes rejected, by reason; unset if they were not counted: up to release
     0.11.0, with real processes, and under a user's protocol."""
+    unsafe_quorum: UnsafeQuorum | msgspec.UnsetType = msgspec.UNSET
+    """Set only if ``consensus.quorum`` was too small for one of the run's validator sets."""
 
     @property
     def has_unrecorded_fork(self) -> bool:

@@ -18,6 +18,7 @@ from chainsim.results.service.periods import OUTAGE_STATES, Outage, Service
 from chainsim.results.summary import IGNORED, CheckLine, FaultLine, NodeLine, RunSummary
 from chainsim.results.summary_parts.highlight_values import Unserved
 from chainsim.results.summary_parts.outcome_values import Concern, Failure, Outcome
+from chainsim.results.validators.quorum_wording import quorum_verdict
 from chainsim.simulation.meter import ResourceUse
 from chainsim.text.prose import first_few, listed
 from chainsim.text.quantities import long_duration, plural
@@ -72,7 +73,9 @@ def result_line(summary: RunSummary) -> str:
     """The closing line below a run's story: the result, the counts of checks, any money that
     escaped an order or might have, any request that was kept out, and any proof."""
     result = f"{_result(summary)}: {_counts(summary)}"
-    return "; ".join((result, *_escapes(summary), *_kept_out(summary), *proof(summary)))
+    return "; ".join(
+        (result, *quorum_verdict(summary), *_escapes(summary), *_kept_out(summary), *proof(summary))
+    )
 
 
 def _escapes(summary: RunSummary) -> Iterator[str]:
@@ -109,7 +112,7 @@ def headline(summary: RunSummary) -> tuple[str, ...]:
     the counts of checks if there is still room. Only a violation or a fork stands before the
     money."""
     result = _result(summary)
-    proven = tuple(proof(summary))
+    proven = (*quorum_verdict(summary), *proof(summary))
     # Room is reserved for this phrase until its turn comes, or else it follows the result.
     reserved = [] if summary.fork else list(_kept_out(summary))
     room = (MAX_LINES - 1) * LINE_WIDTH + LINE_WIDTH // 2 - len("; ".join((result, *proven)))

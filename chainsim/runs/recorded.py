@@ -42,6 +42,7 @@ from chainsim.simulation.status import Progress
 from chainsim.stopping import raise_if_terminated
 from chainsim.timeline.collector import Collector
 from chainsim.trace.recorder import Level, Recorder
+from chainsim.trace.unsafe_quorum import unsafe_quorum
 from consensus.external import command_of
 from scenarios.loader import resolved_toml
 from scenarios.market.genesis import rules_version
@@ -304,6 +305,7 @@ def summarise(
         world=result.world,
         resources=result.resources,
         rejected=result.rejected,
+        unsafe_quorum=unsafe_quorum(committee for _, committee in result.epochs),
         notes=tuple(note for check in result.checks for note in check.notes),
         service=result.service,
         view_changes_attempted=measures.history.views_attempted,

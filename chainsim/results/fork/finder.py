@@ -18,6 +18,7 @@ from chainsim.results.misbehaviour.logs import Logs
 from chainsim.results.summary import MisbehaviourLine
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Installed
+from chainsim.trace.unsafe_quorum import unsafe_quorum
 from scenarios.schema import Scenario, ledger_nodes
 
 
@@ -73,7 +74,8 @@ class ForkFinder:
         """The fork so far, or None. Calling it doesn't change the run."""
         tree, split = self.tree, self.tree.split_height()
         if split is not None:
-            return self._fork_in(tree, split)
+            unsafe = unsafe_quorum([self.logs.epochs.at(split)])
+            return replace(self._fork_in(tree, split), unsafe_quorum=unsafe)
         tree = tree.as_held(self._divergences.blocks, self._divergences.tips)
         if (split := tree.split_height()) is None:
             return None

@@ -5,6 +5,7 @@ from typing import Literal
 import msgspec
 
 from chainsim.results.summary_parts.check_values import MisbehaviourLine
+from chainsim.trace.unsafe_quorum import UnsafeQuorum
 from nodes.ledger.currencies import Units
 
 Contrast = Literal["transactions", "order", "time", "proposer"]
@@ -96,6 +97,8 @@ class Fork(msgspec.Struct, frozen=True, kw_only=True):
     """The proofs against the culprits; they name no file unless the run was saved."""
     too_few_signers: Signers | msgspec.UnsetType = msgspec.UNSET
     """Set only if divergences leave too few validators to make a further checkpoint stable."""
+    unsafe_quorum: UnsafeQuorum | msgspec.UnsetType = msgspec.UNSET
+    """Set only if ``consensus.quorum`` let too few validators decide the conflicting blocks."""
 
     @property
     def left_out(self) -> tuple[str, ...]:

@@ -138,8 +138,12 @@ def _outside(fork: Fork, cheats: Sequence[str], name: Name) -> Iterator[str]:
 
 def guilt(fork: Fork, cheats: Sequence[str], name: Name) -> Iterator[str]:
     """Yields the clauses on who is proven guilty of the fork, or on why no validator is."""
+    if fork.unsafe_quorum:
+        yield fork.unsafe_quorum.explanation
     if fork.culprits:
         yield f"signed votes prove {_names(fork.culprits, name)} guilty of the fork"
+    elif fork.unsafe_quorum:
+        yield "a validator that only followed this setting is not guilty"
     else:
         yield _WITHOUT_CULPRITS[fork.inquiry]
     if not set(fork.culprits).issubset(fork.not_compared):

@@ -52,7 +52,7 @@ class Logs:
         self._world: Final = world
         self._context: Final = context
         self._scheme: Final = scheme
-        self._epochs: Final = epochs
+        self.epochs: Final = epochs
         self._decisions: Final[dict[NodeId, _Decisions]] = defaultdict(dict)
         self._records: Final[dict[NodeId, list[tuple[int, Any]]]] = defaultdict(list)
         # A flaw in the hooks of a user's protocol must not end a plain run.
@@ -93,14 +93,15 @@ class Logs:
     def _committees(self) -> dict[int, Committee]:
         """The committee of each epoch that a running honest validator can prove (rule 29)."""
         if self._world.KIND == "processes":  # the nodes have exited: use their chain
-            return {committee.epoch: committee for committee in self._epochs.all()}
+            return {committee.epoch: committee for committee in self.epochs.all()}
         known = {0: self._context.committee}
         for host in self._world.validators:
             node = host.node
             if host.id not in self._context.honest or not isinstance(node, Validator):
                 continue
             for certified in node.full.states_since(0):
-                known.setdefault(certified.state.epoch, certified.state.committee)
+                state = certified.state
+                known.setdefault(state.epoch, known[0].successor(state.epoch, state.members))
         return known
 
     def investigate(self, before_us: int = NEVER_US) -> Investigation:
@@ -110,7 +111,7 @@ class Logs:
         def rules_of(epoch: int) -> Rules | None:
             return origin.rules(epoch) if epoch in origin.committees else None
 
-        members = (id_ for committee in self._epochs.all() for id_ in committee.ids)
+        members = (id_ for committee in self.epochs.all() for id_ in committee.ids)
         honest = {id_: self._decisions[id_] for id_ in members if id_ in self._context.honest}
         logs = (
             Log(

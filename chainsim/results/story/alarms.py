@@ -13,6 +13,7 @@ from chainsim.checks.safety.durability import NEVER_EXECUTED
 from chainsim.results.money.summary.wording import SOURCES, queue_overflow
 from chainsim.results.outcome import Outcome, idle_faults
 from chainsim.results.summary import CheckLine, RunSummary, Subject
+from chainsim.results.validators.quorum_wording import quorum_alarm
 from chainsim.results.verdict import concerns, recorded_losses
 from chainsim.text.prose import MAX_NAMED, first_few, listed
 from chainsim.text.quantities import plural
@@ -82,6 +83,7 @@ def alarms(summary: RunSummary, outcome: Outcome) -> Iterator[str]:
         yield "the simulator failed before the end, so this covers only the part that ran"
     yield from (f"the ledger split for a time: {it.repair}" for it in summary.checks if it.repair)
     yield from _broken(summary)
+    yield from quorum_alarm(summary)
     if summary.has_unrecorded_fork:
         yield (
             f"release {summary.version} did not record who is on which branch, which balances "
