@@ -14,6 +14,7 @@ from chainsim.exit_codes import Refused
 from chainsim.results.downtime.wording import cause
 from chainsim.results.validators.coalitions import (
     cities_needed,
+    require_correct_quorum,
     smallest,
     thresholds,
     to_fork,
@@ -39,6 +40,7 @@ class Seats:
         self, scenario: Scenario, add: Iterable[str], remove: Iterable[str], move: Iterable[str]
     ) -> None:
         """``add``, ``remove`` and ``move`` use the command line's syntax. Raises ``Refused``."""
+        require_correct_quorum(scenario, "seats")
         current, times = seats(scenario), scenario.reliability
         changed = _changed(scenario, add, remove, move)
         self._scenario: Final = scenario

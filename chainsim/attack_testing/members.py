@@ -6,6 +6,7 @@ from collections.abc import Iterable, Sequence
 from typing import Final
 
 from chainsim.exit_codes import Refused
+from chainsim.results.validators.coalitions import require_correct_quorum
 from consensus.types import max_byzantine, quorum_size
 from scenarios.errors import did_you_mean
 from scenarios.places.sites import entry_nodes
@@ -46,6 +47,7 @@ class Members:
     """The coalition that ids and selectors name. Raises ``Refused`` if it has no validator."""
 
     def __init__(self, scenario: Scenario, who: Sequence[str]) -> None:
+        require_correct_quorum(scenario, "attack")
         self.nodes: Final = _selected(scenario, who)
         """The validators and observers that were named."""
         self.validators: Final = tuple(seat.id for seat in seats(scenario))

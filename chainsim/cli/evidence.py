@@ -67,6 +67,11 @@ def _scheme(content: EvidenceFile, scenario: Scenario | None) -> tuple[Scheme, s
     from scenarios.keys import Keys
 
     if scenario is None:
+        if content.quorum:  # under a false quorum, an honest leader's NEW-VIEW would look bogus
+            raise Refused(
+                "this evidence relies on a simulation's consensus.quorum, so it can't be "
+                "verified alone. To check it with its run: --run RUN"
+            )
         if content.signatures == "fast":
             raise Refused(
                 f"this evidence can't be verified alone. {content.who_can_check}\nTo check it "
@@ -89,7 +94,7 @@ def _has_run_key(member: Member, keys: Keys) -> bool:
 
 
 def _run_mismatch(content: EvidenceFile, scenario: Scenario) -> Verdict | None:
-    """A rejection if the evidence's chain, keys or ``consensus.window`` aren't the run's."""
+    """A rejection if the evidence's chain, keys, window or quorum aren't the run's."""
     from consensus.evidence import Verdict
     from scenarios.keys import Keys
     from scenarios.market.genesis import make_genesis
@@ -107,6 +112,8 @@ def _run_mismatch(content: EvidenceFile, scenario: Scenario) -> Verdict | None:
         return Verdict(False, f"the validators' keys in the file differ from those of {where}")
     if content.window != scenario.consensus.window:
         return Verdict(False, f"the file's consensus.window differs from that of {where}")
+    if content.quorum != genesis.quorum:
+        return Verdict(False, f"the file's consensus.quorum differs from that of {where}")
     return None
 
 

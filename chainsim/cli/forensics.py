@@ -118,7 +118,12 @@ def _show(
     *,
     as_json: bool,
 ) -> None:
-    forks = found.findings.forks
+    from chainsim.text.prose import sentences
+    from chainsim.trace.unsafe_quorum import NOT_GUILTY, unsafe_quorum
+
+    forks, committees = found.findings.forks, found.origin.committees
+    epochs = (fork.first.epoch for fork in forks)
+    unsafe = unsafe_quorum(committees[epoch] for epoch in epochs if epoch in committees)
     proofs = [
         (proof.culprit, proof.kind, path.as_posix())
         for proof, path in zip(found.findings.proofs, files, strict=True)
@@ -144,7 +149,7 @@ def _show(
             ],
             "complete": not found.divergence,
         }
-        output.write_json(result)
+        output.write_json({**result, "unsafe_quorum": unsafe} if unsafe else result)
         return
     read = ", ".join(found.honest)
     if not forks:
@@ -161,7 +166,9 @@ def _show(
         f"Logs read: {read}. Provably guilty: {', '.join(culprits) or 'none'}.",
     ]
     lines += [f"  {culprit}  {kind}  {path}" for culprit, kind, path in proofs]
-    if len(culprits) <= found.f:
+    if unsafe:
+        lines.append(sentences([unsafe.explanation, NOT_GUILTY]))
+    elif len(culprits) <= found.f:
         lines.append(
             f"A fork needs more than {found.f} Byzantine validators. There is no proof against "
             "validators that lost their logs, or whose messages no honest validator kept."

@@ -26,11 +26,15 @@ def show(summary: RunSummary, scenario: Scenario | None = None, *, as_json: bool
 
         output.write_json(fork_first(summary))
         return
+    from chainsim.results.validators.quorum_wording import has_only_short_certificates
     from chainsim.terminal.summary import print_summary
+    from chainsim.trace.unsafe_quorum import FORKING_RUN
 
     brief = options.is_brief()
     console = output.console()
     steps = _main_steps(summary, console.width) if brief else _steps(summary)
+    if has_only_short_certificates(summary):
+        steps.append(("see a fork", f"{output.invocation()} {FORKING_RUN}"))
     print_summary(console, summary, steps, brief=brief, scenario=scenario)
 
 

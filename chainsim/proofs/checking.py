@@ -85,7 +85,8 @@ def _last_committee(proof: Proof, genesis: Genesis) -> Committee:
     committee = following = genesis.committee
     height = 0
     for segment in proof.segments:
-        committee, state = following, segment.checkpoint.state
+        committee = following.for_verifying(len(segment.checkpoint.proof))
+        state = segment.checkpoint.state
         if state.sequence <= height:
             raise Unproven("its checkpoints are out of order")
         height = state.sequence

@@ -17,6 +17,7 @@ from chainsim.exit_codes import Refused
 from chainsim.proofs.checking import SignedFact, check_proof
 from chainsim.proofs.facts import Executed, Fact, Unproven, deal_key, ends_payment, read_fact
 from chainsim.proofs.file import FORMAT, VERSION, Claim, Proof, Segment, StateEntry
+from chainsim.trace.unsafe_quorum import unsafe_quorum
 from consensus.crypto import Ed25519Scheme
 from consensus.encoding import encode
 from consensus.messages import CertifiedState, ReceiptEvidence
@@ -219,6 +220,9 @@ def _require_signed_results(source: BlockSource) -> None:
     if origin.signatures != Ed25519Scheme.name:
         reasons.append(f'"{origin.signatures}" signatures can\'t be checked without their secrets')
         settings.append("--set consensus.signatures=ed25519")
+    if unsafe := unsafe_quorum([origin.genesis.committee]):
+        reasons.append(unsafe.blame)
+        settings.append("--set consensus.quorum=n-f")
     if not reasons:
         return
     remedy = "Run its scenario again" + (f" with {' '.join(settings)}" if settings else "")

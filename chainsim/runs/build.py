@@ -183,7 +183,8 @@ class Simulation(Setup):
     def new_dispatcher(self, *, has_nodes: bool = True) -> Dispatcher:
         """A dispatcher that keeps the order of ``new_steps``; see ``Permissions.has_nodes``."""
         context = self.context
-        permissions = Permissions(Register.of(self.genesis), has_nodes=has_nodes)
+        quorum = self.scenario.consensus.quorum
+        permissions = Permissions(Register.of(self.genesis), has_nodes=has_nodes, quorum=quorum)
         if has_nodes and not any(self.places):
             return Dispatcher(self.world.settings, permissions=permissions)
         parties = {it.party for it, place in zip(self.plan, self.places, strict=True) if place}

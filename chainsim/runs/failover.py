@@ -39,7 +39,7 @@ from scenarios.market.genesis_spec import AccountSpec, GenesisSpec, PartySpec
 from scenarios.places.sites import NEAREST, entry_nodes
 from scenarios.plan.openings import business_year, hours_of, planned_days
 from scenarios.reliability_spec import Reliability
-from scenarios.schema import Scenario, Validator, conduct, followers
+from scenarios.schema import Scenario, Validator, conduct, configured_bound, followers
 from scenarios.workload.base import HOUR_US
 from scenarios.workload.transfers import Transfers
 
@@ -70,7 +70,7 @@ def yearly_downtime(
     ids = [member.id for member in members]
     units = units_of(members, reliability)
     protocol = declaration_of(scenario.consensus.protocol)
-    rotating, bound = protocol.rounds, protocol.fault_bound
+    rotating, bound = protocol.rounds, configured_bound(scenario)
     halt, elected = to_halt(len(ids), bound), _is_elected(scenario)
     failures = leader_failures(ids, units, halt, rotating=rotating, elected=elected)
     gaps, problem = _gaps(scenario, members, failures)

@@ -21,7 +21,7 @@ from scenarios.faults.windows import windows
 from scenarios.market.genesis import make_genesis
 from scenarios.plan.selectors import selected
 from scenarios.plan.submissions import context_of
-from scenarios.schema import Scenario, declared, is_long
+from scenarios.schema import Scenario, configured_bound, declared, is_long
 from scenarios.validation.genesis import cheap_keys
 from scenarios.workload.base import HOUR_US
 from scenarios.workload.steady import Steady
@@ -144,7 +144,7 @@ def _halted_us(scenario: Scenario, end_us: int) -> int:
     """An upper bound on the time up to ``end_us`` in which timed faults leave no quorum."""
     outages = [fault for fault in scenario.faults if fault.is_outage() and not fault.when]
     n = len(scenario.validators)
-    tolerated = n - quorum_size(n, declared(scenario).fault_bound)
+    tolerated = n - quorum_size(n, configured_bound(scenario))
     if len({node for fault in outages for node in _targets(scenario, fault)}) <= tolerated:
         return 0
     spans = (window for fault in outages for window in windows(fault, end_us))

@@ -49,7 +49,7 @@ from scenarios.plan.attackers import purse_of
 from scenarios.plan.newcomers import newcomers
 from scenarios.plan.order import Place, places
 from scenarios.plan.submissions import submissions
-from scenarios.schema import Scenario
+from scenarios.schema import Scenario, configured_bound
 from scenarios.users_classes import find_attack
 from scenarios.workload.base import Submission
 
@@ -116,6 +116,7 @@ class Setup:
         if legacy.work_stays_slow:
             settings = replace(settings, work_stays_slow=True)
         self.world: Final = world(settings, recorder, self.spec.declared)
+        self.world.fault_bound = configured_bound(scenario)
         self.nodes: Final = NodeFactories(scenario, self.spec, self.keys, self._memo_of)
         if recorder.has_subscribers(Handled):
             self.nodes.observe = self._observe

@@ -25,7 +25,7 @@ from consensus.messages.common import M_co
 from consensus.misbehaviour import Misbehaviour
 from consensus.types import Committee, Member, NodeId
 from scenarios.keys import Keys
-from scenarios.schema import Scenario, declared
+from scenarios.schema import Scenario, configured_bound, declared
 
 
 class StoredForks(msgspec.Struct, Generic[M_co], frozen=True, kw_only=True):
@@ -81,7 +81,7 @@ def stored_forks(folder: Path, scenario: Scenario) -> Investigation | None:
         text = (folder / FORENSICS).read_bytes()
         stored = msgspec.json.decode(text, type=StoredForks[message])  # type: ignore[valid-type]
         msgspec.msgpack.encode(stored)  # raises for integers too large for a message
-        bound = declared(scenario).fault_bound
+        bound = configured_bound(scenario)
         committees = {epoch: Committee(epoch, it, bound) for epoch, it in stored.committees.items()}
         f = committees[0].f
     except (OSError, msgspec.MsgspecError, ValueError, KeyError, RecursionError, OverflowError):

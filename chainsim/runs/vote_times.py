@@ -7,7 +7,7 @@ from chainsim.text.quantities import seconds
 from consensus.leader_timeout import leader_timeout
 from consensus.parameters import Parameters
 from consensus.types import quorum_size
-from scenarios.schema import Scenario, declared
+from scenarios.schema import Scenario, configured_bound, declared
 from scenarios.syntax.settings import settings_of
 
 
@@ -47,4 +47,4 @@ def timeout_warning(scenario: Scenario) -> str:
 
 def _of_quorum(scenario: Scenario, times_us: list[int]) -> int:
     """The time by which a quorum of validators has finished, given each one's finishing time."""
-    return sorted(times_us)[quorum_size(len(times_us), declared(scenario).fault_bound) - 1]
+    return sorted(times_us)[quorum_size(len(times_us), configured_bound(scenario)) - 1]

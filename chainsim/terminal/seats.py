@@ -19,9 +19,9 @@ from chainsim.results.validators.coalitions import (
     to_halt,
     to_hold_lead,
 )
-from consensus.types import Bound, max_faulty, quorum_size
+from consensus.types import Bound, max_faulty, quorum_size, safe_quorum_size
 from scenarios.plan.owners import named_owners, owner_of
-from scenarios.schema import Scenario, Validator, declared
+from scenarios.schema import Scenario, Validator, configured_bound
 from scenarios.units import show_duration
 
 MAX_ALTERNATIVES: Final = 6
@@ -32,11 +32,13 @@ def committee_view(
 ) -> RenderableType:
     """Renders a validator set's quorum and the smallest groups that can halt or fork the chain."""
     n = len(members)
-    bound = declared(scenario).fault_bound
+    bound = configured_bound(scenario)
     only_crashes = bound.fault_model == "crash"
     may = "may crash, none may be Byzantine" if only_crashes else "may be Byzantine"
     quorum, f = quorum_size(n, bound), max_faulty(n, bound)
-    facts = f"{n} validators, quorum {quorum}, {f} {may}"
+    safe = safe_quorum_size(n, bound)
+    tolerance = f"{f} {may}" if quorum >= safe else f"but safety needs {safe}"
+    facts = f"{n} validators, quorum {quorum}, {tolerance}"
     table = Table(box=None, show_header=False, pad_edge=False)
     table.add_column(no_wrap=True)
     table.add_column(no_wrap=True, style="dim")
@@ -49,6 +51,9 @@ def committee_view(
     previous = None
     for what, needed in harms.items():
         label = f"{what} {needed}"
+        if not needed:
+            table.add_row("fork", "", "a partition suffices, as consensus.quorum is unsafe")
+            continue
         if needed == previous:
             table.add_row(label, "", "the same")
             continue

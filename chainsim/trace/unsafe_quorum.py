@@ -13,6 +13,7 @@ FORKING_RUN: Final = (
     'run sandbox --set consensus.quorum=2 --fault "partition ministry,central-bank"'
 )
 """The arguments of a command that shows what an unsafe quorum can lead to."""
+NOT_GUILTY: Final = "a validator that only followed this setting is not guilty"
 
 
 class UnsafeQuorum(msgspec.Struct, frozen=True):

@@ -122,8 +122,10 @@ def roster(members: list[Member]) -> list[tuple[str, bytes]]:
     return [astuple(member) for member in members]
 
 
-def check_votes(checkpoint: Checkpoint, chain: bytes, epoch: int, signers: list[Member]) -> None:
-    """Check that exactly a quorum of the signers voted for the checkpoint's state."""
+def check_votes(
+    checkpoint: Checkpoint, chain: bytes, epoch: int, signers: list[Member], *, allows_more: bool
+) -> None:
+    """Check that a quorum of the signers voted for the checkpoint's state."""
     state, votes, keys = checkpoint.state, checkpoint.proof, dict(roster(signers))
     scheduled = state.scheduled and [state.scheduled.effective, roster(state.scheduled.members)]
     proposer = [] if state.proposer is UNSET else [state.proposer]
@@ -140,6 +142,8 @@ def check_votes(checkpoint: Checkpoint, chain: bytes, epoch: int, signers: list[
         )
     )
     quorum = (len(keys) + (len(keys) - 1) // 3) // 2 + 1
+    if allows_more:  # A genesis with its own quorum may have more votes, but never fewer.
+        quorum = max(quorum, len(votes))
     require(
         len(votes) == len({v.sender for v in votes} & keys.keys()) == quorum,
         f"checkpoint {state.sequence} needs exactly {quorum} votes of different validators",
@@ -368,7 +372,9 @@ def check_proof(proof: Proof, genesis: Map) -> Map:
     for segment in proof.segments:
         state = segment.checkpoint.state
         require(state.sequence > height, "the checkpoints do not ascend")
-        check_votes(segment.checkpoint, proof.chain, epoch, signers)
+        check_votes(
+            segment.checkpoint, proof.chain, epoch, signers, allows_more="quorum" in genesis
+        )
         headers = check_headers(segment)
         receipts += [check_evidence(item, headers) for item in segment.receipts]
         signers, epoch, height = state.members, state.epoch, state.sequence

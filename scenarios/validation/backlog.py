@@ -16,7 +16,7 @@ from scenarios.places.cities import client_cities
 from scenarios.plan.attackers import client_parties
 from scenarios.plan.selectors import selected
 from scenarios.plan.submissions import context_of
-from scenarios.schema import Scenario, declared
+from scenarios.schema import Scenario, configured_bound
 from scenarios.validation.genesis import cheap_keys
 from scenarios.workload.transfers import Transfers
 
@@ -59,7 +59,7 @@ def _held_up(scenario: Scenario, fault: Fault, payers: set[str]) -> set[str]:
     """The payers that an outage may leave without service."""
     names = fault.selectors()
     running = {node.id for node in scenario.validators}
-    quorum = quorum_size(len(running), declared(scenario).fault_bound)
+    quorum = quorum_size(len(running), configured_bound(scenario))
     for name in names:
         running.difference_update(selected(scenario, name) or ())
     if len(running) < quorum or isinstance(fault, Partition):

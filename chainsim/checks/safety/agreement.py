@@ -14,7 +14,9 @@ from msgspec.structs import replace
 from chainsim.checks.base import AtHeight, Check, CheckResult, Text, Words, short
 from chainsim.checks.context import CheckContext, RunEnd
 from chainsim.checks.safety.divergence import apart_from, difference, with_balance
+from chainsim.trace.epochs import Epochs
 from chainsim.trace.records import Diverged, Executed, Installed, Reached, Record
+from chainsim.trace.unsafe_quorum import unsafe_quorum
 from consensus.external import INVALID_DECISION, PARENT, Packet, decision_text, known_term
 from consensus.types import Digest, NodeId, Sequence, View
 
@@ -48,6 +50,8 @@ class Agreement(Check):
         """Each validator's highest conflict, until it holds the first header at or above that."""
         self._is_mixed = False
         """Whether the first headers belong to more than one branch."""
+        self._epochs: Final = Epochs(context.committee)
+        """Followed only under ``consensus.quorum``, which may be unsafe for some of the sets."""
 
     def on_record(self, record: Record) -> None:
         if type(record) is Diverged:
@@ -63,6 +67,8 @@ class Agreement(Check):
             self._last_commit[record.node] = record
             self._compare(self._decided, "batch", record, record.digest)
         elif type(record) is Executed:
+            if self.context.committee.fault_bound.quorum and record.block is not None:
+                self._epochs.learn(record.block)
             self._compare(self._decided, "batch", record, record.batch_digest)
             self._follow(record)
         elif type(record) is Installed:
@@ -150,6 +156,8 @@ class Agreement(Check):
             why: Words = _HEADERS if what == "header" else _violated_rules(before, view)
             if self.context.protocol.opaque and what == "batch":
                 why = "; it contradicts its own earlier decision" if who == record.node else ""
+            if unsafe := unsafe_quorum([self._epochs.at(record.sequence)]):
+                why = f"; {unsafe.explanation}"
             self.fail_at(record, fork + why, category=what)
 
     def finish(self, end: RunEnd) -> CheckResult:

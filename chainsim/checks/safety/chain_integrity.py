@@ -15,6 +15,7 @@ from chainsim.checks.base import Check, CheckResult, Text, Words, moment, short
 from chainsim.checks.context import CheckContext
 from chainsim.trace.epochs import Epochs
 from chainsim.trace.records import Diverged, Executed, Installed, NodeChanged, Record
+from chainsim.trace.unsafe_quorum import unsafe_quorum
 from consensus.messages import Certificate, Vote
 from consensus.types import Digest, NodeId, Sequence
 from nodes.block import Block, Header
@@ -183,6 +184,8 @@ class ChainIntegrity(Check):
             problem = Text(
                 what + " (PBFT rules 2 and 5)", len(signers), votes, committee.safe_quorum
             )
+            if unsafe := unsafe_quorum([committee]):
+                wrong.append(unsafe.blame)
             return problem + f": {', '.join(wrong) or 'there are no others'}"
         return ""
 

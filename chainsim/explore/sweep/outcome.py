@@ -398,6 +398,8 @@ def property_kinds(scenario: Scenario) -> tuple[str, ...]:
 
 def judges(scenario: Scenario) -> tuple[str, ...]:
     """Return the optional checks for a sweep: the specification, if the protocol has one."""
+    if scenario.consensus.quorum is not None:  # the specification has PBFT's own quorum built in
+        return ()
     return (SPECIFICATION,) if declaration_of(scenario.consensus.protocol).specified else ()
 
 

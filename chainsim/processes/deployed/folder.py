@@ -28,7 +28,7 @@ from nodes.ledger.genesis import Genesis
 from nodes.ledger.versions import LATEST_RULES
 from scenarios import loader
 from scenarios.market.genesis import under_rules
-from scenarios.schema import Observer, ledger_nodes
+from scenarios.schema import SIMULATED_QUORUM, Observer, ledger_nodes
 from scenarios.table import Name
 
 FORMAT: Final = 1
@@ -137,6 +137,8 @@ class Folder:
             scenario = loader.load(str((path / SCENARIO).absolute()), settings)
         except loader.ScenarioErrors as errors:
             raise Unusable(f"{path / SCENARIO}: {'; '.join(map(str, errors.errors))}") from None
+        if genesis.quorum is not msgspec.UNSET or scenario.consensus.quorum:
+            raise Unusable(f"{path}: {SIMULATED_QUORUM}")
         self.deployed: Final = tuple(node.id for node in ledger_nodes(scenario))
         """The validators and observers that the network began with."""
         followers = {observer.id for observer in scenario.observers}

@@ -10,6 +10,7 @@ from chainsim.results.summary import NodeLine, RunSummary
 from chainsim.text.moments import Clock
 from chainsim.text.prose import listed, sentences, spelled
 from chainsim.text.quantities import plural
+from chainsim.trace.unsafe_quorum import NOT_GUILTY
 
 MAX_NAMED: Final = 8
 """The number of validators or owners that a sentence names; it counts the others."""
@@ -143,7 +144,7 @@ def guilt(fork: Fork, cheats: Sequence[str], name: Name) -> Iterator[str]:
     if fork.culprits:
         yield f"signed votes prove {_names(fork.culprits, name)} guilty of the fork"
     elif fork.unsafe_quorum:
-        yield "a validator that only followed this setting is not guilty"
+        yield NOT_GUILTY
     else:
         yield _WITHOUT_CULPRITS[fork.inquiry]
     if not set(fork.culprits).issubset(fork.not_compared):

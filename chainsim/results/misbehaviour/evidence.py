@@ -24,7 +24,7 @@ from consensus.evidence import Rules, Verdict, public_rules, verify
 from consensus.messages.common import M_co
 from consensus.misbehaviour import Misbehaviour
 from consensus.protocol import DEFAULT, PROTOCOLS, declaration_of
-from consensus.types import Committee, Member
+from consensus.types import Committee, FaultBound, Member, Quorum
 
 MAX_EVIDENCE_BYTES: Final = 1 << 26
 """Larger evidence files are rejected without being read (64 MiB)."""
@@ -84,6 +84,8 @@ class EvidenceFile(msgspec.Struct, Generic[M_co], frozen=True, kw_only=True):
     misbehaviour: Misbehaviour[M_co]
     protocol: str | msgspec.UnsetType = msgspec.UNSET
     """The protocol's name; unset for PBFT."""
+    quorum: Quorum | msgspec.UnsetType = msgspec.UNSET
+    """The run's ``consensus.quorum``. A validator that follows it does not misbehave."""
     sha256: str = ""
     """Checksum of the other fields. Detects corruption, not forgery."""
 
@@ -115,6 +117,7 @@ def evidence_file(misbehaviour: Misbehaviour, origin: Origin) -> EvidenceFile | 
         window=origin.window,
         misbehaviour=misbehaviour,
         protocol=_protocol_field(origin.protocol),
+        quorum=origin.committees[epoch].fault_bound.quorum or msgspec.UNSET,
     ).sealed()
 
 
@@ -207,10 +210,11 @@ def judge(content: EvidenceFile, scheme: Scheme) -> Verdict:
         return Verdict(False, "the file lacks the committee of its epoch, or of the previous epoch")
     if not 0 < content.window <= MAX_WINDOW:
         return Verdict(False, f"the file's consensus window, {content.window}, is out of range")
+    bound = FaultBound(quorum=content.quorum or None)
     try:
-        committee = Committee(content.epoch, content.committee)
+        committee = Committee(content.epoch, content.committee, bound)
         before = content.committee_before
-        earlier = Committee(content.epoch - 1, before) if before else None
+        earlier = Committee(content.epoch - 1, before, bound) if before else None
     except ValueError as error:
         return Verdict(False, f"the file's committee is invalid: {error}")
     kinds = _declared(content.protocol).evidence

@@ -18,6 +18,7 @@ from typing import Final
 
 import msgspec
 
+from chainsim.exit_codes import Refused
 from consensus.types import Bound, Committee, FaultBound, Member, max_byzantine, quorum_size
 from nodes.chain_spec import Clients
 from nodes.ledger.governance.validators import FEWEST
@@ -25,7 +26,7 @@ from scenarios.expect_spec import Group
 from scenarios.plan.newcomers import all_ledger_nodes
 from scenarios.plan.owners import owner_of
 from scenarios.plan.seats import planned_committees
-from scenarios.schema import Scenario, Validator, conduct, declared, seats
+from scenarios.schema import Scenario, Validator, conduct, configured_bound, seats
 from scenarios.table import ROLES
 
 MAX_GROUPS: Final = 4
@@ -123,6 +124,15 @@ class Sitting(msgspec.Struct, frozen=True):
     members: tuple[Validator, ...]
 
 
+def require_correct_quorum(scenario: Scenario, command: str) -> None:
+    """Raises ``Refused`` for ``consensus.quorum``, under which the thresholds are not analysed."""
+    if scenario.consensus.quorum is not None:
+        raise Refused(
+            f"{command} assumes the protocol's own quorum: remove consensus.quorum, or try it "
+            "with run or explore"
+        )
+
+
 def to_halt(n: int, fault_model: Bound = "byzantine") -> int:
     """The number of silent validators that halts a network of ``n``."""
     return n - quorum_size(n, fault_model) + 1
@@ -131,15 +141,16 @@ def to_halt(n: int, fault_model: Bound = "byzantine") -> int:
 def to_fork(n: int, fault_model: Bound = "byzantine") -> int:
     """The number of Byzantine validators that can fork a network of ``n``."""
     bound = FaultBound.of(fault_model)
-    if bound == FaultBound():
-        return 2 * quorum_size(n) - n
-    return max_byzantine(n, bound) + 1  # the protocol promises no more
+    shared = max(0, 2 * quorum_size(n, bound) - n)  # the fewest members that two quorums share
+    if bound == FaultBound(quorum=bound.quorum):
+        return shared
+    return min(shared, max_byzantine(n, bound) + 1)  # the protocol promises no more
 
 
 def to_hold_lead(scenario: Scenario, n: int) -> int:
     """The fewest of ``n`` validators that may keep requests out for good. If they are too few to
     halt by silence, they must depose each honest leader before it commits a block: a race."""
-    bound = declared(scenario).fault_bound
+    bound = configured_bound(scenario)
     if conduct(scenario).joins_early:
         return max_byzantine(n, bound) + 1
     # Only a quorum ends a view early, so an honest leader fails only if it lacks votes.
@@ -149,7 +160,7 @@ def to_hold_lead(scenario: Scenario, n: int) -> int:
 def thresholds(scenario: Scenario, n: int) -> dict[Goal, Threshold]:
     """The threshold of each goal among ``n`` validators with the scenario's settings. That of a
     faked payment holds only for clients without entry nodes."""
-    bound = declared(scenario).fault_bound
+    bound = configured_bound(scenario)
     silence = to_halt(n, bound)
     fork = to_fork(n, bound)
     lead = to_hold_lead(scenario, n)

@@ -6,7 +6,7 @@ from typing import Final
 
 from chainsim.simulation.dispatch.steps import Step
 from consensus.limits import MAX_COSIGNATURES
-from consensus.types import NodeId, Sequence
+from consensus.types import FaultBound, NodeId, Quorum, Sequence
 from nodes.block import Block
 from nodes.ledger.codes import OK
 from nodes.ledger.receipts import EPOCH_END, VALIDATOR_REMOVAL
@@ -22,7 +22,10 @@ def changes_seats(step: Step) -> bool:
 class Permissions:
     """The changes that the ledger has accepted, and the seats that are in force."""
 
-    def __init__(self, register: Register, *, has_nodes: bool = True) -> None:
+    def __init__(
+        self, register: Register, *, has_nodes: bool = True, quorum: Quorum | None = None
+    ) -> None:
+        self.fault_bound: Final = FaultBound(quorum=quorum)
         self.has_nodes: Final = has_nodes
         """False in a screened run. No validator fills its epochs, so nothing may wait for one."""
         self.register: Final = register

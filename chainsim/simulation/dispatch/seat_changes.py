@@ -108,7 +108,7 @@ class SeatChanges:
         sign their last checkpoint, so the one that leaves can't be switched off."""
         seated, height = self._permissions.seated, self._permissions.epoch_height
         entered = [node for node in seated if self._entered.get(node, 0) >= height]
-        return len(entered) >= quorum_size(len(seated))
+        return len(entered) >= quorum_size(len(seated), self._permissions.fault_bound)
 
     def _admission(self, now_us: int, run: VerbRun) -> Seat | None:
         node, permissions = run.verb.spec.subject, self._permissions

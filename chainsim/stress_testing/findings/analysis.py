@@ -43,7 +43,7 @@ from scenarios.faults.base import Fault
 from scenarios.faults.process import Crash
 from scenarios.places.sites import stated_standbys
 from scenarios.plan.selectors import group_selectors
-from scenarios.schema import Scenario, declared, seats
+from scenarios.schema import Scenario, configured_bound, seats
 
 
 class Analysis:
@@ -249,7 +249,7 @@ class Analysis:
         hit = set(fault.selectors()) if fault and fault.OUTAGE else set()
         validators = seats(scenario)
         lost = [seat for seat in validators if hit & {seat.id, *group_selectors(seat)}]
-        needed = quorum_size(len(validators), declared(scenario).fault_bound)
+        needed = quorum_size(len(validators), configured_bound(scenario))
         if self.ranking.outage(row).is_institution:
             institution = None
         return LargestHoldUp(

@@ -15,7 +15,7 @@ import msgspec
 from consensus.declaration import Declaration
 from consensus.evidence import public_rules, verify
 from consensus.misbehaviour import Misbehaviour
-from consensus.types import Committee
+from consensus.types import Committee, FaultBound
 from nodes.ledger.bodies import Body
 from nodes.ledger.codes import E_DUP, E_EVIDENCE, Refused
 from nodes.ledger.context import TxContext
@@ -84,4 +84,5 @@ def _decoder(message: Any) -> msgspec.msgpack.Decoder[Misbehaviour]:
 def _committee(ctx: TxContext, epoch: int) -> Committee | None:
     """The committee of an epoch; None if there was no such epoch."""
     found = ctx.get((COMMITTEE, str(epoch)))
-    return None if found is None else Committee(epoch, found.members)
+    bound = FaultBound(quorum=ctx.genesis.quorum or None)  # following it is no misbehaviour
+    return None if found is None else Committee(epoch, found.members, bound)
