@@ -4,28 +4,30 @@ from __future__ import annotations
 
 import os
 import warnings
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager
 from functools import cached_property, partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final, NoReturn, Self
+from typing import TYPE_CHECKING, Any, Final, NoReturn, Self, TypeVar
 
 import trio
 
 from chainsim.api.attributes import PARTY_GROUPS, refuse_unknown
 from chainsim.exit_codes import Refused
-from chainsim.processes.deployed import reading
+from chainsim.processes.deployed import outcomes, reading
 from chainsim.processes.deployed.folder import Folder
 from chainsim.processes.deployed.intents import Result
 from chainsim.processes.deployed.orders import Order, order_of, orders_of, read_orders
 from chainsim.processes.deployed.shared_client import SharedClient, connected
-from chainsim.processes.deployed.submit import submit
+from chainsim.processes.deployed.submit import OperatorClient, submit
+from chainsim.processes.deployed.turns import NoTurn, turns_of
 from scenarios.syntax.minor_units import LATER_CODES
 from scenarios.units import UnitError, parse_duration
 from scenarios.verbs.names import Names
 from scenarios.verbs.spec import FIELDS, VerbError
 from scenarios.verbs.typed import amounts_of, plain_amount
 
+T = TypeVar("T")
 Place = str | os.PathLike[str]
 Transactions = Place | Iterable[Mapping[str, Any]]
 
@@ -104,7 +106,7 @@ class Party(_DeployedParty):
     """The party that owns a deployment folder. Each call connects, and blocks until it is done.
 
     Wrong input raises ``Refused`` before anything is sent. ``timeout`` limits the wait for an
-    answer or for the next result.
+    answer or for the next result. Threads may share a party; their calls take turns.
     """
 
     def pay(self, amount: str, *, to: str, reference: str | None = None) -> Result:
@@ -131,31 +133,56 @@ class Party(_DeployedParty):
         return self._send(orders, cosigners) if orders else []
 
     def wait(self) -> list[Result]:
-        """The results of the party's last submission; waits for those that are pending."""
+        """Waits for all pending requests, and returns the results of the last submission that no
+        other thread made. Raises ``Refused`` if only other threads have submitted, and
+        ``TimeoutError`` if their calls leave it no turn."""
         return self._send(None, ())
 
     def balance(self, account: str | None = None) -> reading.Balance:
         """The holdings of an account; by default, of the party's cash account. Raises
         ``TimeoutError`` unless enough validators agree."""
-        _refuse_inside_trio()
         read = partial(reading.balance, account=self._account(account), timeout_us=self._timeout_us)
-        return reading.once(self._folder, read, signals=False)
+        return self._read(read)
 
     def receipt(self, key: str | int) -> reading.Lookup:
         """The party's own receipt, by reference (a string) or request number (an integer).
         Raises ``TimeoutError``."""
-        _refuse_inside_trio()
         read = partial(reading.receipt, key=key, timeout_us=self._timeout_us)
-        return reading.once(self._folder, read, signals=False)
+        return self._read(read)
+
+    def _read(self, read: Callable[[OperatorClient], Awaitable[T]]) -> T:
+        _refuse_inside_trio()
+        turns = turns_of(self._folder.path)
+        with turns.turn(self._timeout_us):
+            answer = reading.once(self._folder, read, signals=False)
+            turns.count_answer()
+        return answer
 
     def _send(self, orders: Sequence[Order] | None, cosigners: Iterable[Place]) -> list[Result]:
         _refuse_inside_trio()
         _warn(orders or ())
         others = [Folder(Path(other)) for other in cosigners]
-        client = submit(self._folder, orders, others, self._timeout_us, signals=False)
+        turns = turns_of(self._folder.path)
+        own = turns.own()
+        choose_call = partial(turns.choose_call, own)
+        send = partial(submit, on_result=turns.count_answer, choose_call=choose_call)
+        try:
+            with turns.turn(self._timeout_us):
+                client = send(self._folder, orders, others, self._timeout_us, signals=False)
+        except NoTurn:
+            if orders is None:
+                raise
+            own.unsent = [outcomes.unsent(order) for order in orders]
+            return own.unsent
         if client.failure is not None:
             raise client.failure
-        return client.results
+        results = own.unsent or client.results
+        if client.intents.last_call and not results:
+            raise Refused(
+                "wait: another thread made the last submission, and this one has made none. "
+                "To get a result, repeat the call with the same reference"
+            )
+        return results
 
 
 class AsyncParty(_DeployedParty):
@@ -169,6 +196,7 @@ class AsyncParty(_DeployedParty):
     _client: SharedClient | None = None
 
     async def __aenter__(self) -> Self:
+        _require_trio()
         connection = connected(self._folder)
         self._client = await connection.__aenter__()
         self._connection = connection
@@ -219,6 +247,7 @@ class AsyncParty(_DeployedParty):
         return await self._connected().send(orders, others, self._timeout_us)
 
     def _connected(self) -> SharedClient:
+        _require_trio()
         if self._client is None:
             usage = "async with chainsim.AsyncParty(folder) as party"
             raise RuntimeError(f"{self.id} is not connected: make its calls inside `{usage}`")
@@ -231,9 +260,20 @@ def _warn(orders: Iterable[Order]) -> None:
             warnings.warn(warning, stacklevel=4)
 
 
-def _refuse_inside_trio() -> None:
+def _is_inside_trio() -> bool:
     try:
         trio.lowlevel.current_task()
     except RuntimeError:
-        return
-    raise RuntimeError("chainsim.Party would block trio's event loop: use chainsim.AsyncParty")
+        return False
+    return True
+
+
+def _require_trio() -> None:
+    if not _is_inside_trio():
+        remedy = "await asyncio.to_thread(chainsim.Party(folder).pay, ...)"
+        raise Refused(f"chainsim.AsyncParty needs trio. Under asyncio, write `{remedy}`")
+
+
+def _refuse_inside_trio() -> None:
+    if _is_inside_trio():
+        raise RuntimeError("chainsim.Party would block trio's event loop: use chainsim.AsyncParty")

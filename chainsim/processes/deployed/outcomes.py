@@ -14,6 +14,7 @@ from msgspec.structs import replace
 
 from chainsim.checks.results import Outcome
 from chainsim.processes.deployed.intents import FORGOTTEN, Intent, Result, is_conflict
+from chainsim.processes.deployed.orders import Order
 from nodes.ledger import references
 from nodes.ledger.codes import E_DUP
 from nodes.ledger.records import Referenced
@@ -65,6 +66,11 @@ def looked_up(intent: Intent, own: Result, first: Referenced, paid: Transaction 
         return replace(earlier, repeated=True)
     earlier = replace(earlier, reference=intent.reference, repeated=True)
     return replace(own, code=E_DUP, detail=references.CONFLICT, first=earlier)
+
+
+def unsent(order: Order) -> Result:
+    """The result of an order whose call timed out before its turn."""
+    return named(Result(reference=order.reference), decode(order.operation))
 
 
 def named(result: Result, transaction: Transaction | None) -> Result:

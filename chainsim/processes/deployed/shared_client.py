@@ -23,7 +23,7 @@ from chainsim.processes.deployed.submit import OperatorClient, client_of, cosign
 from chainsim.processes.driver import Role
 from chainsim.processes.journal import Journal
 from nodes.client import Client
-from nodes.ledger.transactions import decode, type_of
+from nodes.ledger.transactions import type_of
 
 WATCH_S: Final = 0.1
 """Interval at which the calls' time limits are renewed."""
@@ -108,10 +108,7 @@ class SharedClient(OperatorClient):
                 await self._queue(call, fresh, tuple(signers), timeout_us)
             await self._await_results(call)
         if not call:  # the time was up before its turn
-            return [
-                outcomes.named(Result(reference=order.reference), decode(order.operation))
-                for order in orders
-            ]
+            return [outcomes.unsent(order) for order in orders]
         results = [self.result_of(intent) for intent in call]
         for intent, result in zip(call, results, strict=True):
             result.repeated |= intent.ticket in known

@@ -48,6 +48,8 @@ CONTACT_S: Final = 1.0
 
 Orders = bytes | Sequence[Order] | None
 """One operation, several orders, or None for those of the folder's last call."""
+CallChooser = Callable[[list[Intent], bool], list[Intent]]
+"""Picks the call to await, given the folder's last call and whether this client has made it."""
 
 
 def submit(
@@ -59,6 +61,7 @@ def submit(
     signals: bool = True,
     on_result: Callable[[OperatorClient, Intent], None] | None = None,
     without: Collection[NodeId] = (),
+    choose_call: CallChooser | None = None,
 ) -> OperatorClient:
     """Sends ``operation``, or if it is None, waits for the previous submission. Returns once all
     results are final, on a time-out, a disk error or Ctrl-C. Raises ``Unusable`` or ``OSError`` if
@@ -68,6 +71,7 @@ def submit(
         check_new_validator(folder, order.operation, cosigners)
     with OperatorClient.opened(folder, client_of(folder, cosigners)) as client:
         client.takes_signals, client.on_result, client.without = signals, on_result, without
+        client.choose_call = choose_call
         try:
             event_loop.run(lambda: client.serve(operation, names, timeout_us))
         except OSError as error:
@@ -140,6 +144,7 @@ class OperatorClient(DeployedDriver):
         self._unreported: set[int] = set()
         self.without: Collection[NodeId] = ()
         """The nodes that an upgrade of the rules need not wait for."""
+        self.choose_call: CallChooser | None = None
         self.takes_signals = True
         self.interrupted = False
 
@@ -394,6 +399,8 @@ class OperatorClient(DeployedDriver):
             pending = self.user.signed_us.keys()
             fresh, self._known = self.intents.plan(orders, self._next_intent(), pending)
         self.call = self.intents.last_call
+        if self.choose_call:
+            self.call = self.choose_call(self.call, self.is_new)
         self._unreported = {intent.ticket for intent in self.call}
         if self.call:
             self.result = self.result_of(self.call[-1])

@@ -3,6 +3,7 @@ from __future__ import annotations
 import io
 import logging
 import math
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -43,6 +44,9 @@ def blocking(monkeypatch):
             clock.autojump_threshold = math.inf
 
     async def run(call):
+        token = trio.lowlevel.current_trio_token()  # for threads that the call starts
+        host = partial(trio.from_thread.run, hosted, trio_token=token)
+        monkeypatch.setattr(event_loop, "run", host)
         clock = trio.lowlevel.current_clock()
         clock.autojump_threshold = math.inf  # time stands still while only the thread works
         try:
@@ -50,7 +54,6 @@ def blocking(monkeypatch):
         finally:
             clock.autojump_threshold = 0
 
-    monkeypatch.setattr(event_loop, "run", lambda work: trio.from_thread.run(hosted, work))
     return run
 
 
