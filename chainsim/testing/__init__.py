@@ -28,7 +28,7 @@ from chainsim.api.loading import Source
 from chainsim.api.values import Settings
 from chainsim.testing.base import ProtocolFactory, make_scenario
 from chainsim.testing.control import CheckFailed, Cluster, ClusterFailure, Injected, NotReached
-from chainsim.testing.errors import NoVerdict, WrongUse
+from chainsim.testing.errors import NoVerdict, WrongUse, explains_unknown_arguments
 from chainsim.testing.orders import Order
 from consensus.types import Quorum
 from scenarios.users_checks import Check
@@ -46,6 +46,7 @@ __all__ = [
 ]
 
 
+@explains_unknown_arguments
 def cluster(
     n: int = 4,
     *,

@@ -11,7 +11,7 @@ from chainsim.api.loading import Source, for_full_runs, load
 from chainsim.api.values import Settings, importable_name, overrides
 from chainsim.external import commands
 from chainsim.external.node import Node
-from chainsim.testing.errors import WrongUse, as_wrong_use
+from chainsim.testing.errors import WrongUse, as_wrong_use, explains_unknown_arguments
 from consensus.protocol import ConsensusProtocol, Environment
 from consensus.types import Quorum
 from scenarios.files.summary import FileSummary
@@ -50,6 +50,7 @@ include = "cash"
 """
 
 
+@explains_unknown_arguments
 def make_scenario(
     n: int = 4,
     seed: int | None = None,

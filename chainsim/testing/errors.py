@@ -1,10 +1,17 @@
 """The usage error and the warning of the test kit. Failures of a protocol are in ``control``."""
 
-from collections.abc import Iterator
+import inspect
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from functools import wraps
+from typing import ParamSpec, TypeVar
 
 from chainsim.exit_codes import Refused
+from scenarios.errors import did_you_mean
 from scenarios.verbs.spec import VerbError
+
+P = ParamSpec("P")
+T = TypeVar("T")
 
 
 class WrongUse(ValueError, Refused):
@@ -18,6 +25,27 @@ def as_wrong_use() -> Iterator[None]:
         yield
     except (Refused, VerbError) as error:
         raise WrongUse(str(error)) from None
+
+
+class UnknownArgument(WrongUse, TypeError):
+    """Also a ``TypeError``, which callers expect of an unknown keyword."""
+
+
+def explains_unknown_arguments(create: Callable[P, T]) -> Callable[P, T]:
+    """Makes a factory of clusters name ``settings`` when it gets an unknown keyword."""
+    known = inspect.signature(create).parameters
+
+    @wraps(create)
+    def call(*arguments: P.args, **options: P.kwargs) -> T:
+        for name in options:
+            if name not in known:
+                raise UnknownArgument(
+                    f'unknown argument "{name}"{did_you_mean(name, known)}\n'
+                    'Give the fields of a scenario as settings={"consensus.window": 16}'
+                )
+        return create(*arguments, **options)
+
+    return call
 
 
 class NoVerdict(UserWarning):

@@ -30,6 +30,12 @@ def read_fault(base: Scenario, kind: str, fields: Mapping[str, Any], now_us: int
     """
     if kind not in FAULTS:
         raise WrongUse(unknown_kind(str(kind)))
+    if kind == "mangle" and any(map(callable, fields.values())):
+        raise WrongUse(
+            "a function or class can't select messages, because the run is saved for replay. Name "
+            'their type, as in drop("prepare", to="r3"), and filter with from_, to, view, '
+            "sequence, nth or probability. For any other condition, write a chainsim.Attack"
+        )
     table = {"kind": kind, **fields}
     if table.get("at") is None and table.get("when") is None:
         table["at"] = f"{now_us}us"

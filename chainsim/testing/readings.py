@@ -59,6 +59,8 @@ class Readings:
         """The leader of the highest active view."""
         return self._simulation.world.primary().id
 
+    leader = primary
+
     @property
     def views(self) -> dict[str, int]:
         """The current view of each running validator."""

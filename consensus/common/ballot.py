@@ -7,7 +7,7 @@ from typing import Any, Final, Generic, TypeVar
 
 from consensus.common.core import Core
 from consensus.messages import Vote
-from consensus.types import Digest
+from consensus.types import Digest, NodeId
 
 V = TypeVar("V", bound=Vote)
 
@@ -69,6 +69,10 @@ class Ballot(Generic[V]):
 
     def count(self, digest: Digest) -> int:
         return sum(vote.digest == digest for vote in self.votes.values())
+
+    def voters(self, digest: Digest | None) -> tuple[NodeId, ...]:
+        """The members that voted for ``digest``, in committee order."""
+        return tuple(vote.sender for _, vote in sorted(self.votes.items()) if vote.digest == digest)
 
     def matching(self, digest: Digest, count: int) -> tuple[V, ...] | None:
         """``count`` votes for ``digest``, in committee order; None if there are fewer."""

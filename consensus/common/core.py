@@ -39,7 +39,7 @@ from consensus.effects import (
 )
 from consensus.elapsed import Elapsed
 from consensus.evidence import Judge, Rules, verify
-from consensus.messages import Certificate, Checkpoint, Message, Request
+from consensus.messages import Certificate, Checkpoint, Message, Request, rewritten
 from consensus.misbehaviour import Misbehaviour
 from consensus.records import HaltedRecord, MutedRecord
 from consensus.types import Committee, Digest, NodeId, Sequence, View
@@ -71,6 +71,7 @@ class Core(ABC):
     transfer: StateTransfer
     route: Callable[[Message], None]
     """Dispatches a message that passed the initial checks to the handler for its type."""
+    before_signing: Callable[[Message], Message]
 
     def __init__(
         self, environment: Environment, guard: SignGuard, kinds: Mapping[str, Judge]
@@ -243,6 +244,7 @@ class Core(ABC):
             return None
         if not self.votes:
             return None if message.TYPE in self.guard.TYPES else message
+        message = rewritten(message, self.before_signing)
         if not self.guard.allows(message):
             return None
         self._signatures += 1

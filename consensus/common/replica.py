@@ -64,6 +64,7 @@ class Replica(ABC):
         core.membership = Membership(core)
         core.transfer = StateTransfer(core)
         core.route = self._route
+        core.before_signing = self.before_signing
         self._messages: Final[dict[type[Message], Callable[[Any], None]]] = {
             Checkpoint: core.checkpoints.on_checkpoint,
             Status: core.catch_up.on_status,
@@ -87,6 +88,13 @@ class Replica(ABC):
     @abstractmethod
     def on_executed(self, event: Executed) -> None:
         """Continue after the validator has executed the delivered block."""
+
+    def before_signing(self, message: Message) -> Message:
+        """Override this to change a rule: return ``message``, or a changed copy to sign instead.
+
+        The replica still refuses to sign two messages that conflict (rule 24).
+        """
+        return message
 
     def leave_view(self, view: View) -> None:
         """Start a change to ``view``; needed only with ``Declaration.leaves_on_request``."""

@@ -8,7 +8,7 @@ object is shared by all its receivers, so what is derived from it is computed on
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Any, Final, TypeVar, Union
 
 import msgspec
@@ -102,6 +102,7 @@ __all__ = [
     "ViewChange",
     "Vote",
     "decode",
+    "rewritten",
     "signed",
 ]
 
@@ -158,6 +159,17 @@ else:
 """Any message of PBFT."""
 
 _DECODER: Final = msgspec.msgpack.Decoder(ConsensusMessage)
+
+
+def rewritten(message: M, before_signing: Callable[[Message], Message]) -> M:
+    """Apply a replica's hook. Raises ``TypeError`` if a user's override returns another type."""
+    result = before_signing(message)
+    if not isinstance(result, type(message)):
+        raise TypeError(
+            f"before_signing must return a {type(message).__name__} when it is given one, not "
+            f"{type(result).__name__}. To withhold messages, use drop() or a chainsim.Attack"
+        )
+    return result
 
 
 def signed(message: M, signer: Signer) -> M:

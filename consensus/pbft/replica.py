@@ -34,6 +34,7 @@ from consensus.pbft.core import Core
 from consensus.pbft.current_view import CurrentView
 from consensus.pbft.declaration import PBFT
 from consensus.pbft.inside import inside
+from consensus.pbft.log import LogReader
 from consensus.pbft.normal_case import HELD, NormalCase
 from consensus.pbft.proposing import BATCH, PACE, Proposer
 from consensus.pbft.recovery import boot
@@ -63,6 +64,8 @@ class Replica(replica.Replica):
 
     DECLARATION: ClassVar[Declaration] = PBFT
     core: Core
+    log = LogReader()
+    """A copy of the entries above the stable checkpoint, by sequence number."""
 
     def __init__(self, environment: Environment) -> None:
         core = self.core = Core(environment)

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from enum import Enum
 from typing import Any, Final
 
 from consensus.effects import Deliver, Effect, Milestone, Send, SetTimer
 from consensus.encoding import digest_of
-from consensus.messages import signed
+from consensus.messages import Message, rewritten, signed
 from consensus.opaque import Decision
 from consensus.protocol import Environment
 from consensus.raft.log import Log
@@ -31,6 +32,8 @@ class Role(Enum):
 class Core:
     """One validator's log and volatile state, and the effects of the current event."""
 
+    before_signing: Callable[[Message], Message]
+
     def __init__(self, environment: Environment) -> None:
         self.env: Final = environment
         self.peers: Final = environment.committee.others(environment.id)
@@ -52,7 +55,7 @@ class Core:
     ) -> None:
         """Send a message of the current term, or of ``term`` if that is higher."""
         message = kind(self.env.chain, 0, self.env.id, max(term, self.log.term), index, **fields)
-        self.emit(Send(to, signed(message, self.env.signer)))
+        self.emit(Send(to, signed(rewritten(message, self.before_signing), self.env.signer)))
 
     def enter_term(self, term: View) -> None:
         """Become a follower in a higher term, with no vote cast (rule 1)."""

@@ -10,7 +10,7 @@ from consensus.declaration import Declaration
 from consensus.effects import Effect, SetTimer, TimerKey
 from consensus.events import Boot, Event, Executed, LinkChanged, Receive, TimerFired
 from consensus.idle import Idle
-from consensus.messages import Batch, Request
+from consensus.messages import Batch, Message, Request
 from consensus.opaque import OpaqueDeclaration
 from consensus.protocol import Environment
 from consensus.raft import claims
@@ -57,6 +57,7 @@ class Replica:
     def __init__(self, environment: Environment) -> None:
         self.committee: Final = environment.committee
         self.core: Final = Core(environment)
+        self.core.before_signing = self.before_signing
         self.executed: Sequence = 0
         self.elected_leader: NodeId = ""
         """The last leader that this validator knew."""
@@ -81,6 +82,10 @@ class Replica:
     def ignores_repeats(self) -> bool:
         """Nothing is sent when a client retransmits a request that is in the pool."""
         return True
+
+    def before_signing(self, message: Message) -> Message:
+        """Override this to change a rule: return ``message``, or a changed copy to sign instead."""
+        return message
 
     def handle(self, event: Event) -> list[Effect]:
         core = self.core

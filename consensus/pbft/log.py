@@ -1,0 +1,32 @@
+"""The public, read-only form of a PBFT replica's log."""
+
+from __future__ import annotations
+
+from typing import Any, NamedTuple
+
+from consensus.pbft.slot import Slot
+from consensus.types import Digest, NodeId, Sequence, View
+
+
+class LogEntry(NamedTuple):
+    """A slot in the last view entered. Its voters are those for the accepted proposal."""
+
+    view: View
+    phase: str
+    digest: Digest | None
+    prepares: tuple[NodeId, ...]
+    commits: tuple[NodeId, ...]
+
+
+class LogReader:
+    """Acts as a property, except that a subclass can still assign its own ``self.log``."""
+
+    def __get__(self, replica: Any, _owner: type) -> dict[Sequence, LogEntry]:
+        slots = {} if replica is None else replica.core.slots
+        return {sequence: _entry(slot) for sequence, slot in slots.items()}
+
+
+def _entry(slot: Slot) -> LogEntry:
+    digest = None if slot.pre_prepare is None else slot.pre_prepare.digest
+    voters = slot.prepares.voters(digest), slot.commits.voters(digest)
+    return LogEntry(slot.view, slot.phase.value, digest, *voters)
