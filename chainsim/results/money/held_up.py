@@ -8,7 +8,8 @@ that backlog's peak. Nor does a wait count that only the simulator's order of st
 (``turns``).
 
 Each business is compared by itself. A bid that takes the place of another therefore makes up for
-it, but a payment that settles early doesn't make up for another one that waits.
+it, but a payment that settles early doesn't make up for another one that waits. Coupons and
+redemptions count only as far as they are owed, which they are not on units that were never issued.
 """
 
 from __future__ import annotations
@@ -23,6 +24,7 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.results.money.harm import business_of
+from chainsim.results.money.summary.obligations import FAILURES
 from chainsim.results.money.summary.row_wording import FULL_DAY_US
 from chainsim.results.money.summary.values import HoldUp, LongerWaits
 from chainsim.results.money.table import SettlementTable
@@ -132,8 +134,40 @@ def hold_ups(
 def _waits_in(table: SettlementTable, valuation: Valuation) -> Iterator[Wait]:
     """Yield the waits of a table's rows, however short they are."""
     expected, actual = _flows(table, valuation)
+    debts = _debts(table)
     for (business, asset), flow in expected.items():
-        yield from _waits(asset, flow, actual.get((business, asset), []))
+        owed = _capped(flow, debts[business]) if business in debts else flow
+        yield from _waits(asset, owed, actual.get((business, asset), []))
+
+
+def _debts(table: SettlementTable) -> dict[Hashable, int]:
+    """The amount owed of each coupon and redemption, without the rows that end alike in both runs.
+    One whose amount was never fixed is left out."""
+    debts: dict[Hashable, int] = {}
+    unknown = set()
+    for row in table.rows:
+        if row.kind not in ("coupon", "redemption"):
+            continue
+        business = business_of(row, 0)
+        debts.setdefault(business, 0)
+        for account, minor in row.amounts.items() if row.is_owed else ():
+            twin = row.comparisons.get(account)
+            if minor is None:
+                unknown.add(business)
+            elif row.settled_us is not None:
+                debts[business] += minor if twin else 0
+            elif not (twin and twin.outcome in FAILURES):
+                debts[business] += minor
+    return {business: minor for business, minor in debts.items() if business not in unknown}
+
+
+def _capped(flow: _Flow, limit: int) -> _Flow:
+    """The earliest settlements of a flow, up to a total of ``limit``."""
+    capped = []
+    for at_us, minor, intended_us in sorted(flow):
+        capped.append((at_us, min(minor, limit), intended_us))
+        limit = max(0, limit - minor)
+    return capped
 
 
 def _flows(
