@@ -11,11 +11,14 @@ from msgspec.structs import astuple
 from chainsim.results.money.summary.row_wording import still_due
 from chainsim.results.outcome import outcome_of
 from chainsim.results.story.alarms import holdings
-from chainsim.results.story.names import city_name
+from chainsim.results.story.names import Names, city_name
 from chainsim.results.summary import RunSummary
 from chainsim.results.transactions.requests import Requests
 from chainsim.text.prose import first_few, listed, sentences
 from chainsim.text.quantities import plural, seconds
+
+MAX_SEATS: Final = 12
+"""The number of validators that the first screen names."""
 
 ASSUMED: Final = {
     "simulated": "The speeds of machines and connections are assumptions, and other random delays "
@@ -116,6 +119,15 @@ def _money(summary: RunSummary) -> Iterator[str]:
 
 
 # Setting
+
+
+def seats(summary: RunSummary, names: Names) -> str:
+    """A sentence on who is a validator at the end; empty if the run doesn't record that."""
+    members = (it for it in summary.nodes if not it.removed and it.standing != "not admitted")
+    holders = [names.party(node.id) for node in members]
+    if rest := holders[MAX_SEATS:]:
+        holders[MAX_SEATS:] = [f"{len(rest)} more"]
+    return f"At the end, the validators' seats were held by {listed(holders)}." if holders else ""
 
 
 def _setting(summary: RunSummary) -> str:

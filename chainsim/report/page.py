@@ -31,8 +31,9 @@ from chainsim.report.curve import curve_figure
 from chainsim.report.differences import Comparison
 from chainsim.report.explorer import explorer_of
 from chainsim.report.money import money_table
-from chainsim.report.narrative import narrative
+from chainsim.report.narrative import narrative, seats
 from chainsim.report.observed import Observed
+from chainsim.report.outages import absences
 from chainsim.report.style import DASHES, STATES, Strokes
 from chainsim.report.templates import environment
 from chainsim.results.changes import wording as changes_wording
@@ -138,6 +139,8 @@ def page(observed: Observed) -> str:
             # Script steps that went as they should are counted, not listed.
             expectations=[e for e in summary.expectations if not (e.ok and e.subject == "step")],
             strip=_strip(summary.service),
+            absences=absences(summary.service, observed.names, STRIP_CELLS),
+            seats=seats(summary, observed.names),
             states=LABELS,
             colours=STATES,
             shown_node=shown_node,
