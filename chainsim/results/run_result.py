@@ -11,7 +11,7 @@ from chainsim.checks import CheckResult
 from chainsim.checks.context import RunEnd
 from chainsim.checks.results import all_receipts
 from chainsim.exit_codes import ExitCode
-from chainsim.results.changes.held_back import waits_for_orders
+from chainsim.results.changes.held_back import is_expected, waits_for_orders
 from chainsim.results.changes.values import Changes
 from chainsim.results.fork.values import Fork
 from chainsim.results.log_table import LogLine
@@ -93,11 +93,12 @@ class RunResult(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     @property
     def has_untested_order(self) -> bool:
-        """Whether the plan made a step wait for the delayed order that then blocked it."""
+        """Whether the plan made a step wait for the delayed order that unexpectedly blocked it."""
         if not (self.scenario and self.scenario.faults):
             return False
         tables = self.measures.tables
-        return any(waits_for_orders(self.scenario, tables.requests, tables.settlements))
+        waits = waits_for_orders(self.scenario, tables.requests, tables.settlements)
+        return not all(is_expected(step, row) for step, _, row in waits)
 
     @property
     def ok(self) -> bool:

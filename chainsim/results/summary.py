@@ -224,7 +224,7 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def has_untested_order(self) -> bool:
         step = self.highlights and self.highlights.held_back
-        return bool(step and step.blocked)
+        return bool(step and step.blocked and not step.is_expected)
 
     @property
     def order_fates(self) -> tuple[OrderFate, ...]:

@@ -11,6 +11,7 @@ from chainsim.exit_codes import ExitCode
 from chainsim.results.changes.wording import outage_of
 from chainsim.results.fork import wording as fork_wording
 from chainsim.results.money.summary import credit_wording, wording
+from chainsim.results.money.summary.orders import ORDER_NOUNS
 from chainsim.results.money.summary.row_wording import still_due
 from chainsim.results.outcome import LONG_OUTAGE_US, gravely_censored, idle_faults, outcome_of
 from chainsim.results.run_result import RunResult
@@ -55,7 +56,7 @@ MIN_LAG: Final = 3
 class Phrase(NamedTuple):
     """A serious part of the closing line. The line falls back on its ``short`` form."""
 
-    topic: Concern | Literal["money", "repair"]
+    topic: Concern | Literal["default", "blocked", "money", "repair"]
     short: str
     explanation: str = ""
 
@@ -70,12 +71,12 @@ def verdict(summary: RunSummary) -> str:
 
 
 def result_line(summary: RunSummary) -> str:
-    """The closing line below a run's story: the result, the counts of checks, any money that
-    escaped an order or might have, any request that was kept out, and any proof."""
+    """The closing line below a run's story: the result, the counts of checks, any default, any
+    money that an order blocked or missed, any request that was kept out, and any proof."""
     result = f"{_result(summary)}: {_counts(summary)}"
-    return "; ".join(
-        (result, *quorum_verdict(summary), *_escapes(summary), *_kept_out(summary), *proof(summary))
-    )
+    stopped = (it.long for it in _money(summary) if it.topic in ("default", "blocked"))
+    harms = (*stopped, *_escapes(summary), *_kept_out(summary))
+    return "; ".join((result, *quorum_verdict(summary), *harms, *proof(summary)))
 
 
 def _escapes(summary: RunSummary) -> Iterator[str]:
@@ -121,9 +122,12 @@ def headline(summary: RunSummary) -> tuple[str, ...]:
     for phrase in _serious(summary):
         leads = {
             ExitCode.OK: phrase.topic != "repair",
-            ExitCode.EXPECTATION: phrase.topic == "money",
+            ExitCode.EXPECTATION: phrase.topic in ("default", "blocked", "money"),
         }.get(ExitCode(summary.exit_code))
         leads = leads and not summary.fork
+        if phrase.topic == "default":  # never cut for length
+            (before if leads else after).append(phrase.long)
+            continue
         long = phrase.long if before or after else shorten(phrase.long, room, placeholder=" ...")
         if phrase.long in reserved:
             (before if leads else after).append(reserved.pop())
@@ -169,6 +173,7 @@ def _with_notes(summary: RunSummary) -> tuple[list[str], list[str]]:
         _on_branch(summary, wording.delayed(summary.money)),
         *losses(summary),
         *summary.notes,
+        *expected_wait(summary),
         *(fault.note for fault in summary.faults),
         *full_windows(summary.service),
         *saturation(summary.resources),
@@ -238,19 +243,28 @@ def _money(run: RunResult | RunSummary) -> Iterator[Phrase]:
 
 def _harms(run: RunResult | RunSummary) -> Iterator[Phrase]:
     found, totals = outcome_of(run).concerns, run.money
-    failed = wording.failed(totals, is_cut_short=run.ended in ("interrupted", "failed"))
+    is_cut_short = run.ended in ("interrupted", "failed")
+    failed = wording.failed(totals, is_cut_short=is_cut_short)
     harms = [failed, wording.late(totals) if "late" in found else ""]
     waiting = wording.still_open(totals) if "open" in found else ""
     harms_lead = any(harms) and totals.has_harm_by_faults
     changed = wording.changed(run.changes, with_party=not harms_lead) if run.changes else ""
     others = wording.missed_bids(totals), wording.extra(totals)
+    if escaped := wording.escaped(totals):
+        yield Phrase("money", escaped)
+    # A default or an order may explain the other failures, and so stands before them.
+    if not is_cut_short and (default := wording.defaulted(totals)):
+        yield Phrase("default", default)
+        if wording.is_only_default(totals):
+            harms.remove(failed)
+    if totals.blocked and (run.exit_code == ExitCode.EXPECTATION or totals.extension):
+        yield Phrase("blocked", wording.blocked(totals))
     if harms_lead:
         before, causes, after = [*harms, waiting], totals.causes, [changed, *others]
     else:
         balances = run.changes.balances if run.changes else ()
         causes = tuple(balance.causes[0] for balance in balances if balance.causes)
         before, after = [changed], [*harms, waiting, *others]
-    before.insert(0, wording.escaped(totals))
     yield from (Phrase("money", words) for words in before if words)
     if causes:
         yield Phrase("money", wording.main_cause(causes), outage_of(causes[0]))
@@ -397,6 +411,15 @@ def recorded_losses(summary: RunSummary) -> Iterator[str]:
         yield f"{missed.count:,} of {plural(missed.requested, 'payment')}{cash} missed the close"
     if expired := summary.settlement.dvp.get("expired"):
         yield f"{plural(expired, 'trade')} expired"
+
+
+def expected_wait(summary: RunSummary) -> Iterator[str]:
+    """Say that a step had no chance to overtake the order that was expected to block it."""
+    step = summary.highlights and summary.highlights.held_back
+    if step and step.is_expected:
+        order = ORDER_NOUNS[step.censored_type]
+        others = f" ({step.count - 1:,} more waited likewise)" if step.count > 1 else ""
+        yield f"a step of {step.party} waited for the {order} that then blocked it{others}"
 
 
 def full_windows(service: Service) -> Iterator[str]:

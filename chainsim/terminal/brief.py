@@ -18,7 +18,14 @@ from chainsim.results.money.summary.obligations import BREACHES, Obligations, To
 from chainsim.results.money.summary.values import Settlements
 from chainsim.results.service.periods import Service
 from chainsim.results.summary import OF_WORKLOAD, NodeLine, RunSummary
-from chainsim.results.verdict import concerns, laggards, losses, saturation, without_effect
+from chainsim.results.verdict import (
+    concerns,
+    expected_wait,
+    laggards,
+    losses,
+    saturation,
+    without_effect,
+)
 from chainsim.terminal.baseline import change_lines
 from chainsim.terminal.layout import figure_rows, grid
 from chainsim.terminal.log_delays import delay_lines
@@ -47,7 +54,7 @@ def overview(summary: RunSummary, dot: str, width: int) -> Table:
     settlement, money = summary.settlement, summary.money
     figures = figure_rows(summary, gap, without=_repeated_figures(summary))
     rows: dict[str, Sequence[str | Text]] = {
-        "steps": list(_verbs(summary, gap)),
+        "steps": [*_verbs(summary, gap), *expected_wait(summary)],
         "money": list(_money(summary, gap)) if summary.has_assets else [],
         **_overdue(money.details),
         "log delays": delay_lines(settlement.log, MAX_LINES - 1) if settlement.log else [],

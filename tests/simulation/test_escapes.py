@@ -165,7 +165,7 @@ def test_a_blocked_payment_names_its_order_and_still_counts_as_unsettled(market)
     summary = api.run(market(FREEZE, PAY)).summary
     told = "was blocked (a transfer). The ledger enforced a freeze that court ordered (o1)."
     assert told in story(summary)
-    assert "40.00 USD was blocked by an order" in verdict(summary)
+    assert "40.00 USD was blocked by a freeze" in verdict(summary)
     assert summary.outcome.tone == "good"
     assert summary.figures["value_unsettled"] == 40_00
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.results.changes.censorship import Censorship
@@ -18,16 +19,21 @@ from chainsim.results.spans import NEVER_US
 from chainsim.results.summary_parts.highlight_values import HeldBack
 from chainsim.results.transactions.request_log import RequestRow
 from chainsim.results.transactions.requests import Requests
+from nodes.ledger.codes import OK
 from scenarios.plan.order import restricts
 from scenarios.schema import Scenario
 from scenarios.workload.script import Script
 
 
 def held_back(scenario: Scenario, requests: Requests, table: SettlementTable) -> HeldBack | None:
-    """The first step that waited for the order which blocked it, or else for a censored step."""
+    """The first step that waited for the order which blocked it, or else for a censored step.
+    A step whose refusal the scenario expects comes last, since its wait is only worth a note."""
     waits = list(waits_for_orders(scenario, requests, table)) if scenario.faults else []
-    if not waits:
-        return _behind_censored(scenario, requests)
+    unexpected = [(step, order, row) for step, order, row in waits if not is_expected(step, row)]
+    if unexpected:
+        waits = unexpected
+    elif (censored := _behind_censored(scenario, requests)) or not waits:
+        return censored
     step, order, _ = min(waits, key=lambda wait: wait[0].due_us)
     assert step.plan is not None
     assert order.plan is not None
@@ -42,7 +48,15 @@ def held_back(scenario: Scenario, requests: Requests, table: SettlementTable) ->
         source=order.plan.path.rstrip("."),
         count=len({held.step for held, _, _ in waits}),
         blocked="by-schema" if is_by_schema and restricts(order.plan) else "by-plan",
+        is_expected=not unexpected or UNSET,
     )
+
+
+def is_expected(step: RequestRow, row: Movement) -> bool:
+    """Whether the scenario expects the ledger to refuse a step, which was to settle ``row``."""
+    if row.ending and row.ending.kind == "planned-refusal":
+        return True
+    return step.plan is not None and step.plan.expect_code not in ("", OK)
 
 
 def waits_for_orders(

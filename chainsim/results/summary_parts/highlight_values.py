@@ -149,6 +149,8 @@ class HeldBack(msgspec.Struct, frozen=True, kw_only=True):
     blocked: Literal["by-schema", "by-plan"] | msgspec.UnsetType = msgspec.UNSET
     """Set if the awaited step is an order, censored or not, that then blocked this one. It says
     whether a schema before 5 imposed the wait."""
+    is_expected: bool | msgspec.UnsetType = msgspec.UNSET
+    """Set if the scenario expects the refusal of all these steps."""
 
 
 class OpenRequest(msgspec.Struct, frozen=True):

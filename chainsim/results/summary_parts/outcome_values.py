@@ -39,7 +39,8 @@ means that some honest validator decided nothing new after the steps of a schedu
 business waited for over a minute because the party had no service. ``censored`` means that
 Byzantine validators kept a request out for ten seconds or more, or faked its result. ``escaped``
 means that money settled which an order blocks without the faults; blocked money is no concern.
-``untested-order`` means that the plan made a step wait for the delayed order that blocked it."""
+``untested-order`` means that the plan made a step wait for the delayed order that blocked it,
+and that the scenario doesn't expect this refusal."""
 Failure = Literal["safety", "liveness"]
 
 

@@ -10,6 +10,7 @@ from chainsim.results.changes.values import Cause
 from chainsim.results.money.ending import Failure
 from chainsim.results.money.summary.obligations import Kind, Limit
 from chainsim.results.money.summary.orders import AuthorityOrder
+from nodes.ledger.codes import E_FREE_BAL, E_FUNDS
 
 Result = Literal["failed", "unsold", "unpaid", "late", "later", "delayed"]
 """The outcome of the rows, worst first. ``unpaid`` rows are overdue, but can still settle.
@@ -79,6 +80,13 @@ class Setback(msgspec.Struct, frozen=True, kw_only=True):
     """Set if the rows are unpaid for good, but fall due only after the scenario's end."""
     is_extra: bool | msgspec.UnsetType = msgspec.UNSET
     """Set if the rows are late, but don't settle at all without the faults."""
+
+    @property
+    def defaults(self) -> tuple[Business, ...]:
+        """The coupons and redemptions that stayed unpaid because their issuer lacked the cash."""
+        if self.order or self.result != "unpaid" or self.code not in (E_FUNDS, E_FREE_BAL):
+            return ()
+        return tuple(each for each in self.business if each.kind in ("coupon", "redemption"))
 
     @property
     def is_rightly_blocked(self) -> bool:

@@ -13,6 +13,7 @@ from chainsim.results.changes import wording as changes_wording
 from chainsim.results.changes.values import Cause, Changes
 from chainsim.results.money.extension import describe
 from chainsim.results.money.summary.obligations import FAILURES, Total
+from chainsim.results.money.summary.orders import ORDER_NOUNS
 from chainsim.results.money.summary.row_wording import subject
 from chainsim.results.money.summary.setback_values import Setback
 from chainsim.results.money.summary.values import (
@@ -151,7 +152,32 @@ def _without_blocked(summary: Settlements) -> Settlements:
 def blocked(summary: Settlements) -> str:
     """A phrase on all that orders rightly blocked; empty if there is none."""
     worth = in_assets(summary, by_asset(summary.blocked))
-    return worth and f"{worth} was blocked by an order"
+    orders = first_few(f"a {ORDER_NOUNS[it.order.type]}" for it in summary.blocked if it.order)
+    return worth and f"{worth} was blocked by {' or '.join(orders)}"
+
+
+def defaulted(summary: Settlements) -> str:
+    """A phrase on all that issuers lacked the cash to pay; empty if there is none. If nothing else
+    failed, it includes the phrase of ``failed``."""
+    sums: dict[str, Sum] = {}
+    series = []
+    for setback in summary.setbacks or ():
+        for debt in setback.defaults:
+            sums[setback.asset] = sums.get(setback.asset, Sum()) + Sum(debt.count, debt.value)
+            series.append(debt.series)
+    if not sums:
+        return ""
+    if is_only_default(summary):
+        return f"{failed(summary)}: the issuer defaulted"
+    return (
+        f"the issuer of {listed(first_few(series))} defaulted on {in_assets(summary, sums, None)}"
+    )
+
+
+def is_only_default(summary: Settlements) -> bool:
+    """Whether every failure is an issuer's default."""
+    failures = (each for each in summary.setbacks or () if each.result in FAILURES)
+    return all(each.defaults == each.business for each in failures)
 
 
 def queue_overflow(summary: Settlements) -> str:
