@@ -20,6 +20,7 @@ from chainsim.stress_testing.outages.variants import Variants
 from chainsim.text.quantities import plural
 from scenarios.loader import resolved_toml
 from scenarios.users_code import code_in, users_code
+from scenarios.workload.coupons import Coupons
 
 FORMAT: Final = 1
 STARTS: Final = "starts.jsonl"
@@ -135,6 +136,9 @@ def _digest(variants: Variants, code: dict[str, str]) -> str:
     digest = sha256()
     for scenario in markets.values():
         digest.update(resolved_toml(scenario).encode())
+        if any(isinstance(workload, Coupons) for workload in scenario.workload):
+            # Journals without this mark counted the repayment of unissued units as held up.
+            digest.update(b"only issued units")
         for name in users_code(scenario):
             digest.update(code[name].encode())
     return digest.hexdigest()
