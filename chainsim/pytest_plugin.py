@@ -17,7 +17,7 @@ from __future__ import annotations
 import re
 import sys
 from collections.abc import Callable, Generator, Sequence
-from contextlib import nullcontext
+from contextlib import AbstractContextManager, nullcontext
 from importlib.machinery import ModuleSpec, PathFinder
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, TypeVar
@@ -142,7 +142,12 @@ def network(request: pytest.FixtureRequest, chainsim_seed: int) -> NetworkClock:
     from chainsim.testing.clock import NetworkClock
     from chainsim.testing.network import make_network
 
-    return NetworkClock(_for_test(make_network, request, chainsim_seed))
+    def notify(message: str) -> None:
+        with _uncaptured(request.config):
+            sys.stderr.write(f"\nchainsim: {request.node.nodeid}: {message}\n")
+            sys.stderr.flush()
+
+    return NetworkClock(_for_test(make_network, request, chainsim_seed), notify)
 
 
 def _for_test(
@@ -213,7 +218,10 @@ def _set_current_test(config: pytest.Config, test: str) -> None:
         return
     from chainsim.testing import black_box
 
-    capture = config.pluginmanager.getplugin("capturemanager")
-    uncaptured = nullcontext if capture is None else capture.global_and_fixture_disabled
-    if black_box.begin(test, uncaptured):
+    if black_box.begin(test, lambda: _uncaptured(config)):
         config.add_cleanup(black_box.close)
+
+
+def _uncaptured(config: pytest.Config) -> AbstractContextManager[None]:
+    capture = config.pluginmanager.getplugin("capturemanager")
+    return nullcontext() if capture is None else capture.global_and_fixture_disabled()

@@ -12,7 +12,7 @@ from chainsim.processes.deployed.intents import Result
 from chainsim.processes.deployed.reading import Balance, Lookup
 from chainsim.testing.base import make_scenario
 from chainsim.testing.control import Cluster, Duration, duration_us
-from chainsim.testing.party import READ_US, Business, PartySession, Transactions
+from chainsim.testing.party import Business, PartySession, Transactions
 from chainsim.testing.pending import Pending
 from chainsim.testing.statements import StatementPage
 from chainsim.testing.task_driver import TaskDriver
@@ -95,15 +95,15 @@ class AsyncSimulatedParty(Business[Awaitable[Result]]):
         return self._driver.tracked(lambda: self._results(sent or self._session.last))
 
     def balance(self, account: str | None = None) -> Awaitable[Balance]:
-        return self._driver.tracked(lambda: _read(lambda: self._session.balance(account)))
+        return self._read(lambda: self._session.balance(account))
 
     def receipt(self, key: str | int) -> Awaitable[Lookup]:
-        return self._driver.tracked(lambda: _read(lambda: self._session.receipt(key)))
+        return self._read(lambda: self._session.receipt(key))
 
     def statement(
         self, after: str | None = None, *, account: str | None = None
     ) -> Awaitable[StatementPage]:
-        return self._driver.tracked(lambda: _read(lambda: self._session.statement(after, account)))
+        return self._read(lambda: self._session.statement(after, account))
 
     async def _results(self, sent: Sequence[Pending]) -> list[Result]:
         for pending in sent:
@@ -116,7 +116,5 @@ class AsyncSimulatedParty(Business[Awaitable[Result]]):
                 break
         return [pending.result for pending in sent]
 
-
-async def _read(query: Callable[[], T]) -> T:
-    await trio.sleep(READ_US / 1e6)
-    return query()
+    def _read(self, query: Callable[[], T]) -> Awaitable[T]:
+        return self._driver.tracked(lambda: self._driver.read(query))

@@ -1,46 +1,36 @@
 """Advances a cluster for a test's trio tasks, and finds the waits that would never end.
 
 Tasks take no virtual time. When all of them wait, the simulation runs up to trio's next deadline or
-a client's next result.
+a client's next result. docs/guides/async-tests.md states the rules.
 """
 
 from __future__ import annotations
 
 import math
-from collections import Counter
+import threading
+from collections import defaultdict, deque
 from collections.abc import Awaitable, Callable, Coroutine
 from typing import Any, Final, NamedTuple, TypeVar
 
 import trio
-import trio.testing
 
+from chainsim.results.transactions.request_log import RequestRow
 from chainsim.testing.errors import WrongUse
-from chainsim.testing.party import Controls
+from chainsim.testing.party import READ_US, Controls
 from chainsim.testing.pending import Pending
+from chainsim.testing.stalls import Stall
 from chainsim.testing.trio_seed import timers
 
 T = TypeVar("T")
 
 STALL_US: Final = 300_000_000
 """A call has stalled after this time without a result for its party or a change of the faults."""
-STALL_WAKE_UPS: Final = 1_000
-"""A sleeping task may yet repair a stall, but one that has woken this often is taken for a loop."""
-STALL_RETRIES: Final = 20
-"""The limit for one task's retries, which cost far more, if no other task may repair the stall."""
-LOOP_CALLS: Final = 5
-"""A task with more calls since its last result is taken to retry or poll."""
-LONG_SLEEPS_US: Final = 6 * 3_600_000_000
-"""A long sleep that begins within this time of a stall is awaited, even while other tasks loop."""
+STALL_READS: Final = 2_000
+"""A stall that no call awaits fails only after this many reads, which show that the test polls."""
+READS_PER_SEARCH: Final = 100
+"""The search for a request that the test may be polling reads the whole log, so it is rare."""
 IDLE_WAKE_UPS: Final = 100_000
 """The number of wake-ups without a result after which the tasks are taken for an endless loop."""
-REAL_PAUSE_S: Final = 0.005
-DEADLOCK_PAUSES: Final = 100
-"""The pauses in real time after which tasks that wait for nothing simulated are deadlocked."""
-
-
-def threads_are_working() -> bool:
-    """Whether a task waits for a thread, whose work takes no virtual time."""
-    return bool(trio.to_thread.current_default_thread_limiter().borrowed_tokens)
 
 
 class _Call(NamedTuple):
@@ -48,9 +38,7 @@ class _Call(NamedTuple):
 
     party: str
     pending: Pending
-    since_us: int
-    since_wake_ups: int
-    retries: int = 0
+    task: trio.lowlevel.Task
 
 
 class TaskDriver:
@@ -61,15 +49,21 @@ class TaskDriver:
         self.is_open = True
         self._waiting: Final[dict[trio.Event, _Call]] = {}
         self._unawaited: Final[dict[object, Coroutine[Any, Any, Any]]] = {}
-        self._cancelled: Final[dict[tuple[object, str], _Call]] = {}
-        """The calls that were given up, by task and party. A retry continues their wait."""
-        self._calls: Final = Counter[object]()
-        """The number of calls, including queries, that each task has made since its last result."""
-        self._sleep_end_us = 0
+        self._thread: Final = threading.current_thread()
+        self._requests: Final = defaultdict[str, deque[Pending]](deque)
+        """Each party's awaited requests, even cancelled ones, from its oldest open one on."""
+        self._reads = 0
+        self._polled: RequestRow | None = None
+        self.stalls: Final[dict[str, Stall]] = {}
+        """The current stalls, by party."""
         self._answered_us: Final[dict[str, int]] = {}
         """When each party last got a result."""
-        self._wake_ups = self._idle_wake_ups = 0
-        """The number of wake-ups of tasks: in all, and since the last result."""
+        self._idle_wake_ups = 0
+        """The number of wake-ups since the last result."""
+
+    @property
+    def has_calls(self) -> bool:
+        return bool(self._waiting)
 
     @property
     def now_us(self) -> int:
@@ -82,8 +76,9 @@ class TaskDriver:
             del self._unawaited[call]
             if not self.is_open:
                 raise WrongUse("the network has ended: move this call into its `async with` block")
+            if threading.current_thread() is not self._thread:
+                raise WrongUse("another thread must call a party through `trio.from_thread.run`")
             await trio.lowlevel.checkpoint_if_cancelled()
-            self._calls[trio.lowlevel.current_task()] += 1
             return await call()
 
         self._unawaited[call] = party_call()
@@ -91,91 +86,112 @@ class TaskDriver:
 
     async def wait(self, party: str, pending: Pending) -> None:
         """Waits until ``pending`` is done. Raises ``NotReached`` if it stalls."""
-        call = _Call(party, pending, pending.due_us, self._wake_ups)
-        task = trio.lowlevel.current_task()
-        earlier = self._cancelled.pop((task, party), None)
-        if earlier is not None and not earlier.pending.done:
-            call = earlier._replace(pending=pending, retries=earlier.retries + 1)
         event = trio.Event()
-        self._waiting[event] = call
+        self._waiting[event] = _Call(party, pending, trio.lowlevel.current_task())
+        self._requests[party].append(pending)
         try:
             await event.wait()
-        except trio.Cancelled:
-            self._cancelled[task, party] = call
-            raise
         finally:
             del self._waiting[event]
         if not pending.done:
-            waited_us = round(self.now_us - call.since_us, -6)
-            raise self._cluster.not_reached(f'"{pending}" wasn\'t final', waited_us)
-        del self._calls[task]
+            self.stalls.pop(party, None)  # a test that catches the error starts new counts
+            raise self.diagnosis(party, f'"{pending}"')
 
-    async def drive(self) -> None:
-        """Runs the simulation whenever all tasks wait. Raises ``NotReached`` if they never end."""
-        pauses = 0
-        while pauses < DEADLOCK_PAUSES:
-            await trio.testing.wait_all_tasks_blocked()
-            left_s = trio.lowlevel.current_statistics().seconds_to_next_deadline
-            if threads_are_working():
-                await trio.testing.wait_all_tasks_blocked(REAL_PAUSE_S)
-            elif left_s == math.inf and not self._waiting:
-                pauses += 1
-                await trio.testing.wait_all_tasks_blocked(REAL_PAUSE_S)
-            else:
-                pauses = 0
-                self._advance(None if left_s == math.inf else max(1, round(left_s * 1e6)))
-        what = "deadlock: no task waits for a result or a time, so the test didn't end"
-        raise self._cluster.not_reached(what, self.now_us)
+    async def read(self, query: Callable[[], T]) -> T:
+        """Answers a query, after the time that it takes."""
+        for stall in self.stalls.values():
+            stall.reads += 1
+        self._reads += 1
+        if self._reads % READS_PER_SEARCH == 0:
+            rows = self._cluster.stepper.simulation.measurement.log.rows.values()
+            self._polled = next((row for row in rows if row.open), None)
+        await trio.sleep(READ_US / 1e6)
+        return query()
 
-    def _advance(self, left_us: int | None) -> None:
-        """Runs until a task can go on. ``left_us`` is the time to trio's next deadline."""
-        self._wake_ups += 1
+    def advance(self) -> None:
+        """Runs until a task can go on. Raises ``NotReached`` if the tasks would never end."""
         self._idle_wake_ups += 1
         if self._idle_wake_ups > IDLE_WAKE_UPS:
             what = f"the tasks woke {IDLE_WAKE_UPS:,} times without a result, and didn't end"
             raise self._cluster.not_reached(what, self.now_us)
-        if self._idle_wake_ups % STALL_WAKE_UPS == 0:
-            self._check_polling()
-        if not self._waiting:
-            self._cluster.run_for(left_us or 0)
-            return
-        event, oldest = next(iter(self._waiting.items()))
-        if left_us is None:  # any task that gets its result may still repair the network
-            latest = max(self._waiting.values(), key=lambda call: call.since_us)
-            until_us = max(self._stall_us(call.party, call.since_us) for call in (oldest, latest))
+        left_s = trio.lowlevel.current_statistics().seconds_to_next_deadline
+        calls = self._waiting.values()
+        if left_s < math.inf:
+            until_us = self.now_us + max(1, round(left_s * 1e6))
+        elif calls:  # any task that gets its result may still repair the network
+            until_us = max(self._stall_us(call.party, call.pending.due_us) for call in calls)
         else:
-            until_us = self.now_us + left_us
-        while not self._wake_answered() and self.now_us < until_us:
+            what = "deadlock: no task waits for a result or a time, so the test didn't end"
+            raise self._cluster.not_reached(what, self.now_us)
+        if not calls:
+            self._cluster.run_for(until_us - self.now_us)
+        while not (is_answered := self._wake_answered()) and calls and self.now_us < until_us:
             self._cluster.run_to_answer(until_us)
-        can_go_on = left_us is not None or self._idle_wake_ups == 0
-        is_overdue = self._wake_ups - oldest.since_wake_ups > STALL_WAKE_UPS
-        stall_us = self._stall_us(oldest.party, oldest.since_us)
-        is_hopeless = self._is_hopeless(stall_us, is_overdue)
-        is_loop = is_hopeless and (is_overdue or oldest.retries > STALL_RETRIES)
-        if (is_loop or not can_go_on) and self.now_us >= stall_us:
-            event.set()  # the call raises the diagnosis, in its own task
+        self._update_stalls()
+        if left_s == math.inf and not is_answered:
+            self._fail(next(iter(calls)).party)
+        elif self.stalls:
+            self._count_wake_up()
 
-    def _check_polling(self) -> None:
-        """Raises ``NotReached`` if tasks keep calling during a stall that none of them awaits."""
-        rows = self._cluster.stepper.simulation.measurement.log.rows.values()
-        row = next((row for row in rows if row.open), None)
-        if row and self._calls.total() > STALL_WAKE_UPS:
-            party = row.client.removesuffix(".desk")
-            if self._is_hopeless(self._stall_us(party, row.due_us), is_overdue=False):
-                waited_us = round(self.now_us - row.due_us, -6)
-                raise self._cluster.not_reached(f"a request of {party} wasn't final", waited_us)
+    def _open_since_us(self) -> dict[str, int]:
+        """When each party sent its oldest open request, of those that the test awaits or polls."""
+        since_us = {}
+        if self._polled is not None and self._polled.open:
+            since_us[self._polled.client.removesuffix(".desk")] = self._polled.due_us
+        for party, requests in self._requests.items():
+            while requests and requests[0].done:
+                requests.popleft()
+            if requests:
+                since_us[party] = requests[0].due_us
+        return since_us
 
-    def _is_hopeless(self, stall_us: int, is_overdue: bool) -> bool:
-        """Whether a stall has begun that no task is likely to repair. A long sleep may end in a
-        repair. Until the stall is overdue, so may the short ones of a task that repeats no call."""
-        if self.now_us < stall_us:
-            return False
-        running = list(timers(trio.lowlevel.current_root_task()))
-        longest_us = round(1e6 * max((left_s for _, left_s in running), default=0))
-        if longest_us > STALL_US and self.now_us < stall_us + LONG_SLEEPS_US:
-            self._sleep_end_us = self.now_us + longest_us
-        all_repeat = all(self._calls[task] > LOOP_CALLS for task, _ in running)
-        return self.now_us > self._sleep_end_us and (is_overdue or all_repeat)
+    def _update_stalls(self) -> None:
+        """A result or a change of the faults ends a stall, and so discards its counts."""
+        earlier = self.stalls.copy()
+        self.stalls.clear()
+        for party, since_us in self._open_since_us().items():
+            began_us = self._stall_us(party, since_us)
+            if party in earlier and earlier[party].began_us == began_us:
+                self.stalls[party] = earlier[party]
+            elif began_us <= self.now_us:
+                self.stalls[party] = Stall(began_us)
+
+    def _count_wake_up(self) -> None:
+        """Counts the tasks that wake now, and fails a stall that none of them will repair."""
+        running, calls = list(timers()), self._waiting.values()
+        ended = [timer for timer in running if timer.left_us == 0]
+        woken = {timer.task for timer in ended} | {call.task for call in calls if call.pending.done}
+        stalled = {call.task for call in calls if call.party in self.stalls}
+        time_outs = {timer.scope for timer in ended if timer.task in stalled}
+        retrying = {timer.task for timer in ended if timer.scope in time_outs}
+        active = [timer.task for timer in running]
+        for call in calls:
+            if self.now_us < self._stall_us(call.party, call.pending.due_us):
+                active.append(call.task)  # a result may still wake it
+        longest_us = max((timer.left_us for timer in running), default=0)
+        for party, stall in self.stalls.items():
+            for task in dict.fromkeys(active):
+                if task in woken:
+                    stall.count(task).wake_ups += 1
+                if task in retrying:
+                    stall.count(task).retries += 1
+            is_needed = stall.reads > STALL_READS or any(call.party == party for call in calls)
+            if stall.is_endless(active, self.now_us, longest_us) and is_needed:
+                self._fail(party)
+                return
+
+    def _fail(self, party: str) -> None:
+        for event, call in self._waiting.items():
+            if call.party == party:
+                event.set()  # the call raises the diagnosis, in its own task
+                return
+        raise self.diagnosis(party)
+
+    def diagnosis(self, party: str, request: str = "") -> Exception:
+        """The error for a party whose request has stalled."""
+        waited_us = round(self.now_us - self._open_since_us()[party], -6)
+        request = request or f"a request of {party}"
+        return self._cluster.not_reached(f"{request} wasn't final", waited_us)
 
     def _wake_answered(self) -> bool:
         answered = [event for event, call in self._waiting.items() if call.pending.done]

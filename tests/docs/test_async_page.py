@@ -43,3 +43,25 @@ def test_a_reference_repairs_the_bot(run):
 def test_a_missing_plugin_or_marker_gets_its_remedy(run):
     run(BOT).stdout.fnmatch_lines(["*pip install pytest-trio*"])
     run(BOT.replace("@pytest.mark.trio", ""), *TRIO).stdout.fnmatch_lines(["*needs a trio test*"])
+
+
+HELD = """
+import threading
+import pytest
+import trio
+
+@pytest.mark.trio
+async def test_held(network, monkeypatch):
+    monkeypatch.setattr("chainsim.testing.clock.NOTICE_S", 0)
+    stop = threading.Event()
+    async with network(), trio.open_nursery() as nursery:
+        nursery.start_soon(trio.to_thread.run_sync, stop.wait)
+        await trio.testing.wait_all_tasks_blocked()
+        stop.set()
+"""
+
+
+def test_a_held_clock_is_explained_past_the_capture(run):
+    result = run(HELD, *TRIO)
+    result.assert_outcomes(passed=1)
+    result.stderr.fnmatch_lines(["chainsim: *test_held: time has stood still*default limiter*"])

@@ -6,6 +6,7 @@ import threading
 
 import pytest
 import trio
+import trio.testing
 
 from chainsim.testing import CheckFailed, NotReached, WrongUse
 from tests.cases import sized
@@ -87,7 +88,7 @@ async def test_a_payment_without_a_quorum_fails_with_the_diagnosis(network, back
 
 
 async def test_endless_retries_stall_although_another_party_is_served(network, monkeypatch):
-    monkeypatch.setattr("chainsim.testing.task_driver.STALL_WAKE_UPS", 5)
+    monkeypatch.setattr("chainsim.testing.stalls.STALL_WAKE_UPS", 5)
 
     async def retry(net):
         net.isolate("bob")
@@ -124,6 +125,11 @@ async def forget_await(net):
     net.party("bob").pay("1 USD", to="alice")
 
 
+async def spin_until_blocked(_net):
+    while True:
+        await trio.testing.wait_all_tasks_blocked()
+
+
 async def spin(_net):
     while True:
         await trio.sleep(0)
@@ -134,6 +140,7 @@ async def spin(_net):
     [
         (forget_await, WrongUse, "never awaited"),
         (spin, WrongUse, "time stands still"),
+        (spin_until_blocked, WrongUse, "time stands still"),
         (tick, NotReached, "didn't end"),
         (lambda _net: trio.sleep_forever(), NotReached, "deadlock"),
     ],
@@ -141,7 +148,7 @@ async def spin(_net):
 async def test_mistakes_neither_pass_nor_hang(network, monkeypatch, body, error, message):
     monkeypatch.setattr("chainsim.testing.clock.BUSY_READINGS", 100)
     monkeypatch.setattr("chainsim.testing.task_driver.IDLE_WAKE_UPS", 10)
-    monkeypatch.setattr("chainsim.testing.task_driver.DEADLOCK_PAUSES", 2)
+    monkeypatch.setattr("chainsim.testing.clock.DEADLOCK_S", 0.01)
     with pytest.raises(error, match=message):
         await play(network, body)
 

@@ -1,0 +1,61 @@
+"""Decides when no task of an async test will repair a stalled request.
+
+A task that sleeps may be about to heal the network, or may loop for ever. Only counting tells them
+apart. Each task has its own count, so that a fast loop can't use up the allowance of a slow repair.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import Final
+
+from trio.lowlevel import Task
+
+STALL_WAKE_UPS: Final = 2_000
+"""A task that wakes more often during one stall is taken for an endless loop."""
+STALL_RETRIES: Final = 20
+"""The limit on a task's stalled calls that time out, which cost far more than other wake-ups."""
+
+
+@dataclass
+class TaskCount:
+    """What one task has done during a stall."""
+
+    wake_ups: int = 0
+    retries: int = 0
+
+    @property
+    def is_loop(self) -> bool:
+        return self.wake_ups > STALL_WAKE_UPS or self.retries > STALL_RETRIES
+
+
+@dataclass
+class Stall:
+    """The counts of all tasks since a party's request stalled."""
+
+    began_us: int
+    reads: int = 0
+    _counts: dict[Task, TaskCount] = field(default_factory=dict)
+    _end_us: int | None = None
+
+    def count(self, task: Task) -> TaskCount:
+        if task not in self._counts:
+            self._counts[task] = self._inherit(task.name)
+        return self._counts[task]
+
+    def _inherit(self, name: str) -> TaskCount:
+        """A loop may start a task for each turn, so a task continues an ended one of its name."""
+        for task in self._counts:
+            nursery = task.parent_nursery
+            if task.name == name and nursery and task not in nursery.child_tasks:
+                return self._counts.pop(task)
+        return TaskCount()
+
+    def is_endless(self, active: list[Task], now_us: int, longest_timer_us: int) -> bool:
+        """Whether all tasks that can still wake are loops, and have outlived their timers."""
+        if not all(self.count(task).is_loop for task in active):
+            self._end_us = None
+            return False
+        if self._end_us is None:  # one of the running timers may be a time-out around a loop
+            self._end_us = now_us + longest_timer_us
+        return now_us > self._end_us

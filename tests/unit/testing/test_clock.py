@@ -1,0 +1,95 @@
+"""Tests what holds the clock of the fixture ``network``, and what runs beside it."""
+
+from __future__ import annotations
+
+import sys
+import threading
+from contextlib import nullcontext
+from functools import partial
+
+import pytest
+import trio
+import trio.testing
+
+from chainsim.testing import NotReached, WrongUse
+from tests.settlement_bot import MARKET
+
+WORK_S = 0.05
+"""The length of real work. A correct clock gives the same results for any length."""
+
+
+async def pay(net):
+    return await net.party("bob").pay("1 USD", to="alice")
+
+
+@pytest.mark.seeds(3)
+@pytest.mark.parametrize(("is_open", "cushion_s"), [(True, 0), (True, 0.01), (False, 0)])
+async def test_no_time_passes_in_wait_all_tasks_blocked(network, is_open, cushion_s):
+    async with network() if is_open else nullcontext(), trio.open_nursery() as nursery:
+        nursery.start_soon(trio.sleep, 100)
+        await trio.testing.wait_all_tasks_blocked(cushion_s)
+        assert trio.current_time() == 0
+    assert trio.current_time() == 100
+
+
+async def own_limiter():
+    await trio.to_thread.run_sync(threading.Event().wait, WORK_S, limiter=trio.CapacityLimiter(1))
+
+
+async def plain_thread():
+    done = trio.Event()
+    threading.Timer(WORK_S, trio.lowlevel.current_trio_token().run_sync_soon, [done.set]).start()
+    await done.wait()
+
+
+async def subprocess():
+    await trio.run_process([sys.executable, "-c", f"import time; time.sleep({WORK_S})"])
+
+
+@pytest.mark.parametrize("work", [own_limiter, plain_thread, subprocess])
+async def test_a_deadlock_begins_only_after_real_work(network, monkeypatch, work):
+    monkeypatch.setattr("chainsim.testing.clock.DEADLOCK_S", 0.001)
+    worked = trio.Event()
+
+    async def work_and_hang():
+        async with network():
+            await work()
+            await trio.lowlevel.checkpoint()
+            worked.set()
+            await trio.sleep_forever()
+
+    with pytest.raises(NotReached, match="deadlock"):
+        await work_and_hang()
+    assert worked.is_set()
+
+
+async def test_time_passes_beside_a_thread_with_its_own_limiter(network):
+    stop, limiter = threading.Event(), trio.CapacityLimiter(1)
+    async with network(scenario=MARKET) as net, trio.open_nursery() as nursery:
+        nursery.start_soon(partial(trio.to_thread.run_sync, stop.wait, limiter=limiter))
+        result = await pay(net)
+        stop.set()
+    assert result.ok
+
+
+@pytest.mark.parametrize("form", ["default", "abandoned", "own limiter"])
+async def test_a_call_from_a_thread_is_served_once_no_default_thread_works(network, form):
+    async def work():
+        with trio.fail_after(0.001):
+            await trio.to_thread.run_sync(threading.Event().wait, WORK_S)
+            await trio.lowlevel.checkpoint()
+
+    async with network(scenario=MARKET) as net, trio.open_nursery() as nursery:
+        nursery.start_soon(work)
+        result = await trio.to_thread.run_sync(
+            partial(trio.from_thread.run, pay, net),
+            abandon_on_cancel=form == "abandoned",
+            limiter=trio.CapacityLimiter(1) if form == "own limiter" else None,
+        )
+    assert result.ok
+
+
+async def test_a_call_from_another_event_loop_is_refused(network):
+    async with network(scenario=MARKET) as net:
+        with pytest.raises(WrongUse, match="from_thread"):
+            await trio.to_thread.run_sync(trio.run, pay, net)
