@@ -43,7 +43,6 @@ MOVED: Final = {
     "cli.deployment": "cli.options",
     "cli.house": "cli.installation",
     "dashboard.cast": "dashboard.facts",
-    "dashboard.collector": "dashboard.scene",
     "dashboard.fault_switch": "dashboard.live_faults",
     "dashboard.frame_history": "dashboard.screen",
     "dashboard.keys": "dashboard.terminal",
