@@ -17,6 +17,7 @@ import msgspec
 from chainsim.browse import traced
 from chainsim.browse.blocks import BlockReader
 from chainsim.browse.entries import QUEUEING, Entries, id_of, references_of
+from chainsim.browse.holds import holds
 from chainsim.browse.outcomes import Stage
 from chainsim.browse.values import Entry, Event, Posting, Transaction
 from chainsim.chain import lookup
@@ -57,13 +58,15 @@ class Lives:
         self._source: Final = entries.source
 
     def transactions(self, entries: Sequence[Entry]) -> list[Transaction]:
-        """Reads the trace once for all entries."""
+        """Reads the trace for all entries together."""
         rows = list(map(self._rows, entries))
         spans = [self._span(request) for _, request in rows if request]
         records = list(traced.records(self._source.trace, _TRACED, spans)) if spans else []
         records.sort(key=_TIME)
+        held_us = [self._span(request)[1] for _, request in rows if request and request.held_us]
+        held = holds(self._source, max(held_us)) if held_us else {}
         pairs = zip(entries, rows, strict=True)
-        return [self._transaction(entry, *row, records) for entry, row in pairs]
+        return [self._transaction(entry, *row, records, held) for entry, row in pairs]
 
     def _rows(self, entry: Entry) -> tuple[ReceiptRow | None, RequestRow | None]:
         if entry.height is None:
@@ -85,6 +88,7 @@ class Lives:
         receipt: ReceiptRow | None,
         request: RequestRow | None,
         records: list[Record],
+        held: dict[RequestRow, str],
     ) -> Transaction:
         source, fields = self._source, msgspec.structs.asdict(entry)
         notes = source.notes
@@ -97,6 +101,8 @@ class Lives:
             events += self._faults(start_us, end_us + (entry.queued_us or 0))
             waits = {part: getattr(request, f"{part}_us") for part in WAITS}
             fields["waits_us"] = {part: wait_us for part, wait_us in waits.items() if wait_us}
+            if request.held_us:
+                fields["held"] = held.get(request, "")
             events += self._at_client(request, records)
             events += self._view_changes(records)
             if not source.trace.is_file():

@@ -139,6 +139,8 @@ def _waited(value: values.Transaction) -> str:
         # If the run saw no proposal, it counts the time in the pool as that of consensus.
         is_joint = part == "consensus" and "pool" not in value.waits_us
         cause = "to be proposed and agreed on" if is_joint else WAITS[part]
+        if part == "held" and value.held:
+            cause = value.held
         text += f", of which {seconds(value.waits_us[part])} {cause}"
     return text
 

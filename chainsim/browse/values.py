@@ -127,6 +127,8 @@ class Transaction(Shown, frozen=True, kw_only=True):
     waits_us: dict[str, int] = {}
     """The parts of ``wait_us``, named like the columns of the table ``requests``."""
     life: tuple[Event, ...] = ()
+    held: str = ""
+    """A phrase on the step or absent party that it waited for; empty if none is on record."""
 
 
 class Block(Shown, frozen=True, kw_only=True):

@@ -105,6 +105,7 @@ class RequestRow(NamedTuple):
     payee: str | None = None
     payment_minor: int | None = None
     asset: str | None = None
+    ticket: int | None = None
 
 
 def headers(database: Database) -> dict[int, HeaderRow]:

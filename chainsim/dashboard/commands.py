@@ -18,7 +18,7 @@ from chainsim.exit_codes import Refused
 from chainsim.runs.live_verbs import SentVerb
 from chainsim.runs.recording import ended
 from chainsim.text.transactions import refusal_line
-from chainsim.text.verbs import remark, stop_reason, unfinished_change
+from chainsim.text.verbs import remark, stop_reason, unfinished_change, with_unit
 from nodes.byzantine import BEHAVIOURS
 from nodes.ledger.codes import E_DUP
 from nodes.ledger.transactions import decode
@@ -146,7 +146,7 @@ def receipts(run: LiveRun, count: int, *, is_paused: bool) -> tuple[tuple[str, s
         if (verb.at or 0) < run.next_us + len(run.recording.verbs):
             result, style = _result(run, sent, is_paused=is_paused)
             hint = " (r opens it)" if latest and _block_of(run, sent) is latest else ""
-            lines.append((f"{verb}: {result}{hint}", style))
+            lines.append((f"{with_unit(verb, run.model.subjects.units)}: {result}{hint}", style))
     return tuple(lines[-count:])
 
 

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 
+from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.results.changes.censorship import Censorship
@@ -47,7 +48,31 @@ def fault_lines(scenario: Scenario, requests: Requests) -> tuple[FaultLine, ...]
             return _until_return(line, fault, history)
         return line
 
-    return tuple(map(completed, fault_periods(requests)))
+    lines = map(completed, fault_periods(requests))
+    return tuple(part for line in lines for part in until_restarts(line, history))
+
+
+def until_restarts(line: FaultLine, history: History) -> Iterator[FaultLine]:
+    """Yield a crash as it turned out: it ends early for nodes that a restart revives."""
+    by_end: dict[int | None, list[str]] = {}
+    for node in line.nodes if line.kind == "crash" else ():
+        back_us = line.from_us
+        for stop in history.stops.get(node, ()):
+            if stop.from_us <= back_us < stop.until_us:
+                back_us = stop.until_us
+        # A move to a standby site also brings a node back, but the fault goes on at the first.
+        is_revived = line.from_us < back_us < (line.until_us or NEVER_US) and any(
+            other.kind == "restart" and node in other.nodes
+            for other in history.faults
+            if line.from_us <= other.from_us <= back_us
+        )
+        by_end.setdefault(back_us if is_revived else line.until_us, []).append(node)
+    if len(by_end) <= 1:
+        yield replace(line, until_us=next(iter(by_end), line.until_us))
+        return
+    for until_us, nodes in by_end.items():
+        part = replace(line, nodes=tuple(nodes), targets=tuple(nodes), until_us=until_us)
+        yield part if line.leader in nodes else replace(part, leader=UNSET)
 
 
 def fault_periods(requests: Requests) -> tuple[FaultLine, ...]:

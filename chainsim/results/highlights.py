@@ -22,6 +22,7 @@ from chainsim.results.permissions import LicenceChanges, licence_steps, reconfig
 from chainsim.results.run_result import RunResult
 from chainsim.results.service.periods import OUTAGE_STATES
 from chainsim.results.spans import Spans
+from chainsim.results.step_highlights import early_refusals, is_incidental, tallies, verb_business
 from chainsim.results.summary_parts.highlight_values import (
     Attack,
     AttackWaits,
@@ -45,7 +46,6 @@ from nodes.ledger.receipts import NETTING
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.plan.order import body_of
 from scenarios.plan.probe import user_receipts
-from scenarios.verbs.outcome import is_harmless
 
 
 def highlights_of(result: RunResult) -> Highlights:
@@ -62,7 +62,9 @@ def highlights_of(result: RunResult) -> Highlights:
         for receipt in user_receipts(block)
         if receipt.client not in attackers and not requests.is_copy(receipt)
     )
-    results -= Counter(_incidental_refusals(requests))
+    results -= Counter(
+        (row.type, row.code) for row in requests.rows if is_incidental(row, requests)
+    )
     system_receipts = (receipt for block in result.chain for receipt in block.system_receipts)
     nettings = (receipt for receipt in system_receipts if receipt.type == NETTING)
     moves = (
@@ -94,6 +96,9 @@ def highlights_of(result: RunResult) -> Highlights:
         oldest_open=_oldest_open(result) or UNSET,
         unserved=result.unserved or UNSET,
         membership_votes=tuple(contested_votes(result)) or UNSET,
+        steps=tallies(requests) or UNSET,
+        verb_business=verb_business(result) or UNSET,
+        early_refusals=early_refusals(result) or UNSET,
     )
 
 
@@ -170,17 +175,6 @@ def _frozen(steps: Sequence[RequestRow], table: SettlementTable) -> tuple[Frozen
             if isinstance(order, tx.FreezeOrder) and order.amount:
                 sums[order.amount.asset] += order.amount.amount
     return tuple(Frozen(asset, table.units.get(asset, ""), total) for asset, total in sums.items())
-
-
-def _incidental_refusals(requests: Requests) -> Iterator[tuple[str, str]]:
-    """Yield the type and code of each refusal of a verb that doesn't decide its outcome: that of a
-    clean-up, of a step that was given up, or of a price that the day has already."""
-    for row in requests.rows:
-        if not row.code.startswith("E_"):
-            continue
-        is_fixed = row.plan and row.plan.verb and is_harmless(row.type, row.code)
-        if is_fixed or row.cleans_up is not None or row.step in requests.stops:
-            yield row.type, row.code
 
 
 def _abandoned(steps: Sequence[RequestRow]) -> dict[str, int]:

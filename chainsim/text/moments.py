@@ -16,6 +16,7 @@ from scenarios.schema import Scenario
 from scenarios.units import UnitError, parse_duration, parse_moment
 
 SECOND_US: Final = 1_000_000
+_HOUR_US: Final = 3_600 * SECOND_US
 
 
 class Clock(msgspec.Struct, frozen=True, kw_only=True, dict=True):
@@ -75,7 +76,8 @@ class Clock(msgspec.Struct, frozen=True, kw_only=True, dict=True):
             return f"{moment:%H:%M:%S.%f}"
         rounded = moment + datetime.timedelta(microseconds=SECOND_US // 2)
         text = f"{rounded if rounded.day == moment.day else moment:%H:%M:%S}"
-        return text.removesuffix(":00")
+        # Beside "00:00:02", a short run's "00:01" would read as one second.
+        return text if SECOND_US <= at_us < _HOUR_US else text.removesuffix(":00")
 
     def span(self, from_us: int, until_us: int | None) -> str:
         """A period, such as ``2027-03-29 10:15 to 12:15``; ``until_us`` is None if it never ends.

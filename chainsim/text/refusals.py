@@ -60,11 +60,26 @@ REFUSALS: Final = {
     REPEAT: "the same transaction had been submitted before",
 }
 """The phrase for each code with which the ledger refuses a transaction."""
+AT_LIMIT: Final = {
+    "programme": "the programme's cap would have been exceeded",
+    "seats": "four validators must remain",
+}
+"""The phrases for the limits that share their code with other refusals."""
 
 
-def refusal(code: str, detail: str = "") -> str:
+def limit_in(detail: str) -> str:
+    """The key of ``AT_LIMIT`` that a receipt's detail refers to; empty if there is none."""
+    match detail and decode_refusal(detail):
+        case details.Detail(details.ISSUANCE_CAP):
+            return "programme"
+        case details.Detail(details.TOO_FEW_REMAIN):
+            return "seats"
+    return ""
+
+
+def refusal(code: str, detail: str = "", limit: str = "") -> str:
     """Says in words why the ledger refused a transaction, with the detail if that says more."""
-    reason = REFUSALS.get(code, f"a rule of the ledger forbade it ({code})")
+    reason = AT_LIMIT.get(limit) or REFUSALS.get(code, f"a rule of the ledger forbade it ({code})")
     match decode_refusal(detail):
         case details.Detail(details.PAST_DEADLINE | details.WRONG_KEY):  # the phrase says as much
             return reason

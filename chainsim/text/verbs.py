@@ -5,9 +5,10 @@ from __future__ import annotations
 from typing import Final
 
 from nodes.ledger.codes import E_DUP, E_UNVERIFIED
+from nodes.ledger.currencies import COMMODITY_UNITS, PLAIN_UNITS, Units
 from nodes.ledger.governance.validators import FEWEST
 from scenarios.verbs.outcome import Remainder, VerbOutcome
-from scenarios.verbs.spec import PlannedVerb
+from scenarios.verbs.spec import PlannedVerb, Verb
 from scenarios.workload.base import Submission
 
 _REMAINDERS: Final = {
@@ -34,6 +35,16 @@ _SEATS: Final = {
     ("revoke", "none"): "{} had no seat",
 }
 """By verb and its effect on a seat: the clause that says so, with a place for the subject."""
+
+
+def with_unit(verb: Verb, units: Units) -> str:
+    """A verb as text, with the commodity's unit that the loader has taken out of its amount."""
+    number, _, series = verb.subject.partition(" ")
+    unit = units.series.get(series)
+    # A whole number beside a series counts minor units.
+    if unit not in COMMODITY_UNITS or unit == PLAIN_UNITS or "." not in number:
+        return str(verb)
+    return str(verb).replace(verb.subject, f"{number.rstrip('0').rstrip('.')} {unit} {series}", 1)
 
 
 def stop_reason(outcome: VerbOutcome, verb: PlannedVerb, step: Submission) -> str:

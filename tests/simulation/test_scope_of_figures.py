@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import pytest
+from msgspec.structs import replace
 
 import chainsim
 from chainsim.dashboard.app import App
@@ -122,7 +123,9 @@ def test_a_completed_day_mentions_what_a_freeze_blocked_on_that_day(run, at, rem
     summary = run(market(*steps), "duration=26h").summary
     assert summary.money.blocked
     assert story_of(summary).recovery.objectives[1][1:] == (True, remark)
-    assert f"the outage was completed{remark and ', '}{remark}." in story(summary)
+    facts = story_of(summary)  # only a longer outage has its objectives told
+    longer = sentences_of(replace(facts, recovery=replace(facts.recovery, longest_us=60_000_000)))
+    assert f"the outage was completed{remark and ', '}{remark}." in " ".join(longer)
 
 
 @pytest.mark.parametrize(

@@ -11,6 +11,7 @@ from chainsim.dashboard.facts import PlannedFault
 from chainsim.dashboard.rows import Row, cells, row, span
 from chainsim.dashboard.scene import Scene
 from chainsim.dashboard.wording import sparkline
+from chainsim.results.fault_lines import until_restarts
 from chainsim.results.figures import HOUR_US, percentile
 from chainsim.results.summary import FaultLine
 from chainsim.results.summary_parts.node_values import shown_deeds
@@ -65,7 +66,7 @@ def timeline(scene: Scene, width: int, height: int) -> list[Row]:
     rows = [row(span(axis.rjust(label + chart + 2), "head"))]
     acted: dict[int, list[FaultLine]] = {}
     for each in scene.model.history.faults:
-        acted.setdefault(each.index, []).append(each)
+        acted.setdefault(each.index, []).extend(until_restarts(each, scene.model.history))
     order = sorted(range(len(faults)), key=lambda i: not _active(acted.get(i, [])))
     first = order if len(faults) > height - 1 else range(len(faults))
     for index in list(first)[: height - 1]:

@@ -23,10 +23,10 @@ from chainsim.results.changes.overtaking import Overtaking, swapped_by_leader, s
 from chainsim.results.changes.pairs import Pair, pairs
 from chainsim.results.changes.relations import Needs
 from chainsim.results.changes.values import MAX_CAUSES, Cause, Kind, joint
-from nodes.ledger.codes import E_LATE
+from nodes.ledger.codes import E_LATE, E_LICENCE
 from nodes.ledger.issuance.auction_book import is_competitive
 from nodes.ledger.receipts import Posting
-from nodes.ledger.transactions import AuctionClose, Bid, BidCommit, BidReveal
+from nodes.ledger.transactions import AuctionClose, Bid, BidCommit, BidReveal, LicenceSet
 from scenarios.plan.order import body_of
 from scenarios.plan.remedies import TOO_LATE, Key
 from scenarios.workload import Submission
@@ -59,11 +59,16 @@ class Causes:
         """For an account's share in a sale: the accounts that its bids or orders name."""
         assert context.genesis is not None, "a run with assets has a genesis"
         self._books: Final = Books(context.genesis)
+        self._revocations: Final[dict[str, Cause]] = {}
+        """The faults that ended a licence, by the detail of the refusals that follow."""
         for request, receipt, _ in reversed(disturbed.foreign):
             step = Submission(0, request.sender, receipt.type, request.operation)
             keys = [("account", it.account) for it in receipt.postings]
             keys += (*relations.provided(step, None), *relations.funds(receipt.postings))
-            self._note(keys, Cause("fault", request.sender, receipt.type))
+            cause = Cause("fault", request.sender, receipt.type)
+            self._note(keys, cause)
+            if isinstance(body := body_of(step), LicenceSet):
+                self._revocations[f"licence of {body.party} is {body.state}"] = cause
         for pair in self.pairs:
             if pair.disturbed.succeeded:
                 self._books.enter(pair.step.party, pair.step.type, pair.step.operation)
@@ -213,6 +218,8 @@ class Causes:
             return _cause("fault", pair)
         if found := self._inherited([pair.deal]) or self._wrong_clock(pair):
             return found
+        if code == E_LICENCE:  # only the refusal names the custodian of an investor
+            return self._revocations.get(pair.row.detail)
         if code and code not in _MISSED:
             return None
         close = self._close_of(pair) if code == E_LATE else None

@@ -6,13 +6,16 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from msgspec.structs import replace
+
 from chainsim.results.expectations.facts import Facts, line, unjudged
 from chainsim.results.summary import IGNORED, ExpectationLine
 from chainsim.results.transactions.request_log import RequestRow
 from chainsim.results.transactions.requests import Requests
+from chainsim.text.amounts import scenario_units
 from chainsim.text.receipts import Refusals
-from chainsim.text.refusals import refusal
-from chainsim.text.verbs import remark, stop_reason, unfinished_change
+from chainsim.text.refusals import limit_in, refusal
+from chainsim.text.verbs import remark, stop_reason, unfinished_change, with_unit
 from nodes.ledger.codes import OK
 from nodes.ledger.receipts import Receipt
 from scenarios.schema import Scenario, is_cut
@@ -60,6 +63,7 @@ def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         return
     receipts = {(receipt.client, receipt.number): receipt for receipt in facts.results()}
     details = Refusals(scenario, (step for step, _ in facts.submissions if step.verb))
+    units = scenario_units(scenario)
     for verb, rows in verbs.steps.items():
         judged = verb.first if verb.first and not verb.is_conflict else verb
         outcome = verbs.outcome(judged, receipts)
@@ -67,28 +71,43 @@ def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         if wanted == ANY_CODE:
             wanted = OK if outcome.ok else IGNORED
         step = _plans(verbs.steps[judged])[outcome.position]
-        got = _result(outcome, judged, step, details)
+        code, why = _result(outcome, judged, step, details)
+        got = f"{code} ({why})" if why else code
         if outcome.code not in ("", OK) and verb.spec.expect_code is None:
             got += f'; if that is intended, add expect_code = "{outcome.code}"'
         covered = remark(outcome, judged) if outcome.ok else ""
-        name = f"{verb.spec} ({verb.spec.origin or _plans(rows)[0].path})"
-        result = line(name, wanted in (outcome.code, IGNORED), wanted, got, covered)
+        text, place = with_unit(verb.spec, units), verb.spec.origin or _plans(rows)[0].path
+        result = line(f"{text} ({place})", wanted in (outcome.code, IGNORED), wanted, got, covered)
         # A user may save at any moment, but a test must wait for the steps that are due.
         may_be_open = step.at_us > scenario.duration or scenario.expect.set_aside is not None
         if is_cut(scenario) and may_be_open and not outcome.code and outcome.receipt is None:
             result = unjudged(result, "the run ends before its result")
+        if not result.ok:
+            clause = f'the step "{text}" {_fate(outcome, wanted, why)} ({code}; {place})'
+            result = replace(result, clause=clause)
         yield result
+
+
+def _fate(outcome: VerbOutcome, wanted: str, why: str) -> str:
+    """The predicate of a sentence on a verb with an unexpected outcome."""
+    words = "succeeded" if outcome.ok else "failed" if outcome.code else "did not finish"
+    if wanted != OK:
+        words = f"was meant to fail with {wanted}, but {words}"
+    link = ":" if "because" in why else " because"
+    return f"{words}{link} {why}" if why else words
 
 
 def _plans(rows: Sequence[RequestRow]) -> list[Submission]:
     return [row.plan for row in rows if row.plan]
 
 
-def _result(outcome: VerbOutcome, verb: PlannedVerb, step: Submission, details: Refusals) -> str:
-    """The code of an outcome, and in brackets the reason of a failure and what it has left."""
+def _result(
+    outcome: VerbOutcome, verb: PlannedVerb, step: Submission, details: Refusals
+) -> tuple[str, str]:
+    """The code of an outcome, and the reason of a failure and what it has left."""
     code, reason = outcome.code, ""
     if outcome.ok:
-        return OK
+        return OK, ""
     if outcome.receipt is None and code:
         reason = stop_reason(outcome, verb, step)
     elif outcome.receipt is None and step.type == "VALIDATOR_UPDATE":
@@ -103,6 +122,5 @@ def _result(outcome: VerbOutcome, verb: PlannedVerb, step: Submission, details: 
     elif outcome.receipt.code == OK:
         reason = f"nothing was delivered, because {refusal(code)}"
     else:
-        reason = refusal(code, details.readable(outcome.detail, step))
-    explanation = "; ".join(filter(None, (reason, remark(outcome, verb))))
-    return f"{code} ({explanation})" if explanation else code
+        reason = refusal(code, details.readable(outcome.detail, step), limit_in(outcome.detail))
+    return code, "; ".join(filter(None, (reason, remark(outcome, verb))))

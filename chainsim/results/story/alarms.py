@@ -218,12 +218,16 @@ def _expected(summary: RunSummary, outcome: Outcome) -> Iterator[str]:
             if outcome.violated == outcome.ignored
             else "the scenario is designed to show this failure"
         )
+    verbs = [line.clause for line in summary.expectations if line.clause and not line.ok]
+    yield from verbs[:MAX_NAMED]
+    if rest := verbs[MAX_NAMED:]:
+        yield f"{plural(len(rest), 'more step')} did not end as expected"
     words = first_few(
         MISSED.get(it.subject, MISSED[None]).format(
             name=_LABELS.get(it.name, it.name), got=it.shown.got, wanted=it.shown.wanted
         )
         for it in summary.expectations
-        if not it.ok and it.subject not in outcome.violated
+        if not (it.ok or it.clause) and it.subject not in outcome.violated
     )
     if words:
         yield f"the run misses its expectations: {'; '.join(words)}"

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Iterable, Iterator
+from collections import Counter, defaultdict
+from collections.abc import Container, Iterable, Iterator
 from typing import Final
 
 from chainsim.results.fork.wording import scope
@@ -15,7 +15,7 @@ from chainsim.results.money.summary.values import Settlements
 from chainsim.results.outcome import Outcome
 from chainsim.results.story.alarms import breaks_only_users_rules, has_only_false_receipts
 from chainsim.results.summary import RunSummary
-from chainsim.results.summary_parts.highlight_values import Highlights
+from chainsim.results.summary_parts.highlight_values import Highlights, VerbBusiness
 from chainsim.text.prose import MAX_NAMED, first_few, listed
 from chainsim.text.quantities import plural
 from chainsim.text.refusals import refusal
@@ -41,6 +41,29 @@ NOUNS: Final[dict[Kind, str]] = {
     "transfer": "transfer",
 }
 """The noun for each kind of business, in the order in which a sentence lists them."""
+
+_VERBS: Final = {
+    "issue": "issue",
+    "pay": "payment",
+    "sell": "sale",
+    "redeem": "redemption",
+    "freeze": "freeze",
+    "unfreeze": "unfreezing",
+    "onboard": "onboarding",
+    "license": "licensing",
+    "suspend": "suspension",
+    "revoke": "revocation",
+    "admit": "admission",
+    "expel": "expulsion",
+}
+_VERB_OF: Final[dict[Kind, str]] = {
+    "allotment": "issue",
+    "auction": "issue",
+    "mint": "issue",
+    "transfer": "pay",
+    "trade": "sell",
+    "burn": "redeem",
+}
 
 _ACTS: Final = {
     "RULES_UPGRADE": "rule upgrade",
@@ -91,6 +114,12 @@ def noun_of(types: Iterable[str]) -> str:
     """The noun that some types of transaction share, or else ``request``."""
     nouns = {_STEPS.get(type_, "request") for type_ in types}
     return nouns.pop() if len(nouns) == 1 else "request"
+
+
+def verb_noun(verbs: Container[VerbBusiness], kind: Kind, series: str, reference: str = "") -> str:
+    """The noun of the verb that asked for some settlements; empty unless verbs asked for all."""
+    is_verb = VerbBusiness(kind, series) in verbs or VerbBusiness(kind, series, reference) in verbs
+    return _VERBS[_VERB_OF[kind]] if is_verb and kind in _VERB_OF else ""
 
 
 def settled(summary: RunSummary, outcome: Outcome) -> Iterator[str]:
@@ -148,6 +177,7 @@ def _deals(summary: RunSummary, totals: Iterable[Total]) -> list[str]:
         for total in every
         if total.outcome != "on-time"
     }
+    verbs = (summary.highlights or Highlights()).verb_business or ()
     deals = Counter[str]()
     rows = Counter[str]()
     for total in sorted(totals, key=lambda total: list(NOUNS).index(total.kind)):
@@ -156,6 +186,10 @@ def _deals(summary: RunSummary, totals: Iterable[Total]) -> list[str]:
         if is_whole and (total.kind, total.series, total.reference) in troubled:
             noun = "allotment" if total.kind == "allotment" else f"{noun} payment"
             is_whole = False
+        elif verb := verb_noun(verbs, total.kind, total.series, total.reference):
+            noun = verb
+            if total.kind in ("transfer", "burn") and not total.currency:
+                noun = f"{'commodity' if total.unit in COMMODITY_UNITS else 'securities'} {verb}"
         elif total.kind == "allotment" and total.series not in offered:
             noun = "auction"
         elif is_exchange(total):
@@ -189,7 +223,10 @@ def _tax(money: Settlements) -> str:
 def rulings(summary: RunSummary) -> Iterator[str]:
     """Yield clauses on the acts that settle nothing, and on the steps that the ledger refused."""
     highlights = summary.highlights or Highlights()
-    done = {tally.type: tally.count for tally in highlights.receipts if tally.code == OK}
+    done = Counter({tally.type: tally.count for tally in highlights.receipts if tally.code == OK})
+    for tally in highlights.steps or ():
+        if tally.code == OK and tally.verb not in ("freeze", "unfreeze"):
+            done -= Counter({tally.type: tally.count})  # it only prepared what its verb asks for
     if acts := [counted(done[type_], noun) for type_, noun in _ACTS.items() if type_ in done]:
         yield f"the ledger recorded {listed(acts)}"
     yield from _effects(summary.money, highlights)
@@ -251,14 +288,20 @@ def reversals(summary: RunSummary) -> Iterator[str]:
 def _refusals(money: Settlements, highlights: Highlights) -> Iterator[str]:
     # Workloads repeat steps to be safe, and a failed settlement has a sentence of its own.
     told = {E_DUP, E_NONCE, *(setback.code for setback in money.setbacks or ())}
-    by_code: dict[str, Counter[str]] = {}
+    by_reason = defaultdict[tuple[str, str], Counter[str]](Counter)
     for tally in highlights.receipts:
         if tally.code.startswith("E_") and tally.code not in told:
-            by_code.setdefault(tally.code, Counter())[_STEPS.get(tally.type, "step")] += tally.count
-    ranked = sorted(by_code.items(), key=lambda entry: -entry[1].total())
-    for number, (code, steps) in enumerate(ranked[:MAX_REASONS]):
+            noun, rest = _STEPS.get(tally.type, "step"), tally.count
+            for part in highlights.steps or ():
+                if (part.type, part.code) == (tally.type, tally.code):
+                    by_reason[tally.code, part.limit][_VERBS.get(part.verb, noun)] += part.count
+                    rest -= part.count
+            if rest > 0:
+                by_reason[tally.code, ""][noun] += rest
+    ranked = sorted(by_reason.items(), key=lambda entry: -entry[1].total())
+    for number, ((code, limit), steps) in enumerate(ranked[:MAX_REASONS]):
         what = counted(steps.total(), next(iter(steps)) if len(steps) == 1 else "step")
-        why = refusal(code)
+        why = refusal(code, limit=limit)
         if code == E_STATE and set(steps) <= {_STEPS["DVP_SETTLE"], _STEPS["AUCTION_SETTLE"]}:
             why = "the deal was not ready to settle, or was already over"
         yield f"{'it' if number else 'the ledger'} refused {what} because {why}"

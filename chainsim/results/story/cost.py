@@ -12,13 +12,13 @@ from msgspec.structs import replace
 from chainsim.results.changes.values import Cause, joint
 from chainsim.results.changes.wording import brief_cause
 from chainsim.results.money.summary import wording
-from chainsim.results.money.summary.obligations import Kind, business_minutes
+from chainsim.results.money.summary.obligations import business_minutes
 from chainsim.results.money.summary.orders import ORDER_NOUNS
 from chainsim.results.money.summary.row_wording import FULL_DAY_US, hours
 from chainsim.results.money.summary.setback_values import Origin, Setback
 from chainsim.results.money.summary.subjects import in_turns
 from chainsim.results.money.summary.values import Breach, HoldUp, Settlements, Sum
-from chainsim.results.story.business import NOUNS, counted, noun_of
+from chainsim.results.story.business import NOUNS, counted, noun_of, verb_noun
 from chainsim.results.story.facts import Story
 from chainsim.results.story.grounds import ledger_reason
 from chainsim.text.prose import MAX_NAMED, first_few, listed
@@ -38,9 +38,14 @@ def own_setbacks(story: Story) -> Iterator[str]:
     """Yield clauses on what is not known to come from the faults, each with its recorded reason."""
     money = story.money
     setbacks = _of_origin(money, "anyway", "unknown")
-    yield from _unknown_blame(story)
-    groups = _grouped(setbacks)
-    for group in groups[:MAX_SETBACKS]:
+    early = _grouped(each for each in setbacks if _precedes_faults(story, each))
+    later = _grouped(each for each in setbacks if not _precedes_faults(story, each))
+    for group in early[:MAX_SETBACKS]:
+        yield f"before any fault, {_what(story, group)}"
+        yield ledger_reason(money, *group)
+    yield _rest(early)
+    yield from _unknown_blame(story, later)
+    for group in later[:MAX_SETBACKS]:
         words = _what(story, group)
         if group[0].is_extra:
             words += ", and does not settle at all without the faults"
@@ -49,20 +54,25 @@ def own_setbacks(story: Story) -> Iterator[str]:
         yield words
         if "safety" not in story.outcome.violated:  # or else the record can't be relied on
             yield ledger_reason(money, *group)
-    yield _rest(groups)
+    yield _rest(later)
     if "open" in story.outcome.concerns or story.is_cut_short or money.waits_only_for_orders:
         yield wording.still_open(money)
     if not money.is_compared and not money.details.count("unsold"):
         yield wording.missed_bids(money)
 
 
-def _unknown_blame(story: Story) -> Iterator[str]:
+def _precedes_faults(story: Story, setback: Setback) -> bool:
+    """Whether the time of a failure clears the faults of it, where no comparison does."""
+    if not story.faults or story.money.is_compared or "safety" in story.outcome.violated:
+        return False
+    return setback.result == "failed" and (setback.asset, setback.code) in story.early_refusals
+
+
+def _unknown_blame(story: Story, groups: Iterable[Sequence[Setback]]) -> Iterator[str]:
     """Warn that the reasons on record, such as a lack of cash, may be effects of the faults."""
     if story.money.is_compared or story.changed or "safety" in story.outcome.violated:
         return
-    grounds = {
-        setback.ground for setback in _of_origin(story.money, "unknown") if not setback.order
-    }
+    grounds = {setback.ground for group in groups for setback in group if not setback.order}
     if story.faults and grounds - {"no-step", "planned-late"}:  # no fault changes the plan
         yield "it is unknown how much of the following the faults caused, directly or indirectly"
         if story.is_cut_short:  # the comparison may have been asked for, but never reached
@@ -192,7 +202,7 @@ def _what(story: Story, group: Sequence[Setback]) -> str:
     """A clause such as "5.00 EUR failed to settle (2 transfers, 10 % of the day's value)"."""
     money = story.money
     sums = wording.by_asset(group)
-    notes = [_business(money, group)]
+    notes = [_business(story, group)]
     if share := _group_share(money, group):
         notes.append(_share(story, share))
     note = ", ".join(filter(None, notes))
@@ -240,27 +250,29 @@ def _lateness(money: Settlements, late_us: int, group: Sequence[Setback]) -> str
     return f"{words}, with {long_duration(day_us)} counting as a day"
 
 
-def _business(money: Settlements, group: Sequence[Setback]) -> str:
-    counts = Counter[Kind]()
-    values = Counter[Kind]()
-    series: dict[Kind, set[str]] = {}
+def _business(story: Story, group: Sequence[Setback]) -> str:
+    counts = Counter[str]()
+    values = Counter[str]()
+    series: dict[str, set[str]] = {}
     for setback in group:
         for business in setback.business:
-            counts[business.kind] += business.count
-            values[business.kind] += business.value
-            series.setdefault(business.kind, set()).add(business.series)
+            verb = verb_noun(story.verb_business, business.kind, business.series)
+            noun = verb or NOUNS[business.kind]
+            counts[noun] += business.count
+            values[noun] += business.value
+            series.setdefault(noun, set()).add(business.series)
     if not all(setback.business for setback in group):
         return plural(sum(setback.count for setback in group), "settlement")
     is_one_asset = len({setback.asset for setback in group}) == 1
-    is_mixed = is_one_asset and ("payment" in counts or "transfer" in counts)
+    is_mixed = is_one_asset and counts.keys() & {"payment", NOUNS["payment"], NOUNS["transfer"]}
     words = []
-    for kind, count in counts.items():
-        name = series[kind].pop() if len(series[kind]) == 1 else ""
+    for noun, count in counts.items():
+        name = series[noun].pop() if len(series[noun]) == 1 else ""
         is_named = name and name != group[0].asset
-        phrase = counted(count, NOUNS[kind]) + (f" of {name}" if is_named else "")
+        phrase = counted(count, noun) + (f" of {name}" if is_named else "")
         # Business in securities must not get lost among plain payments.
-        if is_named and is_mixed and values[kind]:
-            phrase += f" for {wording.rounded(money, values[kind], group[0].asset)}"
+        if is_named and is_mixed and values[noun]:
+            phrase += f" for {wording.rounded(story.money, values[noun], group[0].asset)}"
         words.append(phrase)
     return listed(words)
 
@@ -332,6 +344,8 @@ def _because(story: Story, group: Sequence[Setback]) -> str:
 def _because_of(cause: Cause | None) -> str:
     if cause is None:
         return "because of the faults"
+    if (cause.kind, cause.type) == ("fault", "LICENCE_SET"):
+        return "because a fault revoked a licence"
     if cause.kind == "fault":
         return f"because of the transactions that a fault made {cause.party} send"
     if cause.kind == "absent" and cause.outage:  # in either order

@@ -37,7 +37,12 @@ from chainsim.results.story.sites import (
     unserved,
 )
 from chainsim.results.summary import RunSummary
-from chainsim.results.summary_parts.highlight_values import HeldBack, OrderFate
+from chainsim.results.summary_parts.highlight_values import (
+    HeldBack,
+    Highlights,
+    OrderFate,
+    VerbBusiness,
+)
 from chainsim.results.verdict import coming_stop
 from chainsim.text.moments import Clock
 from chainsim.text.prose import first_few
@@ -105,6 +110,8 @@ class Story(msgspec.Struct, frozen=True, kw_only=True):
     """The warning that divergences will stop a chain that still ran at the end."""
     unserved: tuple[str, ...] = ()
     """The parties whose business waited for long while the network served the others."""
+    verb_business: tuple[VerbBusiness, ...] = ()
+    early_refusals: tuple[tuple[str, str], ...] = ()
 
 
 def story_of(
@@ -138,6 +145,7 @@ def story_of(
     if longest and last_us is not None and not _follows(longest, last_us):
         stopped_at = moment(summary, longest.from_us)
     escapes = (replace(each, order=names.in_order(each.order)) for each in money.escapes or ())
+    highlights = summary.highlights or Highlights()
     return Story(
         outcome=outcome,
         clock=summary.clock,
@@ -188,6 +196,8 @@ def story_of(
         unserved=tuple(unserved(summary, names)),
         cut_off_by=cut_off_by(longest, names) if longest else "",
         stopped_at=stopped_at,
+        verb_business=highlights.verb_business or (),
+        early_refusals=highlights.early_refusals or (),
         caveats=tuple(caveats(summary, outcome)),
         fork=_fork(summary, names),
         hint=spared_standbys(summary, scenario),

@@ -86,6 +86,13 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
     is_extended: bool = False
 
     @property
+    def is_routine(self) -> bool:
+        """Whether both objectives are known to be met without an extension, and every outage is
+        known to be under a minute. A story then omits the objectives."""
+        is_brief = self.longest_us < 60 * _SECOND_US and not self.is_presumed
+        return bool(is_brief and self.resumed_in_time and self.completed and not self.is_extended)
+
+    @property
     def after_fault(self) -> str:
         """A clause on ``after_fault_us``, the part of an outage that is no assumption."""
         if self.after_fault_us is None:

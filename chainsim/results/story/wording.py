@@ -151,7 +151,7 @@ def _stops(story: Story) -> Iterator[str]:
         yield f"{when}service stopped for {length}{why}"
     if recovery.is_over and recovery.is_out_of_hours:
         yield "the market was closed at the time"
-    if recovery.after_fault_us is not None:
+    if recovery.after_fault_us is not None and not recovery.is_routine:
         yield recovery.after_fault
     if doubled := recovery.doubled or recovery.doubled_elsewhere:
         part = long_duration(doubled.length_us)
@@ -171,7 +171,7 @@ def _stops(story: Story) -> Iterator[str]:
 
 def _objectives(story: Story) -> Iterator[str]:
     recovery, money = story.recovery, story.money
-    if not recovery.objectives:
+    if not recovery.objectives or recovery.is_routine:
         return
     if recovery.resumed_in_time is not None:
         verdict = "met" if recovery.resumed_in_time else "missed"

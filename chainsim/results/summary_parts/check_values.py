@@ -96,6 +96,8 @@ class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
     """What the expectation examined, and what it left out."""
     doubt: str | msgspec.UnsetType = msgspec.UNSET
     """A warning that the run's closing line shows, although the expectation is met."""
+    clause: str | msgspec.UnsetType = msgspec.UNSET
+    """For a verb with an unexpected outcome: what the story says. Unset up to release 0.12.0."""
 
     @property
     def shown(self) -> Shown:

@@ -25,6 +25,21 @@ class Tally(msgspec.Struct, frozen=True):
     count: int
 
 
+class StepTally(Tally, frozen=True):
+    """The part of a ``Tally`` that one verb sent, or that one limit refused; each may be empty."""
+
+    verb: str
+    limit: str
+
+
+class VerbBusiness(msgspec.Struct, frozen=True):
+    """Settlements that only verbs asked for: one sale or, without ``reference``, all of a kind."""
+
+    kind: Kind
+    series: str
+    reference: str = ""
+
+
 class Frozen(msgspec.Struct, frozen=True):
     """The total of the freezes that state an amount of one asset."""
 
@@ -204,3 +219,8 @@ class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     """True if an order blocked a settlement on a day that ``completion`` judges; else unset."""
     licence_changes: tuple[LicenceChange, ...] | msgspec.UnsetType = msgspec.UNSET
     """In the order of the chain. Unset if there were none, and up to release 0.12.0."""
+    steps: tuple[StepTally, ...] | msgspec.UnsetType = msgspec.UNSET
+    """This field and the next two are unset if empty, and up to release 0.12.0."""
+    verb_business: tuple[VerbBusiness, ...] | msgspec.UnsetType = msgspec.UNSET
+    early_refusals: tuple[tuple[str, str], ...] | msgspec.UnsetType = msgspec.UNSET
+    """Each asset and code with which settlements failed only before the first fault."""

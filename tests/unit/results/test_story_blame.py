@@ -149,7 +149,7 @@ def test_a_delay_is_the_one_that_the_fault_added_and_not_a_wait_for_cash():
 
 def test_without_a_baseline_a_failure_has_the_ledgers_reason_and_no_other():
     unfunded = pay("1T10:00", "elm", "oak", 5, "TRANSFER")
-    summary = run(unfunded, crash("1T14:00", "ash", "10m"), is_compared=False)
+    summary = run(unfunded, crash("1T09:30", "ash", "10m"), is_compared=False)
     assert "The ledger refused it because elm lacked the cash." in told(summary)
     assert "It is unknown how much of the following the faults caused" in told(summary)
     assert objectives(summary) == []

@@ -1,0 +1,120 @@
+"""A story tells verbs as the user wrote them, and faults as they turned out."""
+
+import re
+
+import pytest
+from msgspec.structs import replace
+
+import chainsim
+from chainsim.results.story.facts import story_of
+from chainsim.results.story.wording import sentences_of
+from chainsim.runs.baseline import BESIDE
+from chainsim.runs.build import build
+from chainsim.runs.recorded import summarise
+from scenarios.loader import load_text
+
+MARKET = """
+schema = 6
+name = "market"
+validators = [
+  { id = "v0", city = "south" }, { id = "v1", city = "south" },
+  { id = "v2", city = "north" }, { id = "v3", city = "north" },
+]
+network.latency = { kind = "constant", value = "5ms" }
+duration = "200s"
+calendar.start = 2027-03-01
+[genesis]
+include = "none"
+currencies = ["USD"]
+policies.programme_cap = "5000 USD"
+parties = [
+  { id = "ministry", role = "ministry", city = "south" },
+  { id = "cb", role = "central-bank", city = "south" },
+  { id = "regulator", role = "licensor", city = "south" },
+  { id = "vault", role = "vault", city = "south" },
+  { id = "east", role = "exchange", city = "south", balance = [] },
+  { id = "ann", role = "investor", city = "south", custodian = "east", balance = ["9000 USD"] },
+  { id = "bob", role = "bank", city = "south", balance = ["500 USD"] },
+]
+series = [
+  { id = "BOND", instrument = "bond", coupon = "5%", maturity_date = 2030-03-01 },
+  { id = "WHEAT", instrument = "commodity", unit = "bushels" },
+]
+"""
+ISSUE = '{ issue = "1000 USD BOND", to = "ann" }'
+SELL = '{ at = "10s", sell = "100 USD BOND", from = "ann", to = "bob", for = "99 USD" }'
+PAY = '{ at = "30s", pay = "1 USD", from = "ann", to = "bob" }'
+
+
+def market(*steps, faults=""):
+    return f"steps = [{', '.join(steps)}]\nfaults = [{faults}]{MARKET}"
+
+
+def run(*steps, faults="", overrides=()):
+    scenario = load_text(market(*steps, faults=faults), overrides=overrides)
+    return summarise(scenario, build(scenario).run(), 0)
+
+
+def told(summary):
+    return " ".join(sentences_of(story_of(summary)))
+
+
+def test_verbs_keep_their_names_and_their_preliminary_steps_stay_out():
+    wheat = '{ issue = "400 bushels WHEAT", to = "ann", price = 5 }'
+    summary = run(ISSUE, wheat, SELL, PAY, '{ redeem = "1 bushel WHEAT", from = "ann" }')
+    assert "2 issues, a sale, a commodity redemption and a payment settled" in told(summary)
+    assert "attestation" not in told(summary)
+    assert {"allotment", "mint", "burn"} < {total.kind for total in summary.money.details.totals}
+    assert any(it.name.startswith("issue 400 bushels WHEAT to") for it in summary.expectations)
+
+
+def test_a_refusal_names_its_verb_and_its_limit():
+    too_much = '{ issue = "4000 bushels WHEAT", to = "ann", price = 5, expect_code = "E_CAP" }'
+    text = told(run(too_much, '{ expel = "v3" }'))
+    assert "refused an issue because the programme's cap would have been exceeded." in text
+    assert "refused an expulsion because four validators must remain." in text
+    assert 'The step "expel v3" failed because four validators must remain, so' in text
+    assert re.search(r"another \(E_QUORUM; [^)]*line 1\)\.", text)
+
+
+@pytest.mark.parametrize(("times", "is_early"), [([1], True), ([20], False), ([1, 20], False)])
+def test_only_a_refusal_before_every_fault_is_cleared_of_them(times, is_early):
+    steps = [f'{{ at = "{at}s", pay = "900 USD", from = "bob", to = "ann" }}' for at in times]
+    text = told(run(*steps, PAY, faults='{ kind = "crash", node = "v3", at = "9s", for = "5s" }'))
+    assert ("Before any fault, 900.00 USD failed" in text) == is_early
+    assert ("unknown how much" in text) != is_early
+
+
+def test_objectives_are_omitted_only_after_brief_and_harmless_outages():
+    crash = '{ kind = "crash", node = "city:north", at = "9s", until = "60s" }'
+    summary = run(ISSUE, SELL, faults=crash)
+    assert "From 00:00:09 to 00:01:00" in told(summary)
+    assert "PFMI" not in told(summary)
+    story = story_of(summary)
+    assert [objective.is_met for objective in story.recovery.objectives] == [True, True]
+    doubts = {"longest_us": 60_000_000, "is_extended": True, "is_presumed": True, "completed": None}
+    for field, value in doubts.items():
+        other = replace(story, recovery=replace(story.recovery, **{field: value}))
+        assert "PFMI" in " ".join(sentences_of(other))
+
+
+def test_a_restart_ends_a_crash_only_for_its_own_node():
+    faults = '{ kind = "crash", node = "city:north", at = "4s", until = "22s" }, '
+    summary = run(PAY, faults=faults + '{ kind = "restart", node = "v2", at = "12s" }')
+    assert "From 00:00:04 to 00:00:12, v2 " in told(summary)
+    assert "From 00:00:04 to 00:00:22, v3 " in told(summary)
+
+
+def test_a_revoked_licence_is_the_cause_of_the_refusals_of_its_investors():
+    fault = '{ kind = "revoke-licence", node = "east", at = "5s" }'
+    summary = run(ISSUE, SELL, PAY, faults=fault, overrides=[BESIDE])
+    assert set(summary.changes.by_cause) == {"fault"}
+    assert "ecause a fault revoked a licence" in told(summary)
+
+
+def test_a_held_step_names_the_absent_party_and_the_step_that_it_waited_for(tmp_path):
+    file = tmp_path / "market.toml"
+    crash = '{ kind = "crash", node = "bob", at = "9s", for = "100s" }'
+    file.write_text(market(ISSUE, SELL, faults=crash))
+    shown = " ".join(repr(chainsim.run(file, out=tmp_path / "run").chain.find("ann#3")).split())
+    assert "for the absent party bob and for the step bob#1 (DVP_ACCEPT)" in shown
