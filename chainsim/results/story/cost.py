@@ -28,6 +28,9 @@ from nodes.ledger.codes import E_DEADLINE, E_FREE_BAL, E_FUNDS
 _OF_PAYERS: Final = (E_DEADLINE, E_FREE_BAL, E_FUNDS)
 """The refusals whose explanation names the payers."""
 
+_RESULTS: Final = {"unpaid": ("unpaid",), "failed": ("failed", "unsold"), "late": ("late", "later")}
+"""The results of setbacks that make up each concern."""
+
 MIN_DELAY_US: Final = 60_000_000
 
 MAX_SETBACKS: Final = 4
@@ -37,28 +40,23 @@ MAX_SETBACKS: Final = 4
 def own_setbacks(story: Story) -> Iterator[str]:
     """Yield clauses on what is not known to come from the faults, each with its recorded reason."""
     money = story.money
-    setbacks = _of_origin(money, "anyway", "unknown")
-    early = _grouped(each for each in setbacks if _precedes_faults(story, each))
-    later = _grouped(each for each in setbacks if not _precedes_faults(story, each))
-    for group in early[:MAX_SETBACKS]:
-        yield f"before any fault, {_what(story, group)}"
-        yield ledger_reason(money, *group)
+    early, later = _own_groups(story)
+    for group in early[:MAX_SETBACKS] + later[:MAX_SETBACKS]:
+        yield from _own(story, group)
     yield _rest(early)
-    yield from _unknown_blame(story, later)
-    for group in later[:MAX_SETBACKS]:
-        words = _what(story, group)
-        if group[0].is_extra:
-            words += ", and does not settle at all without the faults"
-        elif group[0].origin == "anyway" and not group[0].order:
-            words = f"with or without the faults, {words}"
-        yield words
-        if "safety" not in story.outcome.violated:  # or else the record can't be relied on
-            yield ledger_reason(money, *group)
     yield _rest(later)
+    yield from _unknown_blame(story)
     if "open" in story.outcome.concerns or story.is_cut_short or money.waits_only_for_orders:
         yield wording.still_open(money)
     if not money.is_compared and not money.details.count("unsold"):
         yield wording.missed_bids(money)
+
+
+def _own_groups(story: Story) -> tuple[list[list[Setback]], list[list[Setback]]]:
+    """The setbacks that are not known to come from the faults: before any fault, and later."""
+    setbacks = _of_origin(story.money, "anyway", "unknown")
+    early = _grouped(each for each in setbacks if _precedes_faults(story, each))
+    return early, _grouped(each for each in setbacks if not _precedes_faults(story, each))
 
 
 def _precedes_faults(story: Story, setback: Setback) -> bool:
@@ -68,13 +66,62 @@ def _precedes_faults(story: Story, setback: Setback) -> bool:
     return setback.result == "failed" and (setback.asset, setback.code) in story.early_refusals
 
 
-def _unknown_blame(story: Story, groups: Iterable[Sequence[Setback]]) -> Iterator[str]:
+def worst_setbacks(story: Story) -> list[Iterator[str]]:
+    """The passages on every default, on any order that stopped a failing run's business, and on
+    the worst other concern, in which the faults' harm goes first. Empty without any of these."""
+    groups = _grouped(_of_origin(story.money, "faults"))[:MAX_SETBACKS]
+    early, later = _own_groups(story)
+    groups += later[:MAX_SETBACKS] + early[:MAX_SETBACKS]
+    chosen = list(filter(_is_default, groups))
+    if story.outcome.tone == "bad":
+        chosen += [group for group in groups if group[0].is_rightly_blocked][:1]
+    harms = [
+        group
+        for concern in story.outcome.concerns
+        for group in groups
+        if group[0].result in _RESULTS.get(concern, ()) and not group[0].is_rightly_blocked
+    ]
+    chosen += [group for group in harms[:1] if group not in chosen]
+    passages = [(_caused if it[0].origin == "faults" else _own)(story, it) for it in chosen]
+    return [*passages, _unknown_blame(story)] if harms else passages
+
+
+def _is_default(group: Sequence[Setback]) -> bool:
+    return any(setback.defaults for setback in group)
+
+
+def _own(story: Story, group: Sequence[Setback]) -> Iterator[str]:
+    words = _what(story, group)
+    if _precedes_faults(story, group[0]):
+        words = f"before any fault, {words}"
+    elif group[0].is_extra:
+        words += ", and does not settle at all without the faults"
+    elif group[0].origin == "anyway" and not group[0].order:
+        words = f"with or without the faults, {words}"
+    yield words
+    if "safety" not in story.outcome.violated:  # or else the record can't be relied on
+        yield ledger_reason(story.money, *group)
+
+
+def _caused(story: Story, group: Sequence[Setback]) -> Iterator[str]:
+    money = story.money
+    yield f"{_because(story, group)}, {_what(story, group)}"
+    if group[0].order:
+        yield ledger_reason(money, group[0])
+    if group[0].result == "later":
+        baseline = _lateness(money, max(setback.baseline_us for setback in group), group)
+        yield f"without the faults, it settles {baseline}"
+
+
+def _unknown_blame(story: Story) -> Iterator[str]:
     """Warn that the reasons on record, such as a lack of cash, may be effects of the faults."""
     if story.money.is_compared or story.changed or "safety" in story.outcome.violated:
         return
-    grounds = {setback.ground for group in groups for setback in group if not setback.order}
+    early, later = _own_groups(story)
+    grounds = {setback.ground for group in later for setback in group if not setback.order}
     if story.faults and grounds - {"no-step", "planned-late"}:  # no fault changes the plan
-        yield "it is unknown how much of the following the faults caused, directly or indirectly"
+        harm = "later harm" if early else "harm"
+        yield f"it is unknown how much of the {harm} the faults caused, directly or indirectly"
         if story.is_cut_short:  # the comparison may have been asked for, but never reached
             yield "to find out, let a run with expect.beside=undisturbed finish"
         else:
@@ -85,25 +132,20 @@ def added_by_faults(story: Story) -> Iterator[str]:
     """Yield clauses on the differences from the run without faults."""
     money = story.money
     if not money.is_compared:
-        yield from _balances(story)
+        yield from balances(story)
         yield from _held_back(story)
         return
-    yield from _escapes(story)
+    yield from escapes(story)
     if money.escapes:  # further down, the same payments would read as additional ones
         yield from story.reversals
-    held = list(_held_up(story))
+    held = list(held_up(story))
     yield from held
     breaches = _of_origin(money, "faults")
     if not held and not breaches:
         yield story.delayed
     groups = _grouped(breaches)
     for group in groups[:MAX_SETBACKS]:
-        yield f"{_because(story, group)}, {_what(story, group)}"
-        if group[0].order:
-            yield ledger_reason(money, group[0])
-        if group[0].result == "later":
-            baseline = _lateness(money, max(setback.baseline_us for setback in group), group)
-            yield f"without the faults, it settles {baseline}"
+        yield from _caused(story, group)
     yield _rest(groups)
     if money.totals and story.faults and not breaches and not story.is_cut_short:
         if money.count("open"):
@@ -122,7 +164,8 @@ def added_by_faults(story: Story) -> Iterator[str]:
     yield from _held_back(story)
 
 
-def _escapes(story: Story) -> Iterator[str]:
+def escapes(story: Story) -> Iterator[str]:
+    """Yield clauses on the value that escaped each order."""
     fates = iter(story.order_fates)
     for escape in (story.money.escapes or ())[:MAX_SETBACKS]:
         value = wording.rounded(story.money, escape.value, escape.asset)
@@ -138,7 +181,7 @@ def _escapes(story: Story) -> Iterator[str]:
 
 def _held_back(story: Story) -> Iterator[str]:
     """State the cooperation on which the result rests, and how to run without it."""
-    if not (step := story.held_back):
+    if not (step := story.held_back) or step.is_expected:
         return
     if step.blocked:
         yield (
@@ -189,7 +232,7 @@ def _grouped(setbacks: Iterable[Setback]) -> list[list[Setback]]:
             setback
         )
     # An authority meant to block its rows, so they must not crowd out what went wrong.
-    return sorted(groups.values(), key=lambda group: bool(group[0].order))
+    return sorted(groups.values(), key=lambda group: (not _is_default(group), bool(group[0].order)))
 
 
 def _rest(groups: Sequence[Sequence[Setback]]) -> str:
@@ -357,7 +400,8 @@ def _hold_ups(money: Settlements) -> list[HoldUp]:
     return [each for each in money.hold_ups if each.value_held_up][: wording.MAX_ASSETS]
 
 
-def _held_up(story: Story) -> Iterator[str]:
+def held_up(story: Story) -> Iterator[str]:
+    """Yield clauses on the most value that waited at one moment."""
     money = story.money.shown
     opening = "at the worst moment, the faults"
     for held in _hold_ups(money):
@@ -401,7 +445,8 @@ def _refused(story: Story, asset: str) -> int:
     return sum(it.value for it in failed if it.origin == "faults" and it.asset == asset)
 
 
-def _balances(story: Story) -> Iterator[str]:
+def balances(story: Story) -> Iterator[str]:
+    """Yield clauses on changed balances, unless a setback explains them."""
     money = story.money
     is_told = money.is_compared and money.has_harm_by_faults
     if story.changed and not is_told and not story.is_cut_short:
@@ -418,7 +463,7 @@ def _bearers(story: Story) -> Iterator[str]:
             yield f"the payments that were late only with the faults went to {waiting}"
         else:
             yield f"the late payments went to {waiting}"
-    yield from _balances(story)
+    yield from balances(story)
     if need := story.need:
         extra = wording.rounded(story.money, need.extra, need.currency)
         if any(impact.is_unsettled for impact in story.money.impacts):

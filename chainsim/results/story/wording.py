@@ -9,6 +9,7 @@ from chainsim.results.money.summary import wording
 from chainsim.results.outcome import LONG_OUTAGE_US
 from chainsim.results.service.periods import State
 from chainsim.results.story.business import NOUNS, counted
+from chainsim.results.story.conclusion import conclusion, moved_first
 from chainsim.results.story.cost import added_by_faults, own_setbacks
 from chainsim.results.story.facts import Story
 from chainsim.results.summary_parts.outcome_values import Concern
@@ -52,9 +53,9 @@ AMBER: Final[dict[Concern, str]] = {
 def sentences_of(
     story: Story, *, has_objectives: bool = False, draws_fork: bool = False
 ) -> tuple[str, ...]:
-    """The story's sentences, joined into a string for each paragraph: any fork and alarms, the
-    business, the faults, and what they added. An output that ``has_objectives`` or ``draws_fork``
-    shows those itself."""
+    """The story's sentences, joined into a string for each paragraph: any fork, the conclusion,
+    the business, the faults, and what they added. An output that ``has_objectives`` or
+    ``draws_fork`` shows those itself."""
     objectives = [] if has_objectives else _objectives(story)
     closing = [*objectives, wording.extension(story.money), *story.caveats, _amber(story)]
     closing.append(story.hint)
@@ -80,7 +81,8 @@ def sentences_of(
     fork = ""
     if (told := story.fork) and not draws_fork:
         fork = " ".join((told.heading, sentences(told.branches), *told.findings, told.remarks))
-    return tuple(filter(None, (fork, *map(sentences, paragraphs))))
+    opening = conclusion(story, _service(story), _amber(story))
+    return tuple(filter(None, (fork, *map(sentences, moved_first(opening, paragraphs)))))
 
 
 def _faults(story: Story) -> Iterator[str]:

@@ -207,7 +207,7 @@ def test_totals_and_parties_count_coupons_and_transfers_together(market: Observe
 
 
 def test_without_a_comparison_no_money_is_attributed_to_a_fault(market: Observed) -> None:
-    assert "It is unknown how much of the following the faults caused" in banner(market.summary)
+    assert "It is unknown how much of the harm the faults caused" in banner(market.summary)
 
 
 def test_a_payment_that_fails_in_both_runs_is_not_put_under_the_outage(tmp_path: Path) -> None:

@@ -46,6 +46,10 @@ def delayed():
 def test_an_unsold_issue_names_both_absent_bidders_and_the_issuer():
     summary = run(text=AUCTION)
     assert sentences_of(pickle.loads(pickle.dumps(story_of(summary)))) == (
+        (
+            "Because b and c missed the auction, 4.00 trillion IDR of face value stayed unsold "
+            "(an auction of FR, 50 % of the day's value)."
+        ),
         "An allotment settled on time: 3.99 trillion IDR.",
         "The ledger refused 2 bids because the request came after the close.",
         (
@@ -54,9 +58,7 @@ def test_an_unsold_issue_names_both_absent_bidders_and_the_issuer():
         ),
         (
             "At the worst moment, the faults held up 3.99 trillion IDR, 50 % of the day's value. "
-            "None of it had settled when the run ended. Because b and c missed the auction, "
-            "4.00 trillion IDR of face value stayed unsold (an auction of FR, 50 % of the day's "
-            "value). The shortfall fell on treasury."
+            "None of it had settled when the run ended. The shortfall fell on treasury."
         ),
         (
             "The result needs attention because of failed settlements, changed balances, "

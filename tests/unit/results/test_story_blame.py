@@ -151,7 +151,7 @@ def test_without_a_baseline_a_failure_has_the_ledgers_reason_and_no_other():
     unfunded = pay("1T10:00", "elm", "oak", 5, "TRANSFER")
     summary = run(unfunded, crash("1T09:30", "ash", "10m"), is_compared=False)
     assert "The ledger refused it because elm lacked the cash." in told(summary)
-    assert "It is unknown how much of the following the faults caused" in told(summary)
+    assert "It is unknown how much of the harm the faults caused" in told(summary)
     assert objectives(summary) == []
     assert "the available balance was too low" in told(as_stored_by_an_older_release(summary))
     (setback,) = summary.money.setbacks

@@ -48,7 +48,8 @@ def test_a_loss_beside_a_fault_is_not_attributed_without_a_comparison():
     scenario = load("cap-race")
     result = build(scenario, memoise=True, baseline="unread").run()
     story = told(summarise(scenario, result, 0))
-    assert "expect.beside=undisturbed. 150.82 billion PKR" in story
+    assert story.startswith("150.82 billion PKR")
+    assert story.index("expect.beside=undisturbed.") < story.index("settled on time")
     assert "Because" not in story
 
 

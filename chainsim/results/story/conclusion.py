@@ -1,0 +1,74 @@
+"""Chooses the passages with which a story begins: its worst concern, the amount and the cause.
+
+These passages move to the front, so the conclusion adds no sentence and can't contradict the rest.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+
+from chainsim.results.money.summary import wording
+from chainsim.results.story import cost
+from chainsim.results.story.facts import Story
+
+Passage = Iterable[str]
+"""Consecutive clauses of one paragraph. They move together, since they refer to each other."""
+
+
+def conclusion(story: Story, service: Passage, amber: str) -> list[Passage]:
+    """The opening passages; none if the story can begin with what settled. ``service`` tells the
+    outages, and ``amber`` lists the concerns."""
+    alarms = [*story.alarms, story.holdings]
+    if story.fork or story.is_cut_short or "safety" in story.outcome.violated:
+        return [alarms]  # every amount is in doubt
+    worst = _worst_concern(story, service, amber)
+    # As in the verdict, only harm to money goes before a missed expectation.
+    if story.outcome.violated or not (story.money.escapes or cost.worst_setbacks(story)):
+        return [alarms, *worst]
+    return [*worst, alarms]
+
+
+def _worst_concern(story: Story, service: Passage, amber: str) -> list[Passage]:
+    concern = next(iter(story.outcome.concerns), None)
+    if story.money.escapes:
+        return [cost.escapes(story), story.reversals, *cost.worst_setbacks(story)]
+    if setbacks := cost.worst_setbacks(story):
+        return [*setbacks]
+    if concern is None:
+        return []
+    # Among several faults, the story doesn't know which one to blame.
+    fault = story.faults if len(story.faults) == 1 else ()
+    outage = [fault, service, cost.held_up(story)]
+    passages: dict[str, list[Passage]] = {
+        "overnight": [story.credit],
+        "changed": [cost.balances(story)],
+        "open": [[wording.still_open(story.money)], *outage],
+        "missed-bids": [[wording.missed_bids(story.money)]],
+        "extended": [[wording.extension(story.money)], *outage],
+        "censored": [[amber], story.faults, story.defences],
+        "diverged": [[amber], story.faults],
+        "resisted": [[amber], story.faults],
+        "outage": outage,
+        "short-outages": outage,
+        "unserved": [fault, story.entry_failures, story.unserved, cost.held_up(story)],
+    }
+    return passages.get(concern, [[amber], story.caveats])
+
+
+def moved_first(passages: Iterable[Passage], paragraphs: Sequence[Passage]) -> list[list[str]]:
+    """The paragraphs without these passages, after a new first one that has them."""
+    first: list[str] = []
+    rest = [list(filter(None, paragraph)) for paragraph in paragraphs]
+    for passage in passages:
+        first += _take(list(filter(None, passage)), rest)
+    return [first, *rest]
+
+
+def _take(clauses: list[str], paragraphs: list[list[str]]) -> list[str]:
+    """Remove and return a passage; nothing if the story doesn't tell it."""
+    for paragraph in paragraphs:
+        for start in range(len(paragraph)):
+            if paragraph[start : start + len(clauses)] == clauses:
+                del paragraph[start : start + len(clauses)]
+                return clauses
+    return []
