@@ -118,3 +118,17 @@ def test_a_held_step_names_the_absent_party_and_the_step_that_it_waited_for(tmp_
     file.write_text(market(ISSUE, SELL, faults=crash))
     shown = " ".join(repr(chainsim.run(file, out=tmp_path / "run").chain.find("ann#3")).split())
     assert "for the absent party bob and for the step bob#1 (DVP_ACCEPT)" in shown
+
+
+def test_a_planned_admission_is_told_before_the_faults():
+    crash = '{ kind = "crash", node = "v3", at = "20s", for = "5s" }'
+    text = told(run('{ admit = "east" }', PAY, faults=crash))
+    assert text.rindex("east joined the validators") < text.index("v3 was down")
+
+
+def test_a_step_that_escapes_an_order_keeps_its_verb():
+    crash = '{ kind = "crash", node = "regulator", at = "5s", for = "90s" }'
+    summary = run(
+        '{ at = "20s", freeze = "ann", by = "regulator" }', PAY, faults=crash, overrides=[BESIDE]
+    )
+    assert "The faults let a payment slip through." in told(summary)

@@ -116,6 +116,16 @@ def noun_of(types: Iterable[str]) -> str:
     return nouns.pop() if len(nouns) == 1 else "request"
 
 
+def _steps(types: list[str], summary: RunSummary) -> str:
+    """Count steps of these types, by their verb if they share a type that only one verb sent."""
+    highlights = summary.highlights or Highlights()
+    parts = [part for part in highlights.steps or () if {part.type} == set(types) and part.verb]
+    count = sum(tally.count for tally in highlights.receipts if tally.type in types)
+    if len({part.verb for part in parts}) == 1 and sum(part.count for part in parts) == count:
+        return counted(len(types), _VERBS[parts[0].verb])
+    return counted(len(types), noun_of(types))
+
+
 def verb_noun(verbs: Container[VerbBusiness], kind: Kind, series: str, reference: str = "") -> str:
     """The noun of the verb that asked for some settlements; empty unless verbs asked for all."""
     is_verb = VerbBusiness(kind, series) in verbs or VerbBusiness(kind, series, reference) in verbs
@@ -271,7 +281,7 @@ def reversals(summary: RunSummary) -> Iterator[str]:
         elif step.undisturbed == OK and step.disturbed.startswith("E_"):
             blocked.append(step.type)
     for code, types in list(let_through.items())[:MAX_REASONS]:
-        what = counted(len(types), noun_of(types))
+        what = _steps(types, summary)
         them = "it" if len(types) == 1 else "them"
         if code in (E_FREE_BAL, E_FUNDS):  # a lack of funds is no ban that a step could evade
             yield f"{what} had enough funds only with the faults"
@@ -282,7 +292,7 @@ def reversals(summary: RunSummary) -> Iterator[str]:
             yield f"the faults let {what} slip through"
         yield f"without the faults, the ledger refused {them} because {refusal(code)}"
     if blocked:
-        yield f"the ledger refused {counted(len(blocked), noun_of(blocked))} only with the faults"
+        yield f"the ledger refused {_steps(blocked, summary)} only with the faults"
 
 
 def _refusals(money: Settlements, highlights: Highlights) -> Iterator[str]:

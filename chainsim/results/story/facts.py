@@ -26,7 +26,7 @@ from chainsim.results.story.membership_votes import vote_clauses
 from chainsim.results.story.names import Names, party_names, party_of
 from chainsim.results.story.network import aftermath, defences
 from chainsim.results.story.parties import PartyTable, party_tables
-from chainsim.results.story.permissions import licences
+from chainsim.results.story.permissions import are_seats_business, licences, membership
 from chainsim.results.story.recovery import Recovery, interruptions, recovery_of
 from chainsim.results.story.setbacks import named_setbacks
 from chainsim.results.story.sites import (
@@ -146,13 +146,14 @@ def story_of(
         stopped_at = moment(summary, longest.from_us)
     escapes = (replace(each, order=names.in_order(each.order)) for each in money.escapes or ())
     highlights = summary.highlights or Highlights()
+    seats = membership(summary, names) if are_seats_business(summary) else ()
     return Story(
         outcome=outcome,
         clock=summary.clock,
         alarms=tuple(alarms(summary, outcome)),
         is_cut_short=summary.is_cut_short,
         business=tuple(settled(summary, outcome)),
-        rulings=(*licences(summary, names), *rulings(summary)),
+        rulings=(*licences(summary, names), *seats, *rulings(summary)),
         reversals=tuple(reversals(summary)),
         faults=tuple(clause for _, clause in events),
         links=unreliable_links(scenario),

@@ -9,7 +9,7 @@ from chainsim.results.outcome import Outcome, gravely_censored
 from chainsim.results.story.business import counted, noun_of
 from chainsim.results.story.faults import moment
 from chainsim.results.story.names import Names
-from chainsim.results.story.permissions import membership
+from chainsim.results.story.permissions import are_seats_business, membership
 from chainsim.results.summary import FaultLine, RunSummary
 from chainsim.results.summary_parts.highlight_values import Highlights
 from chainsim.results.validators.tolerance import shielding, voters_of, worst_coalition
@@ -77,7 +77,8 @@ def _attacks(summary: RunSummary, highlights: Highlights, names: Names) -> Itera
 def aftermath(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[str]:
     """Yield clauses on repairs, on changes of the validator set, and on the state at the end."""
     highlights = summary.highlights or Highlights()
-    yield from membership(summary, names)
+    if not are_seats_business(summary):
+        yield from membership(summary, names)
     if not summary.fork:  # or else each branch has its own answer
         yield from _fate_of_censored(summary, names)
     if "safety" in outcome.violated:  # little else of the record could be relied on

@@ -16,6 +16,7 @@ from chainsim.results.summary_parts.highlight_values import (
 )
 from chainsim.text.prose import listed
 from chainsim.text.quantities import plural
+from nodes.ledger.codes import OK
 
 MAX_SENTENCES: Final = 8
 """Further changes of licences, or of validators, are only counted."""
@@ -63,6 +64,14 @@ def licences(summary: RunSummary, names: Names) -> Iterator[str]:
         yield f"{when}, {template.format(names.of(change.party for change in group))}"
     if rest := sum(len(group) for _, group in groups[MAX_SENTENCES:]):
         yield f"{plural(rest, 'further change')} of licences followed"
+
+
+def are_seats_business(summary: RunSummary) -> bool:
+    """Whether verbs asked for every change of seats, which then must not read as a fault's."""
+    highlights = summary.highlights or Highlights()
+    key = "VALIDATOR_UPDATE", OK
+    asked = sum(tally.count for tally in highlights.steps or () if (tally.type, tally.code) == key)
+    return asked >= len(highlights.reconfigurations)
 
 
 def membership(summary: RunSummary, names: Names) -> Iterator[str]:
