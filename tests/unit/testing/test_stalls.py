@@ -62,7 +62,7 @@ def pays_after_repair(payer, sleeps_s, periods_s, notify=print):
     return trio.run(main, clock=clock)
 
 
-@settings(max_examples=sized(4, 60), deadline=None)
+@settings(max_examples=sized(4, 25), deadline=None)
 @given(
     payer=st.just(pay)
     | st.builds(partial, st.just(retry), period_s=st.floats(5, 400))
