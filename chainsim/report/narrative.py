@@ -123,8 +123,9 @@ def _money(summary: RunSummary) -> Iterator[str]:
 
 def seats(summary: RunSummary, names: Names) -> str:
     """A sentence on who is a validator at the end; empty if the run doesn't record that."""
-    members = (it for it in summary.nodes if not it.removed and it.standing != "not admitted")
-    holders = [names.party(node.id) for node in members]
+    # A node that was never admitted has no term. Early releases recorded none at all.
+    admitted = [node for node in summary.nodes if node.terms] or summary.nodes
+    holders = [names.party(node.id) for node in admitted if not node.removed]
     if rest := holders[MAX_SEATS:]:
         holders[MAX_SEATS:] = [f"{len(rest)} more"]
     return f"At the end, the validators' seats were held by {listed(holders)}." if holders else ""

@@ -11,7 +11,7 @@ from chainsim.results.story.names import Names
 from chainsim.results.story.wording import sentences_of
 from chainsim.results.verdict import full_verdict, result_line, verdict
 from scenarios.loader import load_text
-from tests.simulation.test_screening import estimate
+from tests.simulation.estimated import estimate
 
 WEEK = """
 schema = 5

@@ -19,10 +19,9 @@ from chainsim.runs.build import build
 from chainsim.runs.forks import Forks
 from chainsim.stress_testing.outages.variants import Variants
 from chainsim.stress_testing.screening import estimates, rows
-from chainsim.stress_testing.screening.estimates import Undisturbed
-from chainsim.stress_testing.screening.market import Market
 from chainsim.stress_testing.screening.probe import Probe
 from scenarios.moved_outages import with_moved_outages
+from tests.simulation.estimated import estimate
 from tests.simulation.screened_day import DAY
 
 pytestmark = pytest.mark.usefixtures("shared_runs")
@@ -43,15 +42,6 @@ def values(result):
         )
         for row in result.rows
     }
-
-
-def estimate(scenario):
-    setup = build(undisturbed(scenario))
-    probe = Probe(setup)
-    pace = probe.health().pace
-    market = Market(setup, pace)
-    market.run(scenario.faults[0].at)
-    return Undisturbed(setup, pace).estimate(market, probe.schedule(scenario.faults)), market
 
 
 def test_a_screened_test_has_the_values_worked_out_by_hand_and_confirms_the_worst_three():

@@ -1,0 +1,16 @@
+"""Screens the faults of one scenario."""
+
+from chainsim.runs.baseline import undisturbed
+from chainsim.runs.build import build
+from chainsim.stress_testing.screening.estimates import Undisturbed
+from chainsim.stress_testing.screening.market import Market
+from chainsim.stress_testing.screening.probe import Probe
+
+
+def estimate(scenario):
+    setup = build(undisturbed(scenario))
+    probe = Probe(setup)
+    pace = probe.health().pace
+    market = Market(setup, pace)
+    market.run(scenario.faults[0].at)
+    return Undisturbed(setup, pace).estimate(market, probe.schedule(scenario.faults)), market
