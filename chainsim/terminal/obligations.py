@@ -58,7 +58,9 @@ def _parts(owed: Obligations, clock: Clock) -> Iterator[RenderableType]:
             lines.append(f"due {clock.at(row.due_us)}")
         words = "\n".join(filter(None, (*lines, wording.attribution(row))))
         outcome = Text(words, STYLES.get(row.outcome, STYLES["late"]))
-        names = map(Text, (row.debtor, row.creditor, f"{row.kind} {row.reference}".strip()))
+        asset = "" if row.currency else f"of {row.series}"  # a face value would read as cash
+        subject = " ".join(filter(None, (row.kind, row.reference, asset)))
+        names = map(Text, (row.debtor, row.creditor, subject))
         worst.add_row(*names, "\n".join(wording.amounts(owed, row)), outcome)
     worst.columns[3].no_wrap = True
     worst.columns[4].no_wrap = not any(it.reason or it.baseline for it in shown)  # long texts

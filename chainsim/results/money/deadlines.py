@@ -33,6 +33,7 @@ class Deadlines(NamedTuple):
     """The planned end of the run. Until then, an extended day may still save an unsettled row."""
     is_cut: bool = False
     """Whether the plan goes on after that end, as in a run that was saved half-way."""
+    first_fault_us: int | None = None
 
     def judge(self, row: Movement) -> Movement:
         """The row with its due time, outcome and lateness."""
@@ -49,10 +50,17 @@ class Deadlines(NamedTuple):
             outcome == "on-time"
             and plan.at_us is not None
             and end_us - plan.at_us > self.tolerance_us
+            and not self._only_took_its_turn(row, end_us)
         )
         return replace(
             row, due=due, plan=plan, outcome=outcome, lateness=lateness, is_delayed=is_delayed
         )
+
+    def _only_took_its_turn(self, row: Movement, settled_us: int) -> bool:
+        """Whether a verb without ``at``, which just follows others, settled before any fault."""
+        step = row.plan.origin.plan if row.plan.origin else None
+        is_calm = self.first_fault_us is None or settled_us < self.first_fault_us
+        return bool(is_calm and step and step.verb and step.verb.spec.at is None)
 
     def _outcome(self, row: Movement, due: Due) -> Outcome:
         ending, is_auction = row.ending, row.kind == "auction"

@@ -278,6 +278,7 @@ class SettlementLog:
             self._tolerance_us,
             scenario.duration,
             is_cut=is_cut(scenario),
+            first_fault_us=min((it.from_us for it in requests.history.faults), default=None),
         )
 
     def real_calendar(self) -> RealCalendar | None:
