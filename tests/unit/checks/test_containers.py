@@ -37,6 +37,7 @@ EXEMPT = {
     "node._configurations": "one permanent record per epoch",
     "node._log.ends": "one permanent record per epoch",
     "node._cosigners": "configuration",
+    "node._directory": "configuration, which no message can change",
     "node._verifier": "shared by all nodes; it has its own limits",
     "core.configurations": "one permanent record per epoch",
     "core._kinds": "a constant table of verifiers",
