@@ -18,7 +18,7 @@ from chainsim.results.transactions.request_log import RequestRow
 from chainsim.testing.errors import WrongUse
 from chainsim.testing.party import READ_US, Controls
 from chainsim.testing.pending import Pending
-from chainsim.testing.stalls import Stall
+from chainsim.testing.stalls import STALL_RETRIES, STALL_WAKE_UPS, Stall
 from chainsim.testing.trio_seed import timers
 
 T = TypeVar("T")
@@ -191,7 +191,12 @@ class TaskDriver:
         """The error for a party whose request has stalled."""
         waited_us = round(self.now_us - self._open_since_us()[party], -6)
         request = request or f"a request of {party}"
-        return self._cluster.not_reached(f"{request} wasn't final", waited_us)
+        error = self._cluster.not_reached(f"{request} wasn't final", waited_us)
+        error.add_note(
+            f"A stall ends after {STALL_RETRIES} retries or {STALL_WAKE_UPS:,} wake-ups of each "
+            "task. To repair later, give the fault `for_`, or let one task sleep until then."
+        )
+        return error
 
     def _wake_answered(self) -> bool:
         answered = [event for event, call in self._waiting.items() if call.pending.done]

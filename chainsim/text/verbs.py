@@ -23,7 +23,7 @@ _REMAINDERS: Final = {
 }
 _SEATS: Final = {
     ("admit", "taken"): "{} has caught up, and votes",
-    ("admit", "unused"): "{} counts as a failed validator until it catches up or is expelled",
+    ("admit", "unused"): "such a validator counts as failed until it catches up or is expelled",
     ("expel", "lost"): "{} no longer votes",
     ("expel", "kept"): "{} has been admitted again",
     ("revoke", "lost"): "{} has lost its seat too",
@@ -56,7 +56,7 @@ def stop_reason(outcome: VerbOutcome, verb: PlannedVerb, step: Submission) -> st
     if outcome.seat == "lost":
         return f"{verb.spec.subject} lost its new seat before it was seen to vote"
     if outcome.seat == "unused":
-        return f"{verb.spec.subject} has a seat, but has not caught up, so it can't vote"
+        return f"{verb.spec.subject} got a seat, but did not catch up in time"
     return f"the {step.type} of {step.party} had not succeeded after 24 hours"
 
 

@@ -152,7 +152,7 @@ def test_newcomer_that_never_catches_up_is_told_as_such_and_can_be_expelled():
     net.crash("ghost")
     (result,) = ministry.wait(admission)
     assert result.code == "E_DEADLINE"
-    assert "ghost has a seat, but has not caught up" in result.detail
+    assert "ghost got a seat, but did not catch up in time" in result.detail
     assert ministry.expel("ghost").ok
     assert_sound(net)
 

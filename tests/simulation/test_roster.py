@@ -166,6 +166,7 @@ def test_each_change_of_permission_is_told_once():
     assert story.count("east joined the validators, so that decisions needed 4 of 5") == 1
     assert story.count("south left the validators, so that decisions needed 3 of 4") == 1
     assert "never caught up" not in story
+    assert "east fetched" not in story
 
 
 def test_a_certificate_and_a_later_licence_are_two_changes():

@@ -85,8 +85,12 @@ def aftermath(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[s
         yield _agreement(summary, names)
         return
     yield from _waiting_alone(summary, names)
+    joined = {node for change in highlights.reconfigurations for node in change.joined}
     for event, template in _REPAIRS.items():
-        if nodes := highlights.repairs.get(event):
+        nodes = list(highlights.repairs.get(event, ()))
+        if event == "state-transferred":  # Every newcomer does so; it is no recovery from a fault.
+            nodes = [node for node in nodes if node not in joined]
+        if nodes:
             yield template.format(who=names.of(nodes))
     if summary.watchers:
         receipts = plural(sum(watcher.receipts for watcher in summary.watchers), "receipt")
