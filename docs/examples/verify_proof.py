@@ -1,4 +1,4 @@
-"""Check a ledger proof against a trusted genesis, as proof-format.md specifies."""
+"""Check a ledger proof against a trusted genesis, as docs/reference/proof-format.md specifies."""
 
 import json
 import sys
