@@ -110,3 +110,10 @@ def test_a_party_that_was_cut_off_leads_the_story_and_has_a_bar():
     assert "held up 5.00 KZT" in opening(summary)
     ((label, bar),) = absences(summary.service, Names(summary), 65)  # a cell is an hour
     assert (label, bar) == ("oasis: cut off for 2 h", [(False, 34), (True, 3), (False, 28)])
+
+
+def test_an_issue_that_reaches_its_deadline_blames_the_absent_issuer_and_not_the_buyer():
+    absence = '{ kind = "crash", node = "ministry", at = "2027-03-01 09:30", for = "26h" }'
+    scenario = week(ISSUE, faults=absence, text=WEEK.replace("schema = 5", "schema = 6"))
+    first = sentences_of(story_of(api.run(scenario).summary, scenario))[0]
+    assert first.startswith("Because the finance ministry was absent")

@@ -204,3 +204,9 @@ def test_the_dashboard_lists_a_newcomer_only_once_it_has_started():
 def test_a_validator_that_turns_while_it_lags_need_not_vote_again():
     # In this market, south misses a block in a crash, and turns before it is back.
     assert chainsim.run(chainsim.load(governed_market(1179))).failures == ()
+
+
+@pytest.mark.parametrize(("admission", "is_kept"), [("", True), (ADMIT, False)])
+def test_the_story_says_if_a_revoked_firm_still_has_its_seat(admission, is_kept):
+    story, _ = story_and_notices(market(admission + '{ revoke = "south" },'))
+    assert ("south still had a validator's seat" in story) == is_kept

@@ -23,7 +23,7 @@ from chainsim.results.changes.overtaking import Overtaking, swapped_by_leader, s
 from chainsim.results.changes.pairs import Pair, pairs
 from chainsim.results.changes.relations import Needs
 from chainsim.results.changes.values import MAX_CAUSES, Cause, Kind, joint
-from nodes.ledger.codes import E_LATE, E_LICENCE
+from nodes.ledger.codes import E_DEADLINE, E_LATE, E_LICENCE
 from nodes.ledger.issuance.auction_book import is_competitive
 from nodes.ledger.receipts import Posting
 from nodes.ledger.transactions import AuctionClose, Bid, BidCommit, BidReveal, LicenceSet
@@ -218,6 +218,8 @@ class Causes:
             return _cause("fault", pair)
         if found := self._inherited([pair.deal]) or self._wrong_clock(pair):
             return found
+        if not code and (overdue := self._overdue_before(pair)):
+            return _cause("deadline", overdue, self._delays.root(overdue))
         if code == E_LICENCE:  # only the refusal names the custodian of an investor
             return self._revocations.get(pair.row.detail)
         if code and code not in _MISSED:
@@ -236,6 +238,18 @@ class Causes:
         if cause == Cause("unfinished", pair.step.party, pair.step.type) and pair.row.is_faked:
             return Cause(cause.kind, cause.party, cause.type, is_faked=True)
         return cause
+
+    def _overdue_before(self, pair: Pair) -> Pair | None:
+        """The earlier step at which a verb reached its deadline. It may have succeeded afterwards,
+        so that only the steps that were dropped for it differ from the run without faults."""
+        if pair.row is None or pair.row.reason != E_DEADLINE:
+            return None
+        stops = self._run.requests.stops
+        for other in self._deals[pair.deal]:
+            step, _ = other.key
+            if other is not pair and step is not None and stops.get(step) == E_DEADLINE:
+                return other
+        return None
 
     def _close_of(self, pair: Pair) -> Pair | None:
         """The step that closed the offer or auction of an order or bid, in the run with faults."""

@@ -64,6 +64,10 @@ def licences(summary: RunSummary, names: Names) -> Iterator[str]:
         yield f"{when}, {template.format(names.of(change.party for change in group))}"
     if rest := sum(len(group) for _, group in groups[MAX_SENTENCES:]):
         yield f"{plural(rest, 'further change')} of licences followed"
+    revocations = {each.party for each in highlights.licence_changes if each.state == "REVOKED"}
+    revocations -= {party for party, _ in told}
+    if kept := [node.id for node in summary.nodes if node.id in revocations and not node.removed]:
+        yield f"despite the revocation, {names.of(kept)} still had a validator's seat at the end"
 
 
 def are_seats_business(summary: RunSummary) -> bool:
