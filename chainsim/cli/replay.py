@@ -2,13 +2,18 @@
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 import rich_click as click
 
 from chainsim.cli import dashboard, options, output
 from chainsim.cli.run_output import show
 from chainsim.cli.scenario_argument import load_recorded
-from chainsim.exit_codes import ExitCode, Refused
+from chainsim.exit_codes import ExitCode, Refused, decisive
 from chainsim.results import run_folder
+
+if TYPE_CHECKING:
+    from chainsim.results.summary import RunSummary
 
 
 @click.command("replay")
@@ -99,4 +104,14 @@ def command(
         output.write(f"{folder}: {replayed}\n")
     if not replayed.equal:
         return ExitCode.DIVERGED
-    return ExitCode.OK if verify else replayed.summary.exit_code
+    return ExitCode.OK if verify else _verdict_code(replayed.summary)
+
+
+def _verdict_code(summary: RunSummary) -> int:
+    """The exit code of a complete replay. If the recorded run was interrupted, the replay itself
+    was not, and only what the recorded part has violated fails it."""
+    outcome = summary.outcome
+    if summary.exit_code != ExitCode.INTERRUPTED or outcome is None:
+        return summary.exit_code
+    codes = {"safety": ExitCode.SAFETY, "liveness": ExitCode.LIVENESS}
+    return decisive(codes[kind] for kind in outcome.violated if kind not in outcome.ignored)
