@@ -47,12 +47,12 @@ class DealLine(msgspec.Struct, frozen=True, kw_only=True):
     line: str
     counterparty: str | None
     asset: str
-    """What the deal is about: the security of a trade or a coupon, or the currency of a payment."""
+    """The asset of the deal: the security of a trade or a coupon, or the currency of a payment."""
     quantity: Amount | None
     price: Decimal | None
     """``cash`` for 100 of face value, or else for one unit."""
     cash: Amount | None
-    """What was paid for the asset or as its income, with accrued interest and before ``tax``."""
+    """The cash paid for the asset or as its income, with accrued interest and before ``tax``."""
     tax: Amount | None
     reference: str
     """The sender's reference, or else the id of any payment, trade, sale or official order."""

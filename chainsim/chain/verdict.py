@@ -53,7 +53,7 @@ _IN_DOUBT: Final = {
     Unchecked.VOTE_TYPE: "blocks",
     Unchecked.EVIDENCE: "results",
 }
-"""What could be false without each check."""
+"""For each check, the parts of a chain that could be false if it is left out."""
 
 
 class Checked(msgspec.Struct):

@@ -31,7 +31,7 @@ def save(run: LiveRun, folder: Path) -> Path:
 
 
 def promise(run: LiveRun) -> str:
-    """What a run of the saved file has in common with this one."""
+    """A clause on how far a run of the saved file repeats this one."""
     if run.REAL:
         return "has the same faults"
     if run.result is not None and run.result.ended != "interrupted":

@@ -90,7 +90,7 @@ class ProvenTransaction(msgspec.Struct, frozen=True, kw_only=True):
     proven_reason: str
     """``reason`` without the ledger's detail, which may repeat the sender's words."""
     free_text: dict[str, str]
-    """What the sender wrote and the ledger did not check, by field."""
+    """The sender's free texts, which the ledger did not check, by field."""
 
 
 class Fact(msgspec.Struct, frozen=True):

@@ -115,7 +115,7 @@ class _Collector:
         return Claim(self._receipts[0].receipt.digest if self._receipts else None, holdings)
 
     def fact_in(self, state: StateTree) -> Fact | None:
-        """What a proof would say if ``state`` were signed; None if nothing is left to prove."""
+        """The facts of a proof if ``state`` were signed; None if nothing is left to prove."""
         lookup = partial(_value, state)
         try:
             return read_fact(self.claim_in(state), self._receipts, self._genesis, lookup, lookup)

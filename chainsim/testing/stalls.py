@@ -19,7 +19,7 @@ STALL_RETRIES: Final = 20
 
 @dataclass
 class TaskCount:
-    """What one task has done during a stall."""
+    """The wake-ups and retries of one task during a stall."""
 
     wake_ups: int = 0
     retries: int = 0

@@ -16,7 +16,7 @@ class NoTurn(TimeoutError):
 
 
 class LastSubmission:
-    """What one thread has submitted last."""
+    """The latest submission of one thread."""
 
     intents: list[Intent] | None = None
     unsent: list[Result] | None = None
