@@ -7,13 +7,13 @@ so that everything that passes overrides on supports them.
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Iterator
 from itertools import count, cycle, islice
 from typing import Any, Final
 
 from msgspec.structs import replace
 
+from scenarios import shell
 from scenarios.errors import ScenarioError, quoted
 from scenarios.expect_spec import Expect
 from scenarios.fault_line import EXAMPLES, fault_table, positions, with_ids
@@ -61,7 +61,7 @@ def changed_by_hand(scenario: Scenario) -> Scenario:
 def as_option(override: str) -> str:
     """An override as the command line has it."""
     option, _, value = override.partition("=")
-    return shlex.join((option, value) if option in (VALIDATORS, FAULT) else ("--set", override))
+    return shell.join((option, value) if option in (VALIDATORS, FAULT) else ("--set", override))
 
 
 def example(kind: str) -> str:

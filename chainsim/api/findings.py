@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext, suppress
 from pathlib import Path
@@ -34,6 +33,7 @@ from chainsim.runs.patience import impatient
 from chainsim.runs.recorded import RunFailed, run_recorded
 from chainsim.simulation.status import Progress
 from chainsim.stopping import Abandoned, checkpoint, grace
+from scenarios import shell
 from scenarios.loader import brief_toml
 from scenarios.schema import Scenario
 from scenarios.workload.script import Script
@@ -163,7 +163,7 @@ class Saver:
             verb = "explore"
             options = f" --strategy {LEDGER} --seeds {scenario.seed}:{scenario.seed + 1}"
         options += flag(scenario.consensus.protocol)
-        return f"{self._observer.invocation()} {verb} {shlex.quote(as_argument(file))}{options}"
+        return f"{self._observer.invocation()} {verb} {shell.quote(as_argument(file))}{options}"
 
 
 def run_folder(
@@ -220,7 +220,7 @@ def _write(small: Shrunk, target: Path, continuation: str) -> None:
 
 
 def _continuation(small: Shrunk, target: Path, observer: Observer) -> str:
-    file = shlex.quote(as_argument(target))
+    file = shell.quote(as_argument(target))
     options = f"--check {small.check}" + ("" if target.name == SMALLEST else f" -o {file}")
     options += flag(small.scenario.consensus.protocol)
     return f"{observer.invocation()} shrink {file} {options}"

@@ -7,7 +7,6 @@ an exception. An external protocol's command may run only during the call that n
 from __future__ import annotations
 
 import os
-import shlex
 import shutil
 import tempfile
 import weakref
@@ -52,6 +51,7 @@ from chainsim.stress_testing.outages.variants import Variants
 from chainsim.stress_testing.runs import MAX_SEED, Runs
 from chainsim.trace.recorder import Level
 from consensus.protocol import without_users_code
+from scenarios import shell
 from scenarios.errors import did_you_mean
 from scenarios.files.summary import FileSummary
 from scenarios.schema import Scenario
@@ -173,7 +173,7 @@ def vary(
         if variants.figure is None:
             return Variation(runs.rows, given)
         name = loading.argument_for(scenario)
-        start, is_seeded = f"chainsim run {shlex.quote(name)}", seed is not None or seeds > 1
+        start, is_seeded = f"chainsim run {shell.quote(name)}", seed is not None or seeds > 1
         repeat = partial(variants.command, start, fixed, seeded=is_seeded)
         ranking = runs.ranking(asks_screening=screen)
         if gap := unchecked_runs(ranking):

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import closing
 from hashlib import sha256
@@ -31,6 +30,7 @@ from chainsim.stress_testing.ranking import Ranking
 from chainsim.stress_testing.runs import Progress, Runs
 from chainsim.stress_testing.selection import quoted_rows
 from chainsim.text.quantities import long_duration, plural
+from scenarios import shell
 
 PAGE: Final = "stress.html"
 ROWS: Final = "rows.csv"
@@ -142,7 +142,7 @@ class StressJob:
         """The command line that repeats a run; None if the scenario has no file."""
         if not self._options.scenario:
             return None
-        start = f"{self._program} run {shlex.quote(self._options.scenario)}"
+        start = f"{self._program} run {shell.quote(self._options.scenario)}"
         return self.variants.command(start, self._fixed, row, seeded=self._options.seeds > 1)
 
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -13,6 +12,7 @@ from chainsim.cli import options, output
 from chainsim.cli.scenario_argument import complete, load
 from chainsim.cores import available_cores
 from chainsim.exit_codes import ExitCode, Refused
+from scenarios import shell
 
 if TYPE_CHECKING:
     from chainsim.attack_testing.wording import AttackWording
@@ -88,7 +88,7 @@ def _list_groups(scenario: Scenario, argument: str, *, as_json: bool) -> None:
     width = max(map(len, groups))
     for selector, seated in groups.items():
         output.line(f"{selector:{width}}  {len(seated)} of {len(validators)}  {', '.join(seated)}")
-    example = shlex.join((argument, max(groups, key=lambda selector: len(groups[selector]))))
+    example = shell.join((argument, max(groups, key=lambda selector: len(groups[selector]))))
     output.line(f"Name groups or validators, as in: {output.invocation()} attack {example}")
 
 
@@ -106,7 +106,7 @@ def _show(wording: AttackWording, page: Path) -> None:
     runs = [row.demonstration for row in goals if row.demonstration]
     if runs:
         file = max(runs, key=lambda run: (bool(run.reached), run.subject.amount)).file
-        output.line(f"To see an attack: {output.invocation()} run {shlex.quote(file)}")
+        output.line(f"To see an attack: {output.invocation()} run {shell.quote(file)}")
     table = Table(
         Column("They try to", no_wrap=True),
         Column("Needs", justify="center", no_wrap=True),

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import shlex
 import textwrap
 from collections.abc import Sequence
 from typing import Final
@@ -12,6 +11,7 @@ from chainsim.cli import output
 from chainsim.cli.scenario_argument import load
 from chainsim.exit_codes import Refused
 from nodes.byzantine import BEHAVIOURS
+from scenarios import shell
 from scenarios.by_hand import DEFAULT_AT, FAULT, LIVE, VALIDATORS, example
 from scenarios.fault_line import EXAMPLES
 from scenarios.loader import shipped
@@ -54,7 +54,7 @@ def refuse_unquoted(arguments: Sequence[str], faults: Sequence[str]) -> None:
     strays = [word for word in arguments if word not in shipped() and not os.path.lexists(word)]
     kinds = [line for line in faults if line in EXAMPLES]
     if strays and kinds:
-        line = shlex.quote(" ".join((kinds[-1], *strays)))
+        line = shell.quote(" ".join((kinds[-1], *strays)))
         raise Refused(f'there is no scenario "{strays[0]}"; did you mean {FAULT} {line}?')
 
 

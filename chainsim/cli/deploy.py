@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from pathlib import Path
 
 import rich_click as click
@@ -12,6 +11,7 @@ from chainsim.cli.options import FOLDER, refusing
 from chainsim.cli.scenario_argument import complete, load
 from chainsim.exit_codes import Refused
 from chainsim.external.commands import require_internal
+from scenarios import shell
 
 
 @click.command("deploy")
@@ -119,7 +119,7 @@ def command(
     )
     if loaded.expect.checks:
         output.note(recovery.WITHOUT_CHECKS)
-    first = shlex.quote(str(out / next(iter(sites))))
+    first = shell.quote(str(out / next(iter(sites))))
     output.note(
         "Each folder contains its owner's private keys. Move it to its machine, and start each "
         f"validator like this:\n  {output.invocation()} node {first}"

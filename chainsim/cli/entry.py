@@ -5,7 +5,6 @@ from __future__ import annotations
 import atexit
 import gc
 import os
-import shlex
 import sys
 import tempfile
 import traceback
@@ -17,6 +16,7 @@ from chainsim import standard_streams
 from chainsim.cli import installation, output, own_protocol
 from chainsim.exit_codes import DISK_FULL, ExitCode, Interrupted, keep_exit_codes_of_children
 from chainsim.output_files import write_file
+from scenarios import shell
 
 if TYPE_CHECKING:
     from click import ClickException
@@ -86,7 +86,7 @@ def _run(arguments: list[str]) -> int:
 
         return shell_complete(cli, {}, "chainsim", COMPLETE, completing)
     with cli.make_context("chainsim", list(arguments)) as context:  # click consumes the list
-        context.meta["chainsim.arguments"] = shlex.join(arguments)
+        context.meta["chainsim.arguments"] = shell.join(arguments)
         cli.invoke(context)
     return ExitCode.OK
 
@@ -130,7 +130,7 @@ def internal_error(error: Exception) -> str:
         folder = Path(tempfile.mkdtemp(prefix="chainsim-"))
     where = keep_traceback(folder, "".join(traceback.format_exception(error)))
     if (folder / TIMELINE).exists():
-        command = f"{output.invocation()} replay {shlex.quote(str(folder))} --timeline"
+        command = f"{output.invocation()} replay {shell.quote(str(folder))} --timeline"
         where += f"\nThe events before it: {command}"
     ours = f"Internal error, a bug in chainsim: {type(error).__name__}: {error}"
     return f"{own_protocol.error_message(error) or ours}\n{where}"

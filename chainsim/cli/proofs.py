@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from pathlib import Path
 from textwrap import fill
 from typing import TYPE_CHECKING
@@ -18,6 +17,7 @@ from chainsim.proofs.checking import SignedFact, check_proof
 from chainsim.proofs.facts import Unproven
 from chainsim.proofs.file import encoded, is_proof, read_proof
 from chainsim.text.foreign import one_line
+from scenarios import shell
 
 if TYPE_CHECKING:
     from chainsim.browse.values import Shown
@@ -36,8 +36,8 @@ def write_proof(folder: Path, argument: str, found: Shown, target: Path, *, as_j
     if not as_json:
         program = output.invocation()
         output.line(f"\nWrote {target}. To check it:")
-        output.line(f"  {program} export {shlex.quote(argument)} --format genesis -o genesis.json")
-        output.line(f"  {program} verify {shlex.quote(str(target))} --genesis genesis.json")
+        output.line(f"  {program} export {shell.quote(argument)} --format genesis -o genesis.json")
+        output.line(f"  {program} verify {shell.quote(str(target))} --genesis genesis.json")
 
 
 def verify_proof(path: Path, genesis: Path | None, *, as_json: bool) -> int:

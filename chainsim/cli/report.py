@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 import sys
 from importlib.util import find_spec
 from pathlib import Path
@@ -16,6 +15,7 @@ from chainsim.cli.scenario_argument import reading_recorded
 from chainsim.exit_codes import ExitCode, Refused
 from chainsim.output_files import write_or_refuse
 from chainsim.results import run_folder
+from scenarios import shell
 
 if TYPE_CHECKING:
     from chainsim.report.observed import Observed
@@ -32,7 +32,7 @@ def needs_extra(purpose: str, library: str = "Bokeh") -> None:
         return
     raise Refused(
         f"{purpose} needs {library}, which isn't installed: in a clone of chainsim, run "
-        f'`make report` or `{shlex.quote(sys.executable)} -m pip install ".[report]"`.'
+        f'`make report` or `{shell.quote(sys.executable)} -m pip install ".[report]"`.'
     )
 
 

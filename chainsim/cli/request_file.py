@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
@@ -12,6 +11,7 @@ from chainsim.cli import output
 from chainsim.cli.options import FILE, Decorator
 from chainsim.exit_codes import ExitCode, Refused
 from nodes.ledger.rules import RuleSet
+from scenarios import shell
 
 if TYPE_CHECKING:
     from chainsim.processes.deployed.folder import Folder
@@ -44,7 +44,7 @@ def write_or_show(folder: Folder, path: Path, operation: bytes | None) -> int:
         return ExitCode.OK
     written = RequestFile.create(folder, path, operation)
     output.write(written.text())
-    submit, file = f"{output.invocation()} submit", shlex.quote(str(path))
+    submit, file = f"{output.invocation()} submit", shell.quote(str(path))
     output.note(
         f"Nothing was sent. Each co-signer runs: {submit} FOLDER --sign {file}\n"
         f"Then send it: {submit} {folder.quoted} --send {file}"

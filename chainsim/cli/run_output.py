@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
@@ -10,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 from chainsim.cli import options, output
 from chainsim.exit_codes import ExitCode
 from chainsim.external.commands import flag
+from scenarios import shell
 
 if TYPE_CHECKING:
     from chainsim.results.summary import RunSummary
@@ -61,7 +61,7 @@ def _steps(summary: RunSummary, argument: str = "", limit: int = 0) -> list[tupl
     steps = next_steps(summary, argument)
     if not steps or summary.schedule:  # a protocol that ran alone has no chain
         return steps[-limit:]
-    folder = shlex.quote(argument or summary.run_dir)
+    folder = shell.quote(argument or summary.run_dir)
     if summary.ok or not limit:  # a short summary needs its lines for any failure
         steps.insert(0, ("verify", f"{output.invocation()} verify {folder}"))
     return [("browse", f"{output.invocation()} show {folder}"), *steps[-limit:]]
@@ -74,7 +74,7 @@ def next_steps(summary: RunSummary, argument: str = "") -> list[tuple[str, str]]
     """
     if not summary.run_dir:
         return []
-    folder = shlex.quote(argument or summary.run_dir)
+    folder = shell.quote(argument or summary.run_dir)
     if summary.world == "processes":  # only simulated runs can be replayed
         return [("report", f"{output.invocation()} report {folder}")]
     timeline = f"{output.invocation()} replay {folder} --timeline"
@@ -83,7 +83,7 @@ def next_steps(summary: RunSummary, argument: str = "") -> list[tuple[str, str]]
     if summary.fork and summary.fork.proofs and argument:
         steps.append(("proofs", f"{output.invocation()} forensics {folder}"))
     elif summary.fork and summary.fork.proofs:
-        proof = shlex.quote(f"{summary.run_dir}/{summary.fork.proofs[0].evidence}")
+        proof = shell.quote(f"{summary.run_dir}/{summary.fork.proofs[0].evidence}")
         steps.append(("check a proof", f"{output.invocation()} verify {proof}"))
     if summary.exit_code in (ExitCode.SAFETY, ExitCode.LIVENESS):
         steps.append(("timeline", timeline))

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from contextlib import ExitStack
 from pathlib import Path
 
@@ -12,6 +11,7 @@ from chainsim.cli import options, output, own_protocol
 from chainsim.cli.scenario_argument import complete, load
 from chainsim.exit_codes import ExitCode, Refused
 from chainsim.results import run_folder
+from scenarios import shell
 
 
 @click.command("show")
@@ -137,7 +137,7 @@ def _browse(
         screen = value.screen(None if is_whole else ROWS)
     output.console().print(ScreenView(screen))
     if isinstance(value, Blocks) and value.blocks:
-        output.line(f"\nOpen one with:\n  {output.invocation()} show {shlex.quote(argument)} NAME")
+        output.line(f"\nOpen one with:\n  {output.invocation()} show {shell.quote(argument)} NAME")
 
 
 def _show_scenario(scenario: str, overrides: tuple[str, ...], *, toml: bool) -> None:

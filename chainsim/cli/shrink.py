@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -15,6 +14,7 @@ from chainsim.exit_codes import ExitCode, Refused
 from chainsim.external.commands import flag
 from chainsim.results.run_folder import RUNS
 from chainsim.stopping import Abandoned, is_interrupted, time_limit
+from scenarios import shell
 
 if TYPE_CHECKING:
     from chainsim.explore.shrink.shrinker import Shrunk
@@ -70,7 +70,7 @@ def command(
         if flag(scenario.consensus.protocol):
             out = RUNS if run.endswith(".toml") else source.parent
             with suppress(Abandoned):
-                folder = shlex.quote(run_folder(small.described(), out))
+                folder = shell.quote(run_folder(small.described(), out))
                 output.note(f"Its timeline: {output.invocation()} replay {folder} --timeline")
         return ExitCode.INTERRUPTED if is_interrupted() else ExitCode.OK
 

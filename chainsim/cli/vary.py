@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from collections import Counter
 from collections.abc import Sequence
 from functools import partial
@@ -46,6 +45,7 @@ from chainsim.stress_testing.ranking import Ranking
 from chainsim.stress_testing.runs import Runs
 from chainsim.stress_testing.selection import leading_rows, quoted_rows
 from chainsim.terminal import layout
+from scenarios import shell
 from scenarios.schema import Scenario
 from scenarios.syntax.overrides import split_values
 
@@ -198,7 +198,7 @@ def _print_in_order(
 
 
 def _print_ranked(request: Request, variants: Variants, ranking: Ranking) -> None:
-    start = f"{output.invocation()} run {shlex.quote(request.scenario)}"
+    start = f"{output.invocation()} run {shell.quote(request.scenario)}"
     is_seeded = request.seed is not None or request.seeds > 1
     repeat = partial(variants.command, start, (), seeded=is_seeded, complete=request.settings)
     rows, further = rank_cells(ranking, repeat)

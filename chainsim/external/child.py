@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import os
 import select
-import shlex
 import signal
 import subprocess
 import weakref
@@ -24,6 +23,7 @@ from chainsim.external import wire
 from chainsim.guard import TIMEOUT_VARIABLE, timeout_s
 from chainsim.stopping import checkpoint
 from chainsim.text.foreign import harmless
+from scenarios import shell
 
 T = TypeVar("T")
 
@@ -193,7 +193,7 @@ class Child:
         self.close()
         stderr = harmless(self._stderr.decode(errors="replace")).rstrip().replace("\n", "\n    ")
         lines = (f"event: {shown(self._line)}", *details, f"stderr: {stderr or '(empty)'}")
-        head = f"The protocol {shlex.quote(self.command)} {what}."
+        head = f"The protocol {shell.quote(self.command)} {what}."
         raise ChildFailure(kind, "\n  ".join((head, *lines))) from None
 
     def take_stderr(self) -> str:
@@ -272,7 +272,7 @@ def _start(command: str) -> tuple[subprocess.Popen[bytes], subprocess.Popen[byte
         WATCHDOG, stdin=pipe, stdout=nothing, stderr=nothing, process_group=0
     )
     try:
-        words = shlex.split(command)
+        words = shell.split(command)
         if not words:
             raise ValueError("the command is empty")
         process = subprocess.Popen(
@@ -281,7 +281,7 @@ def _start(command: str) -> tuple[subprocess.Popen[bytes], subprocess.Popen[byte
     except (OSError, ValueError) as error:
         _end(watchdog, watchdog)
         reason = getattr(error, "strerror", None) or error
-        raise Refused(f"can't start the protocol {shlex.quote(command)}: {reason}") from None
+        raise Refused(f"can't start the protocol {shell.quote(command)}: {reason}") from None
     return process, watchdog
 
 

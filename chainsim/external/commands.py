@@ -7,7 +7,6 @@ or run folder merely records what ran; it is never started without that permissi
 from __future__ import annotations
 
 import json
-import shlex
 import tomllib
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
@@ -20,6 +19,7 @@ from chainsim.external import wire
 from chainsim.external.child import Child, ChildFailure
 from consensus.external import command_of, name_of
 from consensus.protocol import is_external
+from scenarios import shell
 
 T = TypeVar("T")
 
@@ -101,7 +101,7 @@ def require_internal(protocol: str, feature: str) -> None:
 def flag(protocol: str) -> str:
     """The `` --exec COMMAND`` to append to a suggested command; empty for built-in protocols."""
     command = command_of(protocol)
-    return "" if command is None else f" --exec {shlex.quote(command)}"
+    return "" if command is None else f" --exec {shell.quote(command)}"
 
 
 def setting(command: str) -> str:

@@ -7,7 +7,6 @@ program among them. A user's behaviour or check is treated like the class of a p
 
 from __future__ import annotations
 
-import shlex
 import shutil
 import sys
 import warnings
@@ -26,6 +25,7 @@ from chainsim.external.imported_files import is_edited
 from chainsim.external.imports import Module, is_users, locate, users_files
 from consensus.external import command_of
 from consensus.protocol import PROTOCOLS, find_protocol, import_named
+from scenarios import shell
 
 UNKNOWN: Final = "unknown"
 """Takes the place of the digest of code that has no file, or whose file this process has outlived.
@@ -79,7 +79,7 @@ def _files_of_command(command: str) -> Mapping[str, Path | None]:
         files[f"file {place}"] = file
         if _is_python(file):
             files |= users_files([Module(f"file {place}", file)], file.resolve().parent)
-    words = shlex.split(command)
+    words = shell.split(command)
     if "-m" in words[:-1]:  # python -m NAME runs a module, or the __main__ of a package
         name = words[words.index("-m") + 1]
         modules = (locate(each, Path.cwd()) for each in (name, f"{name}.__main__"))
@@ -89,7 +89,7 @@ def _files_of_command(command: str) -> Mapping[str, Path | None]:
 
 def _named_files(command: str) -> list[Path]:
     """The program of a command, and those of its arguments that are files."""
-    program, *arguments = shlex.split(command)
+    program, *arguments = shell.split(command)
     files = []
     for word in filter(None, (shutil.which(program), *arguments)):
         with suppress(OSError):  # an argument may be too long for a path

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Iterable, Iterator
 from typing import Final
 
@@ -20,6 +19,7 @@ from chainsim.text.amounts import scenario_units
 from chainsim.text.foreign import harmless
 from chainsim.text.parties import labelled
 from consensus.external import command_of
+from scenarios import shell
 from scenarios.market.genesis import has_assets
 from scenarios.market.genesis_merge import merged
 from scenarios.market.party_names import obscured_names
@@ -55,7 +55,7 @@ class ScenarioView:
         if scenario.tags:
             yield Text(f"  tags: {', '.join(scenario.tags)}", style="dim")
         if (command := command_of(scenario.consensus.protocol)) is not None:
-            needs = f"external; it runs only with --exec {shlex.quote(harmless(command))}"
+            needs = f"external; it runs only with --exec {shell.quote(harmless(command))}"
             yield section("Protocol", Text(needs))
         yield section("Participants", _participants(scenario))
         yield section("Who can halt or fork it", Group(*_coalitions(scenario)))

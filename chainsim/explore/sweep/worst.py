@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Iterator
 from typing import Final
 
@@ -13,6 +12,7 @@ from rich.text import Text
 
 from chainsim.explore.sweep.effect import Effect
 from chainsim.text.quantities import plural
+from scenarios import shell
 
 SHOWN: Final = 3
 """Maximum number of attacks that are reported."""
@@ -112,7 +112,7 @@ def _attack_lines(attack: WorstAttack, program: str, flag: str) -> Iterator[Rend
 
 
 def _command(file: str, program: str, flag: str) -> Text:
-    return Text(f"     {program} run {shlex.quote(file)}{flag}", no_wrap=True, overflow="ignore")
+    return Text(f"     {program} run {shell.quote(file)}{flag}", no_wrap=True, overflow="ignore")
 
 
 def _view_changes(effect: Effect) -> str:

@@ -6,7 +6,6 @@ import datetime
 import fcntl
 import ipaddress
 import re
-import shlex
 import tomllib
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
@@ -26,7 +25,7 @@ from consensus.crypto import Ed25519Scheme, Signer
 from consensus.types import NodeId
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.versions import LATEST_RULES
-from scenarios import loader
+from scenarios import loader, shell
 from scenarios.market.genesis import under_rules
 from scenarios.schema import SIMULATED_QUORUM, Observer, ledger_nodes
 from scenarios.table import Name
@@ -119,7 +118,7 @@ class Folder:
     def __init__(self, path: Path, joined: Iterable[NodeId] = ()) -> None:
         """``joined`` names validators that joined later, which the folder's files may lack."""
         self.path: Final = path
-        self.quoted: Final = shlex.quote(str(path))
+        self.quoted: Final = shell.quote(str(path))
         if not is_folder(path):
             inside = next((each for each in sorted(path.glob("*")) if is_folder(each)), None)
             hint = "chainsim deploy makes them" if inside is None else f"name one, like {inside}"
@@ -196,7 +195,7 @@ class Folder:
             self._refuse_if_retired()
         signers = self._read(name, _signers)
         if file.stat().st_mode & 0o077:
-            remedy = f"chmod 600 {shlex.quote(str(file))}"
+            remedy = f"chmod 600 {shell.quote(str(file))}"
             raise Unusable(f"other users can read or change the private key {file}: {remedy}")
         return signers
 

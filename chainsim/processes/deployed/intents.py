@@ -7,7 +7,6 @@ its first transaction, which the ledger doesn't do under version 1 of its rules.
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Collection, Sequence
 from pathlib import Path
 from typing import Any, Final
@@ -20,6 +19,7 @@ from chainsim.processes.files import replace_file, sync_path
 from nodes.ledger.codes import E_DUP, E_EXPIRED, E_SCHEMA
 from nodes.ledger.genesis import Predecessor
 from nodes.ledger.references import CONFLICT
+from scenarios import shell
 
 INTENTS: Final = "submissions.jsonl"
 FORGOTTEN: Final = "it is forgotten"
@@ -171,7 +171,7 @@ class Intents:
                 raise Unusable(
                     f"request {self.result(intent).number} of an earlier call has no result yet, "
                     "so nothing new was sent. Wait for it: chainsim submit "
-                    f"{shlex.quote(str(self._path.parent))}; or give it up with --abandon"
+                    f"{shell.quote(str(self._path.parent))}; or give it up with --abandon"
                 )
         self.begin(call)
         for ticket, result in settled.items():

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import shlex
 import subprocess
 import sys
 import tempfile
@@ -28,7 +27,7 @@ from chainsim.selftest.bench.measure import (
     Stopwatch,
     Work,
 )
-from scenarios import loader
+from scenarios import loader, shell
 
 STARTS: Final = 5
 """Repetitions of a start-up measurement; the fastest counts."""
@@ -47,7 +46,7 @@ def exploring_etcd(seeds: int) -> Work:
     """Times a sweep of ``explore-base`` with etcd's raft, including the adapter's processes."""
     if not ETCD_ADAPTER.exists():
         raise BenchmarkFailed(f"{ETCD_ADAPTER} is missing; make build/etcd-raft builds it")
-    command = shlex.quote(str(ETCD_ADAPTER))
+    command = shell.quote(str(ETCD_ADAPTER))
     base = loader.load("explore-base", [commands.setting(command)])
     model = msgspec.structs.replace(model_of(base), sizes=(4,))
     before_ns = wall_clock.children_cpu_ns()
