@@ -11,35 +11,37 @@ from tools.acceptance import unseen, worst_starts
 
 VALIDATION = "docs/reference/validation.md"
 SENTENCES = """\
-- `chainsim explore` found {found} planted consensus bugs that it was not developed on
-  ([method](docs/internals/testing.md#the-default-search)).
-- In small generated markets, stress tests came within {percent} % of the largest delayed value for
-  {hold_ups} cities, banks and servers ([method](chainsim/stress_testing/README.md#the-search)).
-- Set up like a lightly loaded testbed, chainsim matched the median confirmation times of etcd and
-  BFT-SMaRt {latency} ([method]({testbed})).
-
-These are the results of {versions}.
+- `chainsim explore` found {found} planted consensus bugs that were not used to develop it
+  (version {bugs_version}, [method](docs/internals/testing.md#the-default-search)).
+- `chainsim stress` seeks an outage's worst start. In {searches} searches in small generated
+  markets, its choice delayed at least {percent} % as much money as the worst found by trying every
+  minute (version {starts_version}, [method](chainsim/stress_testing/README.md#the-search)).
+- Simulated median confirmation times were {latency} of those of etcd and BFT-SMaRt on a lightly
+  loaded testbed (version {testbed_version}, [method]({testbed})).
 """
 
 
-def _largest_error(*beginnings: str) -> str:
+def _largest_error(page: str, *beginnings: str) -> str:
     """The largest error in the rows of the page on validation that begin with one of these."""
-    lines = (ROOT / VALIDATION).read_text(encoding="utf-8").splitlines()
+    lines = page.splitlines()
     rows = [it for it in lines if it.startswith(tuple(f"| {start}" for start in beginnings))]
     errors = [float(it) for row in rows for it in re.findall(r"([0-9.]+) %", row)]
     return f"within {ceil(max(errors))} %"
 
 
 def section() -> str:
-    """Each figure as a sentence that stands alone, with a link to its method."""
+    """Each figure as a sentence that stands alone, with its version and a link to its method."""
     bugs, starts = saved_figures.figures("unseen"), saved_figures.figures("worst-starts")
     missed, planted = map(int, bugs[unseen.NEVER_FOUND].split(" of "))
-    versions = sorted(set(map(saved_figures.version, ("unseen", "worst-starts"))))
+    validation = (ROOT / VALIDATION).read_text(encoding="utf-8")
+    [testbed_version] = re.findall(r"The predictions are those of version ([0-9.]+),", validation)
     return SENTENCES.format(
         found=f"{planted - missed} of {planted}",
-        percent=100 - worst_starts.NEAR_PERCENT,
-        hold_ups=starts[f"targets {worst_starts.NEAR_HOLD_UP}"],
+        bugs_version=saved_figures.version("unseen"),
+        searches=starts[f"targets {worst_starts.NEAR_HOLD_UP}"],
+        percent=worst_starts.NEAR_PERCENT,
+        starts_version=saved_figures.version("worst-starts"),
+        latency=_largest_error(validation, "etcd |", "BFT-SMaRt |"),
         testbed=f"{VALIDATION}#etcd-and-bft-smart-on-a-testbed",
-        latency=_largest_error("etcd |", "BFT-SMaRt |"),
-        versions=f"version{'s' if len(versions) > 1 else ''} {' and '.join(versions)}",
+        testbed_version=testbed_version,
     )
