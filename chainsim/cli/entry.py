@@ -16,7 +16,6 @@ from chainsim import standard_streams
 from chainsim.cli import installation, output, own_protocol
 from chainsim.exit_codes import DISK_FULL, ExitCode, Interrupted, keep_exit_codes_of_children
 from chainsim.output_files import write_file
-from scenarios import shell
 
 if TYPE_CHECKING:
     from click import ClickException
@@ -79,13 +78,14 @@ def _guarded(arguments: list[str]) -> int:
 
 def _run(arguments: list[str]) -> int:
     from chainsim.cli.group import cli
+    from scenarios import shell  # only now is it known that no user's file hides the package
 
     completing = os.environ.get(COMPLETE)
     if completing:
         from click.shell_completion import shell_complete
 
         return shell_complete(cli, {}, "chainsim", COMPLETE, completing)
-    with cli.make_context("chainsim", list(arguments)) as context:  # click consumes the list
+    with cli.make_context("chainsim", shell.expand_patterns(arguments)) as context:
         context.meta["chainsim.arguments"] = shell.join(arguments)
         cli.invoke(context)
     return ExitCode.OK
@@ -122,6 +122,7 @@ def disk_full_message(error: Exception) -> str:
 def internal_error(error: Exception) -> str:
     """Saves the traceback of a bug in chainsim or a user's code; returns a short message."""
     from chainsim.results.run_folder import TIMELINE
+    from scenarios import shell
 
     folder: Path | None = getattr(error, "folder", None)  # set by RunFailed
     if folder is not None and isinstance(error.__cause__, Exception):
