@@ -18,7 +18,8 @@ SELF_CONTAINED: Final = frozenset(
     {
         *("pytest_plugin", "__main__", "exit_codes", "output_files", "text", "text.foreign"),
         *("cli", "cli.entry", "cli.installation", "cli.output", "cli.own_protocol"),
-        "standard_streams",
+        *("standard_streams", "wall_clock", "system", "system.descriptors", "system.files"),
+        *("system.kernel32", "system.signals", "system.terminal"),
     }
 )
 """The modules that load without the other packages: the plugin, and what the command line needs to
@@ -50,9 +51,24 @@ def misplaced(locations: dict[str, Path | None]) -> str:
     return ""
 
 
+def python_problem() -> str:
+    """An error message if this Python is too old; otherwise empty."""
+    needed = (3, 11)
+    where = ""
+    if sys.platform == "win32":
+        needed = (3, 12)  # earlier ones can't make a pipe non-blocking there
+        where = " on Windows"
+    if sys.version_info >= needed:
+        return ""
+    major, minor = sys.version_info[:2]
+    return (
+        f"chainsim needs Python 3.{needed[1]} or newer{where}, and this is Python {major}.{minor}."
+    )
+
+
 def problem() -> str:
     """The reason why chainsim can't import its other packages; empty if it can."""
-    return misplaced({name: location_of(name) for name in PACKAGES})
+    return python_problem() or misplaced({name: location_of(name) for name in PACKAGES})
 
 
 class _FirstUse:

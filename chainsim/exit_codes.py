@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import errno
-import signal
 from collections.abc import Iterable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from enum import IntEnum
 from typing import Final
+
+from chainsim import system
 
 DISK_FULL: Final = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG)
 """The error numbers of a write that lacks space, quota, or room below a file-size limit."""
@@ -47,15 +48,13 @@ def writing(target: object) -> Iterator[None]:
         raise Refused(f"can't write {error.filename or target}: {error.strerror}{remedy}") from None
 
 
-def keep_exit_codes_of_children() -> None:
-    """Stops ignoring SIGCHLD, which a program inherits from a parent that ignores it.
-
-    While the signal is ignored, the kernel discards each child's exit code and CPU time (wait(2)),
-    and ``subprocess`` reports every exit as a success.
-    """
-    if signal.getsignal(signal.SIGCHLD) == signal.SIG_IGN:
-        with suppress(ValueError):  # only the main thread may change a handler
-            signal.signal(signal.SIGCHLD, signal.SIG_DFL)
+def require_real_nodes() -> None:
+    """Raises ``Refused`` on Windows. Real nodes rely on the locks, signals and fsync of POSIX."""
+    if system.IS_WINDOWS:
+        raise Refused(
+            "real nodes need Linux or macOS. On Windows, install chainsim in WSL (the Windows "
+            "Subsystem for Linux), and use them there"
+        )
 
 
 class Interrupted(Exception):

@@ -6,11 +6,8 @@ mistakes, and is no sandbox.
 
 from __future__ import annotations
 
-# The wrappers in ``signal`` look up enums, which makes a change of handler five times as slow.
-import _signal  # type: ignore[import-not-found]
 import os
 import pickle
-import signal
 import sys
 import threading
 import traceback
@@ -22,6 +19,7 @@ from typing import Any, Final, TextIO, TypeVar
 
 from chainsim import stopping
 from chainsim.exit_codes import Refused
+from chainsim.system.timers import GUARD_TIMER
 from consensus.protocol import guard_imports
 
 T = TypeVar("T")
@@ -88,12 +86,11 @@ class Guard:
             return
         if self._diverts:
             self._stdout, sys.stdout = sys.stdout, sys.stderr
-        # A profiler or an outer guard may own the signal or its timer. Sweeps use SIGVTALRM.
-        is_free = self._is_timed and _signal.getsignal(signal.SIGPROF) == _signal.SIG_DFL
-        if is_free and not any(signal.getitimer(signal.ITIMER_PROF)):
+        # A profiler or an outer guard may own the signal or its timer.
+        if self._is_timed and not GUARD_TIMER.has_handler() and not GUARD_TIMER.is_running():
             self._is_timing = True
-            _signal.signal(signal.SIGPROF, self._expire)
-            signal.setitimer(signal.ITIMER_PROF, self._limit_s)
+            GUARD_TIMER.handle(self._expire)
+            GUARD_TIMER.set(self._limit_s)
 
     def __exit__(self, *_: object) -> None:
         if self._stdout is not None:
@@ -102,14 +99,14 @@ class Guard:
 
     def _stop_timer(self) -> None:
         if self._is_timing:
-            signal.setitimer(signal.ITIMER_PROF, 0)
-            _signal.signal(signal.SIGPROF, _signal.SIG_DFL)
+            GUARD_TIMER.set(0)
+            GUARD_TIMER.handle(None)
             self._is_timing = False
 
     def _expire(self, *_: object) -> None:
         if self._last != (now := self._progress()):
             self._last = now
-            signal.setitimer(signal.ITIMER_PROF, self._limit_s)
+            GUARD_TIMER.set(self._limit_s)
             return
         self._stop_timer()  # the signal may have interrupted the call at the end of the block
         raise EndlessHandler(f"used {self._limit_s:g} s of CPU time ({TIMEOUT_VARIABLE})")

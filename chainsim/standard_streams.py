@@ -8,20 +8,20 @@ output that was meant to be kept, but was not, is an error: see ``take_output_er
 from __future__ import annotations
 
 import errno
-import fcntl
 import io
 import os
 import select
 import stat
 import sys
 from contextlib import suppress
-from typing import TYPE_CHECKING, Final, TextIO
+from typing import TYPE_CHECKING, TextIO
+
+from chainsim.system import IS_WINDOWS
+from chainsim.system.descriptors import is_broken_pipe, is_open
+from chainsim.system.terminal import is_terminal
 
 if TYPE_CHECKING:
     from _typeshed import ReadableBuffer
-
-_WRONG_ACCESS: Final = {0: os.O_WRONLY, 1: os.O_RDONLY, 2: os.O_RDONLY}
-"""The access mode that makes each standard descriptor useless. ``nohup`` leaves such an input."""
 
 
 def protect() -> None:
@@ -29,8 +29,9 @@ def protect() -> None:
 
     A stream that a caller has replaced, as pytest does, stays as it is.
     """
-    for descriptor in _WRONG_ACCESS:
-        if not _is_usable(descriptor):
+    for descriptor in range(3):
+        # ``nohup`` leaves an input that is open only for writing.
+        if not is_open(descriptor, for_writing=descriptor > 0):
             _open_null_device_as(descriptor)
     # Python sets a stream to None if its descriptor was closed at start-up.
     if sys.stdin is None:
@@ -53,14 +54,6 @@ def take_output_error() -> OSError | None:
     return error
 
 
-def _is_usable(descriptor: int) -> bool:
-    try:
-        flags = fcntl.fcntl(descriptor, fcntl.F_GETFL)
-    except OSError:
-        return False
-    return flags & os.O_ACCMODE != _WRONG_ACCESS[descriptor]
-
-
 def _open_null_device_as(descriptor: int) -> None:
     """Occupies a standard descriptor. Otherwise the next file or socket would get its number, and
     receive the messages of this process and its children."""
@@ -78,11 +71,18 @@ def _tolerant_stream(descriptor: int, original: TextIO | None) -> TextIO:
         return io.TextIOWrapper(file, "utf-8", "replace")
     with suppress(OSError):
         original.flush()
+    encoding = original.encoding
+    if IS_WINDOWS:
+        if file.isatty():
+            return original  # only Python's own stream writes Unicode to a console
+        if not os.environ.get("PYTHONIOENCODING"):
+            encoding = "utf-8"  # the system's code page lacks most currency signs
     is_unbuffered = original.write_through  # python -u
     return io.TextIOWrapper(
         file if is_unbuffered else io.BufferedWriter(file),
-        original.encoding,
+        encoding,
         original.errors,
+        newline="\n",  # a translation would double the carriage returns of CSV
         line_buffering=original.line_buffering,
         write_through=is_unbuffered,
     )
@@ -96,6 +96,9 @@ class _TolerantFile(io.FileIO):
         super().__init__(descriptor, "w", closefd=False)
         self.error: OSError | None = None
         """The latest error that lost output which a file or a reader expected."""
+
+    def isatty(self) -> bool:
+        return is_terminal(self.fileno())
 
     def write(self, data: ReadableBuffer, /) -> int:
         content = memoryview(data).cast("B")
@@ -115,4 +118,4 @@ class _TolerantFile(io.FileIO):
     def _has_lost_its_reader(self, error: OSError) -> bool:
         if error.errno == errno.EIO:  # either a terminal that has hung up, or a failing disk
             return stat.S_ISCHR(os.fstat(self.fileno()).st_mode)
-        return isinstance(error, ConnectionError) or error.errno == errno.EBADF
+        return is_broken_pipe(error) or error.errno == errno.EBADF

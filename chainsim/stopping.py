@@ -5,7 +5,7 @@ and ``grace`` extends it for saving results. After the deadline, ``checkpoint`` 
 ``Abandoned``. An abandoned run has no result, so no result depends on the real clock.
 
 In a ``terminable`` block, SIGTERM and SIGHUP raise ``SystemExit`` at once. As the stack unwinds,
-the owner of each child process or unfinished folder removes it.
+the owner of each child process or unfinished folder removes it. On Windows, Ctrl-Break does so.
 """
 
 from __future__ import annotations
@@ -23,6 +23,8 @@ from types import FrameType
 from typing import Final, TypeVar
 
 from chainsim import wall_clock
+from chainsim.system import signals
+from chainsim.system.timers import DEADLINE_TIMER
 
 T = TypeVar("T")
 
@@ -77,9 +79,8 @@ def interrupt() -> None:
 
 def termination_signals() -> tuple[signal.Signals, ...]:
     """SIGTERM, and also SIGHUP unless it is ignored, as under ``nohup``."""
-    if signal.getsignal(signal.SIGHUP) == signal.SIG_IGN:
-        return (signal.SIGTERM,)
-    return (signal.SIGTERM, signal.SIGHUP)
+    heeded = (number for number in signals.HANG_UP if signal.getsignal(number) != signal.SIG_IGN)
+    return (signals.TERMINATE, *heeded)
 
 
 @contextmanager
@@ -107,7 +108,7 @@ def terminable(before_exit: Callable[[], None] = lambda: None) -> Iterator[None]
         # The handler ran in a finalizer or a weak reference's callback, whose exceptions Python
         # drops. It would drop one from this hook too, so the signal is repeated a moment later.
         raised_s = -inf
-        retry = threading.Timer(POLL_S, signal.pthread_kill, (threading.get_ident(), number))
+        retry = threading.Timer(POLL_S, signals.send_to_main_thread, (number,))
         retries.append(retry)
         retry.start()
 
@@ -186,29 +187,23 @@ def abandonable(on_tick: Callable[[FrameType | None], None] = lambda _: None) ->
             raise Abandoned
         on_tick(frame)
 
-    before = signal.signal(signal.SIGVTALRM, tick)
-    timer = signal.setitimer(signal.ITIMER_VIRTUAL, TICK_S, TICK_S)
+    before = DEADLINE_TIMER.handle(tick)
+    timer = DEADLINE_TIMER.set(TICK_S, TICK_S)
     try:
         yield
     finally:
-        signal.setitimer(signal.ITIMER_VIRTUAL, *timer)
-        signal.signal(signal.SIGVTALRM, before)
+        DEADLINE_TIMER.set(*timer)
+        DEADLINE_TIMER.handle(before)
         if is_abandoned:  # even if the block caught the exception, its result is void
             raise Abandoned
-
-
-def sigint_blocked() -> AbstractContextManager[None]:
-    """Postpone Ctrl-C in this thread; processes that start meanwhile block it for good. A terminal
-    sends it to all processes, but only the first one decides what it means."""
-    return _blocked(signal.SIGINT)
 
 
 @contextmanager
 def signals_postponed() -> Iterator[None]:
     """Postpone Ctrl-C, SIGTERM and SIGHUP, for a short step that must not be cut."""
-    numbers = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+    numbers = (signal.SIGINT, signals.TERMINATE, *signals.HANG_UP)
     # These end from right to left: the handlers return, the signals are repeated, and then arrive.
-    with _blocked(*numbers), ExitStack() as repeats, ExitStack() as handlers:
+    with signals.blocked(*numbers), ExitStack() as repeats, ExitStack() as handlers:
 
         def postpone(number: int, _frame: FrameType | None) -> None:
             repeats.callback(signal.raise_signal, number)
@@ -220,15 +215,6 @@ def signals_postponed() -> Iterator[None]:
                     handlers.callback(signal.signal, number, before)
                     signal.signal(number, postpone)
         yield
-
-
-@contextmanager
-def _blocked(*numbers: int) -> Iterator[None]:
-    before = signal.pthread_sigmask(signal.SIG_BLOCK, numbers)
-    try:
-        yield
-    finally:
-        signal.pthread_sigmask(signal.SIG_SETMASK, before)
 
 
 @contextmanager

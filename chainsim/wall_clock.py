@@ -6,6 +6,10 @@ from __future__ import annotations
 import os
 import time
 from pathlib import Path
+from typing import Final
+
+_TICKS_PER_S: Final = 100
+"""The unit of times in ``/proc``, which is fixed as USER_HZ in the interface of Linux."""
 
 
 def now_ns() -> int:
@@ -33,8 +37,13 @@ def cpu_ns() -> int:
     return time.thread_time_ns()
 
 
+def all_threads_cpu_s() -> float:
+    """CPU time of this process in seconds; only differences mean anything."""
+    return time.process_time()
+
+
 def children_cpu_ns() -> int:
-    """Total CPU time of terminated child processes, in nanoseconds."""
+    """Total CPU time of terminated child processes, in nanoseconds; 0 on Windows."""
     times = os.times()
     return int((times.children_user + times.children_system) * 1e9)
 
@@ -50,7 +59,7 @@ def process_cpu_ns(pid: int) -> int:
     except OSError:
         return 0
     ticks = sum(map(int, fields[11:15]))  # utime, stime, cutime and cstime in proc(5)
-    return ticks * 10**9 // os.sysconf("SC_CLK_TCK") + sum(map(process_cpu_ns, map(int, children)))
+    return ticks * 10**9 // _TICKS_PER_S + sum(map(process_cpu_ns, map(int, children)))
 
 
 def seconds_since(start_ns: int) -> float:

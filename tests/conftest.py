@@ -24,6 +24,8 @@ pytest_plugins = [
     "tests.timing.totals",
 ]
 
+collect_ignore = ["windows"]  # make windows runs these
+
 GOLDEN = Path(__file__).parent / "golden"
 LONG = (
     "browser/",

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Final, NoReturn, Self, TypeVar
 import trio
 
 from chainsim.api.attributes import PARTY_GROUPS, refuse_unknown
-from chainsim.exit_codes import Refused
+from chainsim.exit_codes import Refused, require_real_nodes
 from chainsim.processes.deployed import outcomes, reading
 from chainsim.processes.deployed.folder import Folder
 from chainsim.processes.deployed.intents import Result
@@ -36,6 +36,7 @@ class _DeployedParty:
     """Checks the arguments of ``Party`` and ``AsyncParty``, and turns them into orders."""
 
     def __init__(self, folder: Place, *, timeout: str = "30s") -> None:
+        require_real_nodes()
         self._folder: Final = Folder(Path(folder))
         self.id = self._folder.id
         try:

@@ -10,7 +10,7 @@ from click import NoSuchOption
 
 from chainsim import __version__
 from chainsim.cli.own_protocol import name_running_code
-from chainsim.exit_codes import Refused
+from chainsim.exit_codes import Refused, require_real_nodes
 from chainsim.stopping import terminable
 
 GROUPS: Final[dict[str, dict[str, str]]] = {
@@ -136,6 +136,8 @@ def cli(context: click.Context) -> None:
     4 liveness violated · 5 replay differs · 70 bug in chainsim or in your own code · 130
     interrupted.
     """
+    if context.invoked_subcommand in (*GROUPS["Operate real nodes"], "calibrate"):
+        require_real_nodes()
     # A validator is built to survive a kill at any point, but not an exception at any point.
     if context.invoked_subcommand != "node":
         context.with_resource(terminable(name_running_code))

@@ -56,7 +56,12 @@ def _console_class() -> type[Console]:
 
 def console(*, stderr: bool = False) -> Console:
     """A rich console on the current standard output, or on standard error."""
-    return _console_class()(stderr=stderr, highlight=False, markup=False, emoji=False)
+    stream = sys.stderr if stderr else sys.stdout
+    # On Windows, rich would take a pipe or a file for an old console, and narrow its tables.
+    is_legacy = None if stream.isatty() else False
+    return _console_class()(
+        stderr=stderr, highlight=False, markup=False, emoji=False, legacy_windows=is_legacy
+    )
 
 
 def on_terminal() -> bool:

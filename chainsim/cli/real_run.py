@@ -14,7 +14,7 @@ from chainsim.api import loading
 from chainsim.cli import dashboard, output
 from chainsim.cli.entry import keep_traceback
 from chainsim.cli.progress import watching
-from chainsim.exit_codes import ExitCode, Refused
+from chainsim.exit_codes import ExitCode, Refused, require_real_nodes
 from chainsim.processes.local.child import ProcessFailed
 from chainsim.processes.local.feasibility import ignored_hardware, simulated_only
 from chainsim.processes.local.feasibility import possible as playable
@@ -34,6 +34,7 @@ SHORT_DAYS: Final = "calendar.day=1m"
 
 def possible(scenario: Scenario, *, skip_faults: bool) -> Scenario:
     """Adapts a scenario for real processes and reports the skipped faults. Raises ``Refused``."""
+    require_real_nodes()
     real = playable(scenario, skip_faults=skip_faults)
     if left_out := simulated_only(scenario):
         output.note(f"Left out: {'; '.join(left_out)}; and the expectations that depend on faults.")

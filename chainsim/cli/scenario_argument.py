@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import sys
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -136,8 +135,9 @@ def _adopt_hash_seed(file: Path, *, replaces_fixed: bool) -> None:
         return
     if own_protocol.MAY_RESTART.get() and (replaces_fixed or hash_seed.fixed() is None):
         output.note(f"Using PYTHONHASHSEED={seed}, as recorded in {file}.")
-        variables = os.environ | {hash_seed.VARIABLE: str(seed)}
-        os.execve(sys.executable, [sys.executable, *sys.orig_argv[1:]], variables)
+        from chainsim.system.children import restart
+
+        restart(os.environ | {hash_seed.VARIABLE: str(seed)})
     _warn_once(f"warning: {file} was saved with PYTHONHASHSEED={seed}, so this run may differ")
 
 

@@ -75,6 +75,7 @@ def show_provisional(analysis: Analysis, page: Path) -> None:
         color_system=None,
         markup=False,
         emoji=False,
+        legacy_windows=False,
     )
     with console.capture() as table:
         _show_targets(console, analysis, first)

@@ -7,7 +7,6 @@ share of the time, so slow frames lower the frame rate and not the run's speed.
 from __future__ import annotations
 
 import gc
-import os
 import signal
 from collections.abc import AsyncIterator
 from typing import Final
@@ -19,7 +18,6 @@ from chainsim.dashboard.app import App
 from chainsim.dashboard.rows import Painter
 from chainsim.dashboard.screen import Screen
 from chainsim.dashboard.terminal import (
-    GONE,
     KeyReader,
     Terminal,
     color_system,
@@ -27,6 +25,7 @@ from chainsim.dashboard.terminal import (
     shows_unicode,
 )
 from chainsim.simulation.scheduler import gc_disabled
+from chainsim.system.signals import HANG_UP, RESIZE, RESUME, SUSPEND, TERMINATE, suspend_group
 
 FRAME_NS: Final = 66_000_000
 """Minimum interval between frames."""
@@ -39,19 +38,20 @@ ESCAPE_S: Final = 0.05
 IDLE_FRAME_S: Final = 0.5
 """Interval between frames while idle, so that expired messages disappear."""
 
-QUIT_SIGNALS: Final = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
-SIGNALS: Final = (*QUIT_SIGNALS, signal.SIGWINCH, signal.SIGTSTP, signal.SIGCONT)
+QUIT_SIGNALS: Final = (signal.SIGINT, TERMINATE, *HANG_UP)
+SIGNALS: Final = (*QUIT_SIGNALS, *RESIZE, *SUSPEND, *RESUME)
 
 
 def watch(app: App) -> None:
     """Shows a run until the user quits, then restores the terminal."""
     # Closing the terminal ends the dashboard, but the run folder must still be written.
-    before = signal.signal(signal.SIGHUP, signal.SIG_IGN)
+    before = {number: signal.signal(number, signal.SIG_IGN) for number in HANG_UP}
     gc.collect()
     with opened() as terminal, gc_disabled():
         event_loop.run(Watcher(app, terminal).run)
     if not app.gone:
-        signal.signal(signal.SIGHUP, before)
+        for number, handler in before.items():
+            signal.signal(number, handler)
 
 
 class Watcher:
@@ -117,11 +117,11 @@ class Watcher:
         while True:
             keys: list[str] = []
             with trio.move_on_after(ESCAPE_S) as scope:
-                await trio.lowlevel.wait_readable(self._terminal.source)
+                await self._terminal.wait_readable()
             if scope.cancelled_caught:
                 keys = reader.flush()
                 if not keys:
-                    await trio.lowlevel.wait_readable(self._terminal.source)
+                    await self._terminal.wait_readable()
             if not keys:
                 data = self._terminal.read()
                 if not data:
@@ -140,13 +140,13 @@ class Watcher:
 
     async def _signals(self, signals: AsyncIterator[int]) -> None:
         async for number in signals:
-            if number == signal.SIGHUP:
+            if number in HANG_UP:
                 self._gone()
             elif number in QUIT_SIGNALS:
                 self._app.leaving = True
-            elif number == signal.SIGTSTP:
+            elif number in SUSPEND:
                 self._suspend()
-            elif number == signal.SIGCONT:
+            elif number in RESUME:
                 self._resume()
             self._wake.set()
 
@@ -154,10 +154,10 @@ class Watcher:
         """Handles Ctrl-Z: restores the terminal and stops the process group until it is resumed."""
         try:
             self._terminal.leave()
-        except GONE:
+        except OSError:
             self._gone()  # don't stop: no shell is left to resume the process
             return
-        os.kill(0, signal.SIGSTOP)
+        suspend_group()
         self._resume()
 
     def _resume(self) -> None:
@@ -165,7 +165,7 @@ class Watcher:
         try:
             self._terminal.leave()
             self._terminal.enter()
-        except GONE:
+        except OSError:
             self._gone()
             return
         self._screen.forget()

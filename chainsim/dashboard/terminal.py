@@ -4,10 +4,7 @@ from __future__ import annotations
 
 import codecs
 import os
-import select
 import sys
-import termios
-import tty
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from typing import Final
@@ -18,27 +15,24 @@ from prompt_toolkit.keys import Keys
 
 from chainsim.dashboard.prompt import PASTE
 from chainsim.dashboard.screen import ENTER, LEAVE
+from chainsim.system import IS_WINDOWS
+from chainsim.system.terminal import RawTerminal, is_terminal
 
 COLORS: Final = ("truecolor", "24bit")
-GONE: Final = (OSError, termios.error)
-"""Exceptions that ``Terminal`` methods raise after the terminal is closed."""
 
 
-class Terminal:
-    """Raw input and output on a terminal; created by ``opened``."""
+class Terminal(RawTerminal):
+    """The dashboard's full screen; created by ``opened``."""
 
     def __init__(self, source: int, target: int) -> None:
-        self.source: Final = source
-        self.target: Final = target
-        self._before = termios.tcgetattr(source)
+        super().__init__(source, target)
         self._raw = False
 
     def enter(self) -> None:
         """Switches to raw mode and the alternate screen."""
         if not self._raw:
-            self._before = termios.tcgetattr(self.source)
+            self.make_raw()
             self._raw = True
-            tty.setraw(self.source, termios.TCSADRAIN)
             self.write(ENTER)
 
     def leave(self) -> None:
@@ -48,30 +42,12 @@ class Terminal:
             try:
                 self.write(LEAVE)
             finally:
-                termios.tcsetattr(self.source, termios.TCSADRAIN, self._before)
+                self.restore()
 
     def size(self) -> tuple[int, int]:
         """The terminal's size as (columns, rows)."""
         size = os.get_terminal_size(self.target)  # OSError if it is gone
         return size.columns or 80, size.lines or 24
-
-    def write(self, text: str) -> None:
-        """Writes all of ``text``. Raises ``OSError`` if the terminal is closed."""
-        data = text.encode("utf-8", "replace")
-        while data:
-            try:
-                data = data[os.write(self.target, data) :]
-            except BlockingIOError:
-                select.select([], [self.target], [])
-
-    def read(self) -> bytes:
-        """Reads pending input; empty if the terminal is closed."""
-        try:
-            return os.read(self.source, 4096)
-        except BlockingIOError:
-            return b"\0"
-        except OSError:
-            return b""
 
 
 @contextmanager
@@ -83,14 +59,17 @@ def opened() -> Iterator[Terminal]:
     try:
         yield terminal
     finally:
-        with suppress(*GONE):  # nothing is left to restore
+        with suppress(OSError):  # nothing is left to restore
             terminal.leave()
 
 
 def usable() -> bool:
     """Whether standard input and output are a terminal that supports full-screen drawing."""
-    there = sys.stdin.isatty() and sys.stdout.isatty()
-    return there and os.environ.get("TERM", "dumb") not in ("dumb", "unknown", "")
+    if not (sys.stdin.isatty() and sys.stdout.isatty()):
+        return False
+    if IS_WINDOWS:  # a console has no TERM
+        return is_terminal(sys.stdin.fileno())
+    return os.environ.get("TERM", "dumb") not in ("dumb", "unknown", "")
 
 
 def color_system() -> str | None:

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import resource
-import sys
 from collections.abc import Callable, Collection, Iterable, Sequence
 from enum import Enum
 from operator import add, sub
@@ -15,6 +13,7 @@ from chainsim import wall_clock
 from chainsim.exhaust.actors import WIDTH, Actors, Event, Local
 from chainsim.exhaust.bound import Bound, Setting
 from chainsim.exhaust.host import Facts, clash
+from chainsim.system.memory import peak_memory
 
 LOOK_EVERY: Final = 4096
 """The number of explored states between two checks of the time and memory limits."""
@@ -115,7 +114,7 @@ class Search:
             if self._explored % LOOK_EVERY == 0:
                 if tell is not None:
                     tell(self._coverage(None))
-                if memory_bytes is not None and memory_used() > memory_bytes:
+                if memory_bytes is not None and peak_memory() > memory_bytes:
                     return self._coverage(Stop.MEMORY)
                 if limit_s is not None and wall_clock.seconds_since(self._wall_ns) > limit_s:
                     return self._coverage(Stop.TIME)
@@ -240,9 +239,3 @@ def _packed(numbers: Iterable[int]) -> int:
     for number in numbers:
         packed = packed << WIDTH | number
     return packed
-
-
-def memory_used() -> int:
-    """The peak resident memory of this process, in bytes."""
-    peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
-    return peak if sys.platform == "darwin" else peak * 1024

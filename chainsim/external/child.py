@@ -1,27 +1,23 @@
-"""A child process that answers each line with one line, and never outlives chainsim.
-
-The child runs in the process group of a watchdog: a shell that waits on a pipe from chainsim, and
-kills the whole group when the pipe closes. That also happens when chainsim is killed.
-"""
+"""A child process that answers each line with one line, and never outlives chainsim."""
 
 from __future__ import annotations
 
 import os
-import select
-import signal
 import subprocess
 import weakref
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import Final, NoReturn, TypeVar
 
 import msgspec
 
 from chainsim import wall_clock
-from chainsim.exit_codes import Refused, keep_exit_codes_of_children
+from chainsim.exit_codes import Refused
 from chainsim.external import wire
 from chainsim.guard import TIMEOUT_VARIABLE, timeout_s
 from chainsim.stopping import checkpoint
+from chainsim.system.children import start_tied
+from chainsim.system.descriptors import READABLE, Poll, is_broken_pipe
 from chainsim.text.foreign import harmless
 from scenarios import shell
 
@@ -38,7 +34,6 @@ BULK_SILENCE_S: Final = 1.0
 STDERR_BYTES: Final = 4_000
 """The length of the end of standard error that a failure shows, and a timeline for each event."""
 SHOWN_BYTES: Final = 600
-WATCHDOG: Final = ("/bin/sh", "-c", "trap '' HUP INT TERM; read line; kill -KILL 0")
 
 
 class ChildFailure(Exception):
@@ -87,19 +82,19 @@ class Child:
         self._stderr = b""
         self._untaken = 0
         """The number of bytes of standard error since the last ``take_stderr``."""
-        self._process, watchdog = _start(command)
-        self._end: Final = weakref.finalize(self, _end, self._process, watchdog)
+        self._process, end = _start(command)
+        self._end: Final = weakref.finalize(self, end)
         process = self._process
         assert process.stdin and process.stdout and process.stderr  # noqa: PT018
         self._in, self._out, self._err = (
             stream.fileno() for stream in (process.stdin, process.stdout, process.stderr)
         )
-        self._poll: Final = select.poll()
+        self._poll: Final = Poll()
         for descriptor in (self._in, self._err):
             os.set_blocking(descriptor, False)
         for descriptor in (self._out, self._err):
-            self._poll.register(descriptor, select.POLLIN)
-        self._only_output: Final = [(self._out, select.POLLIN)]
+            self._poll.register(descriptor, READABLE)
+        self._only_output: Final = [(self._out, READABLE)]
         answer = self.exchange(wire.ENCODER.encode(wire.Hello(wire.VERSION)))
         self.greeting: Final = self.decode(wire.GREETING, answer)
         if self.greeting.version != wire.VERSION:
@@ -167,7 +162,7 @@ class Child:
                 del unsent[: os.write(self._in, unsent)]
             except BlockingIOError:
                 pass
-            except BrokenPipeError:
+            except OSError:
                 return False
             wall_clock.sleep(BULK_PAUSE_S)
             self._read_stderr()
@@ -227,8 +222,10 @@ class Child:
             return data[os.write(self._in, data) :]
         except BlockingIOError:
             return data
-        except BrokenPipeError:
-            self._exited()
+        except OSError as error:
+            if is_broken_pipe(error):
+                self._exited()
+            raise
 
     def _read(self, answer: bytearray) -> bool:
         """Append the available output to ``answer``; True once the line is complete."""
@@ -264,33 +261,13 @@ class Child:
         self.fail("exit", f"exited with code {code}" if code >= 0 else f"died of signal {-code}")
 
 
-def _start(command: str) -> tuple[subprocess.Popen[bytes], subprocess.Popen[bytes]]:
-    """Start the command, without a shell, and its watchdog."""
-    keep_exit_codes_of_children()
-    pipe, nothing = subprocess.PIPE, subprocess.DEVNULL
-    watchdog = subprocess.Popen(
-        WATCHDOG, stdin=pipe, stdout=nothing, stderr=nothing, process_group=0
-    )
+def _start(command: str) -> tuple[subprocess.Popen[bytes], Callable[[], None]]:
+    """Start the command without a shell. Also returns the function that ends it."""
     try:
         words = shell.split(command)
         if not words:
             raise ValueError("the command is empty")
-        process = subprocess.Popen(
-            words, stdin=pipe, stdout=pipe, stderr=pipe, bufsize=0, process_group=watchdog.pid
-        )
+        return start_tied(words)
     except (OSError, ValueError) as error:
-        _end(watchdog, watchdog)
         reason = getattr(error, "strerror", None) or error
         raise Refused(f"can't start the protocol {shell.quote(command)}: {reason}") from None
-    return process, watchdog
-
-
-def _end(process: subprocess.Popen[bytes], watchdog: subprocess.Popen[bytes]) -> None:
-    with suppress(ProcessLookupError, PermissionError):
-        os.killpg(watchdog.pid, signal.SIGKILL)
-    for each in (process, watchdog):
-        each.kill()  # it may have left the group
-        each.wait()
-        for stream in (each.stdin, each.stdout, each.stderr):
-            if stream is not None:
-                stream.close()

@@ -8,11 +8,10 @@ message waits for them: they may understate how much is durable, but never overs
 from __future__ import annotations
 
 import errno
-import fcntl
 import os
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Final
+from typing import IO, Final
 
 from consensus.effects import Area, Persist
 from consensus.encoding import encode
@@ -192,8 +191,17 @@ def sync_tree(root: Path) -> None:
         sync_path(path)
 
 
+def lock_exclusively(file: IO[bytes]) -> None:
+    """Locks a file until it is closed. Raises ``BlockingIOError`` if it is locked already."""
+    import fcntl
+
+    fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+
+
 def _sync_descriptor(descriptor: int) -> None:
     """On macOS, fsync leaves the data in the drive's cache; only ``F_FULLFSYNC`` flushes that."""
+    import fcntl
+
     if (command := getattr(fcntl, "F_FULLFSYNC", None)) is not None:
         try:
             fcntl.fcntl(descriptor, command)

@@ -12,6 +12,7 @@ from typing import IO, Final, overload
 
 import msgspec
 
+from chainsim.system.descriptors import read_at
 from nodes.block import Block
 
 KEPT: Final = 5_000
@@ -79,8 +80,7 @@ class AgreedChain(Sequence[Block]):
             return block
         assert self._decoder is not None
         file, start, length = block
-        # Forked processes share the file's position, so a read must not depend on it.
-        return self._decoder.decode(os.pread(file.fileno(), length, start))
+        return self._decoder.decode(read_at(file, length, start))
 
     def at(self, height: int) -> Block | None:
         """The block at a height; None if there is none."""

@@ -23,6 +23,7 @@ from typing import IO, Any, Final, Generic, NoReturn, Self, TypeVar
 
 from msgspec import UnsetType
 
+from chainsim import system
 from chainsim.guard import outgoing
 from chainsim.stopping import POLL_S, signals_postponed
 
@@ -120,7 +121,14 @@ class Forks(Generic[T]):
             reader.close()
 
     def start(self, task: Callable[[], T], on_result: Callable[[T], None]) -> None:
-        """Run ``task`` in a child, and wait for room. ``on_result`` runs in this process."""
+        """Run ``task`` in a child, and wait for room. ``on_result`` runs in this process.
+
+        If the system can't fork, the task runs here, and so its changes stay.
+        """
+        if not system.can_fork():
+            on_result(task())
+            self._on_wait()
+            return
         reader, writer = Pipe(duplex=False)
 
         def serve() -> None:

@@ -24,6 +24,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from chainsim import system
 from chainsim.cores import available_cores
 from chainsim.results.reference import Reference
 from chainsim.results.run_result import RunResult
@@ -50,7 +51,7 @@ _COUNTERS: Final = Struct("4q")
 def usable_cores() -> int:
     """The number of cores on which this process and its forks may run; 0 if it must not fork."""
     # A fork has only the calling thread, and a user's protocol may depend on another one.
-    if not hasattr(os, "fork") or threading.active_count() > 1:
+    if not system.can_fork() or threading.active_count() > 1:
         return 0
     return available_cores()
 

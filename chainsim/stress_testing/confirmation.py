@@ -9,6 +9,7 @@ from itertools import chain
 from math import ceil
 from typing import Final
 
+from chainsim import system
 from chainsim.explore.sweep.executors import LOCAL
 from chainsim.explore.sweep.workers import workers
 from chainsim.planning.variation import Point, Row, measure
@@ -71,7 +72,7 @@ class ScreenedRuns(Runs):
         return super().is_complete and not self._unconfirmed()
 
     def _work(self, jobs: int, where: str) -> None:
-        if where == LOCAL:
+        if where == LOCAL and system.can_fork():
             with Forks[Row](jobs, self._report) as forks:
                 try:
                     self._test(partial(self._screen_here, forks), partial(self._run_here, forks))

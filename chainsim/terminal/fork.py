@@ -32,7 +32,9 @@ def fork_view(account: ForkAccount, console: Console) -> RenderableType:
 def fork_text(account: ForkAccount) -> str:
     """The account as plain text of 80 columns, for exceptions and ``repr``."""
     file = StringIO()
-    console = Console(file=file, width=80, color_system=None, force_jupyter=False)
+    console = Console(
+        file=file, width=80, color_system=None, force_jupyter=False, legacy_windows=False
+    )
     console.print(fork_view(account, console))
     return "\n".join(line.rstrip() for line in file.getvalue().splitlines())
 

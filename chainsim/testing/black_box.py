@@ -2,12 +2,12 @@
 
 Each cluster operation is appended to a memory-mapped file before it takes effect. A watchdog shell
 waits for the process to end (by a signal, ``os._exit`` or a crash), and then calls ``recover``,
-which turns the file into a run folder and prints the replay command.
+which turns the file into a run folder and prints the replay command. On Windows, there is no file
+and no watchdog, so only the runs of tests that fail in an orderly way are saved.
 """
 
 from __future__ import annotations
 
-import fcntl
 import mmap
 import os
 import pickle
@@ -21,6 +21,7 @@ from typing import Any, Final, NamedTuple
 from msgspec.msgpack import encode
 from msgspec.structs import astuple, replace
 
+from chainsim import system
 from chainsim.results import run_folder
 from chainsim.runs.recording import Recording
 from chainsim.testing import kept_runs
@@ -65,6 +66,8 @@ class BlackBox:
 
     def __init__(self, runs: Path) -> None:
         """Create the file in ``runs`` and start the watchdog. Raises ``OSError``."""
+        import fcntl
+
         self._made = not runs.exists()
         runs.mkdir(exist_ok=True)
         self._path: Final = runs.resolve() / f"{PREFIX}{os.getpid()}"
@@ -81,18 +84,16 @@ class BlackBox:
         )
         self.test = ""
         """The id of the running test; empty between tests."""
-        self.cluster: kept_runs.Savable | None = None
-        """The cluster that the running test used last."""
         self._recording: Recording | None = None
         self._steps = self._verbs = 0
         self._faults: tuple[Fault, ...] = ()
         self._end = 0
         self._known = b"", b""
 
-    def keep(self, cluster: kept_runs.Savable, recording: Recording, until_us: int) -> None:
+    def keep(self, recording: Recording, until_us: int) -> None:
         """Log the test's new submissions and faults, before the cluster runs to ``until_us``."""
         if recording is not self._recording:
-            self.cluster, self._recording = cluster, recording
+            self._recording = recording
             self._steps = self._verbs = self._end = 0
             self._faults = ()
             base = recording.base
@@ -130,12 +131,14 @@ class BlackBox:
         """Start recording ``test`` (empty for none), and discard the previous entries."""
         self.test = test
         if self._recording is not None:
-            self.cluster = self._recording = None
+            self._recording = None
             self._memory[:1] = STOP
 
     def close(self) -> None:
         """Remove the file and stop the watchdog; first save the run of an unfinished test."""
         if self.test and self._recording is not None:
+            import fcntl
+
             fcntl.flock(self._file, fcntl.LOCK_UN)
             recover(self._path)
         self._path.unlink(missing_ok=True)
@@ -153,13 +156,16 @@ class BlackBox:
 
 
 _open: BlackBox | None = None
+_last_used: list[kept_runs.Savable] | None = None
+"""The result of ``last_used``; None between tests."""
 
 
 def begin(test: str, uncaptured: Callable[[], AbstractContextManager[None]]) -> bool:
     """Start logging ``test`` for recovery after a crash; True if this call opened the log file.
     ``uncaptured`` suspends pytest's capture while the watchdog starts. Ignores an ``OSError``."""
-    global _open  # noqa: PLW0603 - a process has one, like its standard error
-    opens = _open is None and test != ""
+    global _open, _last_used  # noqa: PLW0603 - a process has one, like its standard error
+    _last_used = [] if test else None
+    opens = _open is None and test != "" and not system.IS_WINDOWS
     if opens:
         with suppress(OSError), uncaptured():
             for left in sorted(run_folder.RUNS.glob(f"{PREFIX}*")):
@@ -172,7 +178,7 @@ def begin(test: str, uncaptured: Callable[[], AbstractContextManager[None]]) -> 
 
 def last_used() -> list[kept_runs.Savable]:
     """The cluster that the running test used last, as a list of at most one."""
-    return [_open.cluster] if _open is not None and _open.cluster is not None else []
+    return list(_last_used or ())
 
 
 def close() -> None:
@@ -192,14 +198,17 @@ def _forked() -> None:
         box.shell.returncode = 0  # the parent's child, not this one's
 
 
-os.register_at_fork(after_in_child=_forked)
+if system.can_fork():
+    os.register_at_fork(after_in_child=_forked)
 
 
 def keep(cluster: kept_runs.Savable, recording: Recording, until_us: int) -> None:
     """Log a test's cluster operation for crash recovery, if the log is open and writable."""
+    if _last_used is not None:
+        _last_used[:] = [cluster]
     if _open is not None:
         try:
-            _open.keep(cluster, recording, until_us)
+            _open.keep(recording, until_us)
         except OSError:
             _open.begin("")
             close()
@@ -208,6 +217,8 @@ def keep(cluster: kept_runs.Savable, recording: Recording, until_us: int) -> Non
 def recover(path: str | Path) -> None:
     """Turn a dead process's recorder file into a run folder, and print the replay command to
     standard error. Does nothing if the file is locked or gone."""
+    import fcntl
+
     with suppress(OSError), Path(path).open("rb") as file:
         fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
         Path(path).unlink()

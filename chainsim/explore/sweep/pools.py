@@ -16,7 +16,9 @@ from typing import Any, Final
 from chainsim import standard_streams
 from chainsim.external.commands import allowed, call_allowing
 from chainsim.guard import outgoing
-from chainsim.stopping import Abandoned, sigint_blocked, signals_postponed
+from chainsim.stopping import Abandoned, signals_postponed
+from chainsim.system.children import MAX_WORKERS
+from chainsim.system.signals import sigint_blocked
 
 _MAIN_LOCK: Final = threading.Lock()
 
@@ -39,6 +41,7 @@ class Workers(ProcessPoolExecutor):
     """A process pool that terminates its workers if it is closed while tasks are unfinished."""
 
     def __init__(self, count: int) -> None:
+        count = min(count, MAX_WORKERS)
         # This starts multiprocessing's resource tracker, which must outlive a SIGHUP to the group.
         with signals_postponed():
             super().__init__(count, mp_context=get_context("spawn"), initializer=_prepare_worker)

@@ -19,6 +19,7 @@ from typing import Any, Final, NamedTuple
 import msgspec
 
 from chainsim.processes.files import sync_tree, write_durably
+from chainsim.system.descriptors import read_at
 from consensus.declaration import Declaration
 from consensus.encoding import encode
 from consensus.types import Digest
@@ -86,7 +87,7 @@ class Archive:
         if entry is None or entry.end > self._synced:
             return None
         with self.path.open("rb") as file:
-            data = os.pread(file.fileno(), entry.end - entry.start, entry.start)
+            data = read_at(file, entry.end - entry.start, entry.start)
         return decoded(data[_BLOCK_AT:], self.decoder) if _record_at(data, 0) else None
 
     def open(self) -> None:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import datetime
-import fcntl
 import ipaddress
 import re
 import tomllib
@@ -18,6 +17,7 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
 from chainsim.exit_codes import Refused
+from chainsim.processes.files import lock_exclusively
 from chainsim.results.run_folder import GENESIS, SCENARIO
 from chainsim.runs.settings import chain_spec
 from chainsim.text.json_input import decode_json
@@ -226,7 +226,7 @@ class Folder:
         self._refuse_if_retired()
         with (self.path / f".{node}.lock").open("a+b", buffering=0) as lock:
             try:
-                fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+                lock_exclusively(lock)
             except BlockingIOError:
                 raise Unusable(
                     f"{node} is already running from {self.path}, and only one program can use "

@@ -5,7 +5,6 @@ Commands are pickled: the pipe is private, and both ends run the same code.
 
 from __future__ import annotations
 
-import os
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -15,7 +14,7 @@ from scenarios.schema import Scenario
 
 REPORT_US: Final = 100_000
 """Interval between a child's status reports."""
-EXIT_IO_ERROR: Final = os.EX_IOERR
+EXIT_IO_ERROR: Final = 74  # EX_IOERR of sysexits(3)
 """Exit code of a child after an I/O error; its output is a message for the user."""
 
 

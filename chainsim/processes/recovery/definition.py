@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import datetime
-import fcntl
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
@@ -13,7 +12,7 @@ import msgspec
 from msgspec.structs import replace
 
 from chainsim.processes.deployed.folder import DATA, Folder, Unusable, address
-from chainsim.processes.files import Files, replace_file
+from chainsim.processes.files import Files, lock_exclusively, replace_file
 from chainsim.processes.recovery.salvage import Doubt, Salvage
 from chainsim.stopping import signals_postponed
 from chainsim.text.json_input import decode_json
@@ -196,7 +195,7 @@ def stopped(folder: Folder) -> Iterator[None]:
     with ExitStack() as stack:
         for path in folder.path.glob(".*.lock"):
             try:
-                fcntl.flock(stack.enter_context(path.open("rb")), fcntl.LOCK_EX | fcntl.LOCK_NB)
+                lock_exclusively(stack.enter_context(path.open("rb")))
             except BlockingIOError:
                 raise Unusable(f"a process still runs from {folder.path}: stop it first") from None
         yield

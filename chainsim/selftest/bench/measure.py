@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import gc
-import sys
 from collections.abc import Callable
 from heapq import heappop, heappush
 from typing import Final
@@ -11,6 +10,7 @@ from typing import Final
 import msgspec
 
 from chainsim import wall_clock
+from chainsim.system.memory import peak_memory
 
 HEAP_EVENTS: Final = 300_000
 HEAP_DEPTH: Final = 4096
@@ -68,7 +68,7 @@ def row(name: str, work: Work, heap_events_per_s: int) -> Row:
         ms_each=_rounded(cpu_ns / 1e6 / work.count),
         sent_per_s=work.sent * 10**9 // cpu_ns,
         delivered_per_s=work.delivered * 10**9 // cpu_ns,
-        peak_mb=peak_mb(),
+        peak_mb=peak_memory(with_children=True) // 1_000_000,
         heap_events_per_s=heap_events_per_s,
         heap_events_each=_rounded(heap_events_per_s * cpu_ns / 1e9 / work.count),
         detail=work.detail,
@@ -78,17 +78,6 @@ def row(name: str, work: Work, heap_events_per_s: int) -> Row:
 def _rounded(value: float) -> float:
     """Rounds to three significant digits, or to an integer from 100 up."""
     return float(f"{value:.3g}") if value < 100 else float(round(value))
-
-
-def peak_mb() -> int:
-    """Returns the peak resident memory of this process or any child, in MB; 0 on Windows."""
-    try:
-        import resource
-    except ImportError:
-        return 0
-    whose = (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN)
-    size = max(resource.getrusage(who).ru_maxrss for who in whose)
-    return size // 1_000_000 if sys.platform == "darwin" else size * 1024 // 1_000_000
 
 
 def empty_heap_loop(events: int = HEAP_EVENTS) -> int:

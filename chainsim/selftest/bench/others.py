@@ -27,6 +27,7 @@ from chainsim.selftest.bench.measure import (
     Stopwatch,
     Work,
 )
+from chainsim.system import IS_WINDOWS
 from scenarios import loader, shell
 
 STARTS: Final = 5
@@ -128,6 +129,8 @@ def browsing() -> Work:
 
 def _command(arguments: tuple[str, ...], unit: str, count: int) -> Work:
     """Times a chainsim command in a subprocess. Raises ``BenchmarkFailed``."""
+    if IS_WINDOWS:
+        raise BenchmarkFailed("Windows doesn't report the CPU time of a command; measure it in WSL")
     command = [sys.executable, "-m", "chainsim", *arguments]
     env = {**os.environ, "PYTHONPATH": str(ROOT)}
     with tempfile.TemporaryDirectory(prefix="chainsim-") as folder:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import closing
 from functools import cached_property, partial
@@ -9,6 +10,7 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
+from chainsim import system
 from chainsim.planning.money import Money, ScreeningPath
 from chainsim.planning.variation import Point, Row, screened_row
 from chainsim.runs.baseline import undisturbed
@@ -107,6 +109,9 @@ class Screening:
                 path.advance(start_us(index))
                 schedule = self.probe.schedule(tasks[index][0].faults)
                 forks.start(partial(estimate, index, schedule), partial(keep, index))
+                if not system.can_fork():  # the outage has used up the market itself
+                    path = next(self._routes)
+                    gc.collect()
             forks.wait()
 
     def close(self) -> None:

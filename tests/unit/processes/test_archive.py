@@ -310,8 +310,8 @@ def test_a_changed_protocol_or_genesis_is_named_and_the_data_is_left_alone(root)
 
 def test_files_are_synced_with_fullfsync_on_platforms_that_have_it(tmp_path, monkeypatch) -> None:
     commands = []
-    monkeypatch.setattr(files.fcntl, "F_FULLFSYNC", 51, raising=False)
-    monkeypatch.setattr(files.fcntl, "fcntl", lambda _, command: commands.append(command))
+    monkeypatch.setattr("fcntl.F_FULLFSYNC", 51, raising=False)
+    monkeypatch.setattr("fcntl.fcntl", lambda _, command: commands.append(command))
     files.replace_file(tmp_path / "file", b"x")
     assert commands == [51, 51]
 

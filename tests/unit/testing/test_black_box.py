@@ -119,7 +119,7 @@ def test_recorder_file_grows_beyond_its_initial_size_without_losing_steps(
     while box._end < 2 * black_box.INITIAL_SIZE:
         c.submit("a")
         steps += 1
-        box.keep(c, c._recording, steps)
+        box.keep(c._recording, steps)
     box.close()
     assert "long didn't end" in capfd.readouterr().err
     (run,) = (tmp_path / "runs").iterdir()

@@ -1,0 +1,44 @@
+"""The memory that this process uses, and the memory that it may use."""
+
+from __future__ import annotations
+
+import os
+import sys
+from contextlib import suppress
+from pathlib import Path
+from typing import Final
+
+_CONTAINER_LIMIT: Final = Path("/sys/fs/cgroup/memory.max")
+
+
+def memory_limit() -> int:
+    """The bytes that this process may use: the least of machine, container and ``ulimit``."""
+    if sys.platform == "win32":
+        import psutil
+
+        return int(psutil.virtual_memory().total)
+    else:
+        import resource
+
+        limits = [os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES")]
+        for kind in (resource.RLIMIT_AS, resource.RLIMIT_DATA):
+            limits.append(resource.getrlimit(kind)[0])
+        with suppress(OSError, ValueError):
+            limits.append(int(_CONTAINER_LIMIT.read_bytes()))
+        return min(limit for limit in limits if limit > 0)
+
+
+def peak_memory(*, with_children: bool = False) -> int:
+    """The peak resident bytes of this process, or of a larger child that has ended.
+    Windows keeps no record of such children."""
+    if sys.platform == "win32":
+        import psutil
+
+        return int(psutil.Process().memory_info().peak_wset)
+    else:
+        import resource
+
+        peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
+        if with_children:
+            peak = max(peak, resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss)
+        return peak if sys.platform == "darwin" else peak * 1024
