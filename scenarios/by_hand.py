@@ -21,6 +21,7 @@ from scenarios.plan.clients import fault_selectors
 from scenarios.plan.openings import real_weeks_of
 from scenarios.schema import Scenario
 from scenarios.short_lists import listed
+from scenarios.syntax.overrides import for_shell
 from scenarios.syntax.shorthands import items_at, node_ids
 from scenarios.validation.fault_budget import budget_problems
 from scenarios.workload.steady import Steady
@@ -61,7 +62,9 @@ def changed_by_hand(scenario: Scenario) -> Scenario:
 def as_option(override: str) -> str:
     """An override as the command line has it."""
     option, _, value = override.partition("=")
-    return shell.join((option, value) if option in (VALIDATORS, FAULT) else ("--set", override))
+    if option in (VALIDATORS, FAULT):
+        return shell.join((option, value))
+    return f"--set {for_shell(override)}"
 
 
 def example(kind: str) -> str:
@@ -149,7 +152,7 @@ class HandChanges:
             if name in self._removed:
                 remedy = "keep more validators"
                 if path.partition(".")[0] not in self.lines:
-                    remedy += ", or drop the scenario's faults with --set 'faults=[]'"
+                    remedy += f", or drop the scenario's faults with {as_option('faults=[]')}"
                 yield ScenarioError(path, f'{VALIDATORS} removes "{name}"; {remedy}')
 
     def located(self, errors: list[ScenarioError]) -> Iterator[ScenarioError]:

@@ -6,6 +6,7 @@ import re
 from collections import Counter
 from typing import Any, Final
 
+from scenarios import shell
 from scenarios.errors import ScenarioError, did_you_mean, join, nearest
 from scenarios.files.references import is_file
 from scenarios.syntax.toml_remedies import WHOLE_ARRAY
@@ -80,7 +81,8 @@ class Extension:
             remedy = f"{WHOLE_ARRAY}, which replaces that of the base"
             if path in BY_ID:
                 remedy = f'name the entry by its id, like {path} = [{{ id = "ID", KEY = VALUE }}]'
-            self.errors.append(ScenarioError(path, f"{remedy}, or use --set '{path}[0].KEY=VALUE'"))
+            override = shell.quote(f"{path}[0].KEY=VALUE")
+            self.errors.append(ScenarioError(path, f"{remedy}, or use --set {override}"))
         self._own.add(path)
         return own
 

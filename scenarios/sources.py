@@ -16,6 +16,7 @@ from scenarios.errors import ScenarioError, ScenarioErrors, did_you_mean
 from scenarios.extension import Extension
 from scenarios.files.references import data_file_advice, move_files
 from scenarios.meanings import Meanings
+from scenarios.paths import has_folder, with_slashes
 from scenarios.saved_by import is_saved, predates_order, states_defaults
 from scenarios.syntax import shorthands
 from scenarios.syntax.line_numbers import key_lines, line_of
@@ -48,7 +49,7 @@ class Source:
 
     def __init__(self, text: str, name: str, folder: Path, variants: tuple[Path, ...] = ()) -> None:
         """``variants`` are the files that extend this one, the outermost first."""
-        self.text: Final = text.removeprefix("\ufeff")
+        self.text: Final = text.removeprefix("\ufeff").replace("\r\n", "\n")
         self.name: Final = name
         self.folder: Final = folder
         self.depth: Final = len(variants)
@@ -79,6 +80,7 @@ class Source:
             self._refuse(ScenarioError("extends", text))
         if not isinstance(replaced, list) or not all(isinstance(it, str) for it in replaced):
             self._refuse(ScenarioError("replace", 'expected a list of fields, like ["validators"]'))
+        named = with_slashes(named, folder)
         path = (folder / named).absolute() if "/" in named or named.endswith(".toml") else None
         stem = Path(named).stem
         hint = f'; for the shipped scenario, write "{stem}"' if path and stem in shipped() else ""
@@ -160,7 +162,7 @@ def read_text(argument: str) -> str:
     """The text of a shipped scenario or a file. Raises ``ScenarioErrors``."""
     if advice := data_file_advice(argument):
         _fail(argument, advice)
-    if "/" not in argument and not argument.endswith(".toml"):
+    if not has_folder(argument) and not argument.endswith(".toml"):
         if argument in shipped():
             return shipped_text(argument)
         hint = did_you_mean(argument, shipped())

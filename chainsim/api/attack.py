@@ -80,7 +80,7 @@ class AttackJob:
             file = self.folder / f"{row.goal}.toml"
             write_or_refuse(file, text)
             assert row.demonstration is not None
-            saved = replace(row.demonstration, file=str(file))
+            saved = replace(row.demonstration, file=file.as_posix())
             self.rows[row.goal] = self._planner.with_powers(replace(row, demonstration=saved))
             progress(done, len(plans))
         self._is_complete = True

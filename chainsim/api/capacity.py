@@ -18,6 +18,7 @@ from chainsim.planning.variation import Limit, Point, Row, Search, measure, pars
 from chainsim.stopping import POLL_S, Abandoned, checkpoint, is_interrupted, time_limit
 from chainsim.stress_testing.runs import seeded
 from chainsim.text.quantities import long_duration, per_second, seconds
+from scenarios import shell
 from scenarios.metrics import DURATION, METRICS, shown
 from scenarios.schema import Scenario
 
@@ -182,7 +183,10 @@ class Capacity(Variation):
             yield "overload", f"{run}, {growth}, so {caution}; {why}"
         yield "bottleneck", self.lowest.bottleneck.description
         if self._has_faults:
-            yield "faults", "included; --set 'faults=[]' gives the result without them"
+            yield (
+                "faults",
+                f"included; --set {shell.quote('faults=[]')} gives the result without them",
+            )
         yield "seeds", self._spread()
 
     def _reason(self, trial: Trial) -> str:

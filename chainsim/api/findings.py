@@ -198,7 +198,7 @@ def run_folder(
                 listen=listen,
             ).run_dir
     except RunFailed as failed:
-        return str(failed.folder)
+        return failed.folder.as_posix()
 
 
 def _with_time_for_steps(scenario: Scenario) -> Scenario:

@@ -130,7 +130,7 @@ def open_run(run: str | os.PathLike[str] = run_folder.LAST) -> Run:
     """Opens a stored run without running anything: its folder, or in ``runs/`` a prefix of its
     name or ``@last``."""
     folder = run_folder.find(run if isinstance(run, str) else run_folder.as_argument(Path(run)))
-    summary = msgspec.structs.replace(read_summary(folder), run_dir=os.fspath(folder))
+    summary = msgspec.structs.replace(read_summary(folder), run_dir=folder.as_posix())
     with without_users_code():
         return Run(loading.load_recorded(folder), summary, folder)
 

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import Final, Literal
+from weakref import WeakSet
 
 from chainsim.chain.schema import EMPTY_SCHEMA, Row
 from chainsim.exit_codes import Refused
@@ -25,10 +26,19 @@ class Database:
 
     def __init__(self, connection: sqlite3.Connection) -> None:
         self._connection: Final = connection
+        self._cursors: Final[WeakSet[sqlite3.Cursor]] = WeakSet()
 
     def select(self, query: str, *values: object) -> sqlite3.Cursor:
         """Runs a query. Only the modules of this package may call it."""
-        return self._connection.execute(query, values)
+        cursor = self._connection.execute(query, values)
+        self._cursors.add(cursor)
+        return cursor
+
+    def close(self) -> None:
+        """Ends the queries that have unread rows. They would keep the file open beyond its
+        connection, and Windows can't remove an open file."""
+        for cursor in self._cursors:
+            cursor.close()
 
     def columns(self, table: str) -> tuple[str, ...]:
         """The names of a table's columns; empty if the file has no such table. A view doesn't
@@ -61,14 +71,22 @@ def opened(
     if not path.is_file():
         reason = ended_in_error(path.parent) or "the run was cut short or its file was removed"
         raise Unreadable(f"{path} is missing: {reason}")
-    uri = f"{path.absolute().as_uri()}?mode=ro"  # a path may hold what URIs give a meaning
     errors: tuple[type[Exception], ...] = (sqlite3.Error, UnicodeDecodeError, *damage)
     try:
-        with closing(sqlite3.connect(uri, uri=True)) as connection:
+        with closing(sqlite3.connect(_read_only_uri(path.absolute()), uri=True)) as connection:
             _check_intact(connection, path, check)
-            yield Database(connection)
+            with closing(Database(connection)) as database:
+                yield database
     except errors as error:
         raise Unreadable(f"{path} is not a run's chain database: {error}") from None
+
+
+def _read_only_uri(path: Path) -> str:
+    location = path.as_uri().removeprefix("file://")
+    if not location.startswith("/"):
+        # SQLite refuses a URI with a host, so the server of a Windows share goes into the path.
+        location = f"//{location}"
+    return f"file://{location}?mode=ro"
 
 
 def _check_intact(connection: sqlite3.Connection, path: Path, check: FileCheck) -> None:

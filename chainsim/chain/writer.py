@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import sqlite3
-from collections.abc import Callable, Iterable, Mapping, Sequence
-from contextlib import closing
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import closing, contextmanager
 from pathlib import Path
 
 from chainsim.chain.origin import Extent, Origin, origin_row
@@ -40,7 +40,7 @@ def write_chain(
     packer = CheckpointPacker(chain, origin.genesis.committee.members)
     meta = {**meta, "chain": chain.hex()}
     count = height = checkpoints = 0
-    with closing(_connect(path)) as connection, connection:
+    with _transaction(path) as connection:
         connection.executescript(SCHEMA + SIGNED_SCHEMA)
         for block, checkpoint in blocks:
             count += 1
@@ -65,21 +65,21 @@ def write_chain(
 
 def replace_balances(path: Path, rows: Sequence[Row]) -> None:
     """Replaces the balances of a chain with gaps, whose postings don't add up to them."""
-    with closing(_connect(path)) as connection, connection:
+    with _transaction(path) as connection:
         connection.execute("DELETE FROM balances")
         _insert(connection, "balances", rows)
 
 
 def write_empty_chain(path: Path, meta: Mapping[str, str]) -> None:
     """Writes the file of a run of the protocol alone, whose ``meta`` says why it has no rows."""
-    with closing(_connect(path)) as connection, connection:
+    with _transaction(path) as connection:
         connection.executescript(EMPTY_SCHEMA)
         _insert(connection, "meta", sorted({**meta, "note": NO_LEDGER}.items()))
 
 
 def write_table(path: Path, name: str, rows: Iterable[Row]) -> None:
     """Fills ``obligations``, or adds one of the ``RUN_TABLES``. Integers may be of any size."""
-    with closing(_connect(path)) as connection, connection:
+    with _transaction(path) as connection:
         if name in RUN_TABLES:
             connection.execute(f"CREATE TABLE {name} ({RUN_TABLES[name]})")
         marks = ",".join("?" for _ in connection.execute(f"PRAGMA table_info({name})"))
@@ -91,12 +91,13 @@ def write_table(path: Path, name: str, rows: Iterable[Row]) -> None:
                 cursor.execute(insert, [storable(it) if type(it) is int else it for it in row])
 
 
-def _connect(path: Path) -> sqlite3.Connection:
-    """Opens a chain's file for fast writing."""
+@contextmanager
+def _transaction(path: Path) -> Iterator[sqlite3.Connection]:
+    """Opens a chain's file for fast writing. It is closed however the block ends."""
     # Some builds of SQLite take a relative path that begins with "file:" for a URI.
-    connection = sqlite3.connect(path.absolute())
-    connection.executescript("PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF;")
-    return connection
+    with closing(sqlite3.connect(path.absolute())) as connection, connection:
+        connection.executescript("PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF;")
+        yield connection
 
 
 def _insert(connection: sqlite3.Connection, table: str, rows: Sequence[Row]) -> None:

@@ -70,7 +70,7 @@ def command(
     from chainsim.report.differences import compare
     from consensus.protocol import without_users_code
 
-    last = [run_folder.find(run) for run in runs if run == run_folder.LAST]
+    last = [run_folder.find(run) for run in runs if run_folder.means_last(run)]
     folders = [run_folder.find(run, taken=last) for run in runs]
     with without_users_code():
         compared = compare(folders, labels)

@@ -86,7 +86,7 @@ def _resolve(argument: str, *, has_trades: bool) -> tuple[str, str]:
     try:
         folder = run_folder.find(argument)
     except run_folder.RunNotFound as error:
-        if argument.startswith("@"):
+        if argument.startswith("@") or run_folder.means_last(argument):
             raise Refused(f"run {argument} was not found") from None
         if any(name.startswith(argument) for name in run_folder.finished()):
             raise Refused(str(error)) from None

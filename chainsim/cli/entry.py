@@ -132,7 +132,7 @@ def internal_error(error: Exception) -> str:
         folder = Path(tempfile.mkdtemp(prefix="chainsim-"))
     where = keep_traceback(folder, "".join(traceback.format_exception(error)))
     if (folder / TIMELINE).exists():
-        command = f"{output.invocation()} replay {shell.quote(str(folder))} --timeline"
+        command = f"{output.invocation()} replay {shell.quote(folder.as_posix())} --timeline"
         where += f"\nThe events before it: {command}"
     ours = f"Internal error, a bug in chainsim: {type(error).__name__}: {error}"
     return f"{own_protocol.error_message(error) or ours}\n{where}"

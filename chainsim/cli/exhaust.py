@@ -14,6 +14,7 @@ from chainsim.cli import options, output
 from chainsim.cli.scenario_argument import load
 from chainsim.exit_codes import ExitCode, Refused
 from chainsim.external.commands import require_internal
+from scenarios import shell
 
 if TYPE_CHECKING:
     from chainsim.exhaust.bound import Bound
@@ -176,7 +177,7 @@ def _show(
     if schedule is not None:
         lines.append(f"VIOLATED: {schedule.check}: {schedule.detail}")
         lines += [f"  {step.to}  <-  {' · '.join(step.events)}" for step in schedule.steps]
-        lines.append(f"Repeat it: {output.invocation()} exhaust {where}")
+        lines.append(f"Repeat it: {output.invocation()} exhaust {shell.quote(where)}")
     elif complete:
         lines.append("Complete: no property is violated in any state.")
     else:

@@ -12,6 +12,7 @@ from chainsim.cli.scenario_argument import reading_recorded
 from chainsim.exit_codes import ExitCode, Refused
 from chainsim.external.commands import require_internal
 from chainsim.results import run_folder
+from scenarios import shell
 
 if TYPE_CHECKING:
     from chainsim.results.misbehaviour.logs import Investigation
@@ -174,5 +175,5 @@ def _show(
             "validators that lost their logs, or whose messages no honest validator kept."
         )
     if proofs:
-        lines.append(f"Check one: {output.invocation()} verify {proofs[0][2]}")
+        lines.append(f"Check one: {output.invocation()} verify {shell.quote(proofs[0][2])}")
     output.write("\n".join(lines) + "\n")

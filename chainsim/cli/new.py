@@ -11,6 +11,7 @@ from chainsim.cli import output
 from chainsim.cli.scenario_argument import as_argument
 from chainsim.exit_codes import Refused
 from chainsim.output_files import write_new
+from scenarios import shell
 
 
 @click.command("new")
@@ -24,7 +25,7 @@ def command(name: str) -> None:
     from scenarios.data_files import data_text
 
     target = Path(name if name.endswith(".toml") else f"{name}.toml")
-    shown = as_argument(target)
+    shown = shell.quote(as_argument(target))
     text = Template(data_text("new-scenario.toml")).substitute(name=target.stem, file=shown)
     try:
         loader.load_text(text, str(target))

@@ -133,11 +133,19 @@ def invocation() -> str:
     prefix = own_protocol.PREFIX.get()
     program = sys.argv[0]
     if program.endswith("__main__.py"):
-        interpreter = os.path.relpath(sys.executable)
-        if interpreter.startswith(os.pardir):
-            interpreter = "python"
-        return f"{prefix}{interpreter} -m chainsim"
+        return f"{prefix}{_interpreter()} -m chainsim"
     return f"{prefix}chainsim"
+
+
+def _interpreter() -> str:
+    """Python's path if it is under the working directory, and otherwise its usual name."""
+    from scenarios import shell  # a user's file may hide the package when this module loads
+
+    try:
+        path = os.path.relpath(sys.executable)
+    except ValueError:  # it is on another drive
+        return "python"
+    return "python" if path.startswith(os.pardir) else shell.program(path)
 
 
 def plain_lines(interval_ns: int) -> Callable[[int, str], None]:

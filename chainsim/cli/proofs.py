@@ -37,7 +37,7 @@ def write_proof(folder: Path, argument: str, found: Shown, target: Path, *, as_j
         program = output.invocation()
         output.line(f"\nWrote {target}. To check it:")
         output.line(f"  {program} export {shell.quote(argument)} --format genesis -o genesis.json")
-        output.line(f"  {program} verify {shell.quote(str(target))} --genesis genesis.json")
+        output.line(f"  {program} verify {shell.quote(target.as_posix())} --genesis genesis.json")
 
 
 def verify_proof(path: Path, genesis: Path | None, *, as_json: bool) -> int:
@@ -57,7 +57,7 @@ def verify_proof(path: Path, genesis: Path | None, *, as_json: bool) -> int:
         signed = check_proof(proof, read_genesis(genesis))
     except Unproven as error:
         if as_json:
-            output.write_json({"file": str(path), "proven": False, "problem": str(error)})
+            output.write_json({"file": path.as_posix(), "proven": False, "problem": str(error)})
         else:
             _paragraph(f"✗ {path} proves nothing: {error}.")
         return ExitCode.EXPECTATION
@@ -69,7 +69,7 @@ def verify_proof(path: Path, genesis: Path | None, *, as_json: bool) -> int:
 def _show(path: Path, signed: SignedFact, notes: list[str], *, as_json: bool) -> None:
     sentence, details = wording.sentence(signed), list(wording.details(signed))
     if as_json:
-        head = {"file": str(path), "proven": True, "problem": None, "sentence": sentence}
+        head = {"file": path.as_posix(), "proven": True, "problem": None, "sentence": sentence}
         output.write_json({**head, "details": details, **asdict(signed), "notes": notes})
         return
     for text in (f"✓ {sentence}", *details, "", *notes):

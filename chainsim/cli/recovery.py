@@ -26,7 +26,8 @@ WITHOUT_CHECKS: Final = "expect.checks is not applied to a deployed network, nor
 def recover(paths: Sequence[Path], out: Path, hosts: Sequence[str], port: int) -> None:
     """Defines the successor network of a deployment or run, and prints what was not recovered."""
     first = paths[0]
-    if len(paths) == 1 and (str(first) == run_folder.LAST or (first / run_folder.SUMMARY).exists()):
+    is_run = run_folder.means_last(str(first)) or (first / run_folder.SUMMARY).exists()
+    if len(paths) == 1 and is_run:
         run = run_folder.find(str(first))
         scenario = load_recorded(run, to_run=True)
         require_internal(scenario.consensus.protocol, "deploy")

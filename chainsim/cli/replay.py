@@ -99,7 +99,7 @@ def command(
         elif replayed.code_notes:
             output.note("\n".join(replayed.code_notes))
     elif as_json:
-        output.write_json(replayed.verdict(str(folder)))
+        output.write_json(replayed.verdict(folder.as_posix()))
     else:
         output.write(f"{folder}: {replayed}\n")
     if not replayed.equal:

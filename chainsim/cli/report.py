@@ -32,7 +32,7 @@ def needs_extra(purpose: str, library: str = "Bokeh") -> None:
         return
     raise Refused(
         f"{purpose} needs {library}, which isn't installed: in a clone of chainsim, run "
-        f'`make report` or `{shell.quote(sys.executable)} -m pip install ".[report]"`.'
+        f'`make report` or `{shell.program(sys.executable)} -m pip install ".[report]"`.'
     )
 
 

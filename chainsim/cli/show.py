@@ -88,7 +88,7 @@ def _folder(argument: str, *, wants_chain: bool) -> Path | None:
     is_scenario = is_file or argument in shipped()
     if is_scenario and not wants_chain:
         if has_runs:
-            command = f"{output.invocation()} show {argument} blocks"
+            command = f"{output.invocation()} show {shell.quote(argument)} blocks"
             output.note(f"This is the scenario. For the chain of its run, use: {command}")
         return None
     if is_deployed:
@@ -99,9 +99,9 @@ def _folder(argument: str, *, wants_chain: bool) -> Path | None:
         if is_scenario and not has_runs:
             raise Refused(
                 f"{argument} is a scenario, but WHAT, --json, --all and --proof need a run. "
-                f"Run it, and then use: {output.invocation()} show @last"
+                f"Run it, and then use: {output.invocation()} show {shell.quote(run_folder.LAST)}"
             ) from None
-        if wants_chain or has_runs or argument == run_folder.LAST or is_folder:
+        if wants_chain or has_runs or run_folder.means_last(argument) or is_folder:
             raise
     return None  # the loader names the nearest scenario
 

@@ -106,7 +106,7 @@ def _show(small: Shrunk, target: Path, before: tuple[int, int], *, as_json: bool
     ended = "" if small.complete else "; the time was up; a longer --limit may find a smaller one"
     if not small.complete and is_interrupted():
         ended = "; interrupted; shrinking it again may find a smaller one"
-    shown = as_argument(target) + flag(small.scenario.consensus.protocol)
+    shown = shell.quote(as_argument(target)) + flag(small.scenario.consensus.protocol)
     if small.check == SPECIFICATION:
         shown += " --spec"
     remaining = "".join(f"{line}\n" for line in remaining_lines(small.scenario))

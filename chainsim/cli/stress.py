@@ -159,7 +159,7 @@ def command(
                 head = {
                     "ranked_by": rank,
                     "interrupted": not job.runs.is_complete,
-                    "page": str(job.folder / PAGE),
+                    "page": (job.folder / PAGE).as_posix(),
                     "gaps": job.gaps,
                     "findings": analysis.findings,
                 }

@@ -81,7 +81,7 @@ def _verify_chain(folder: Path, genesis: Path | None, *, as_json: bool) -> int:
         trusted = None if genesis is None else read_genesis(genesis)
         result = verify_folder(folder, trusted, output.verified_blocks())
     if as_json:
-        output.write_json({"folder": str(folder), **result.as_json()})
+        output.write_json({"folder": folder.as_posix(), **result.as_json()})
     else:
         output.line(str(result))
     return result.exit_code

@@ -15,6 +15,7 @@ from consensus.lazy import lazy
 from consensus.messages import Batch, Message, Request, ViewChange, signed
 from consensus.protocol import PROTOCOLS, Parameters, declaration_of
 from consensus.types import Committee
+from scenarios import shell
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.keys import Keys
 from scenarios.market.genesis import make_genesis
@@ -97,7 +98,8 @@ def bound_of(
         raise NotExplorable("the search covers only QBFT's default rules: leave out consensus.qbft")
     if scenario.expect.checks:
         raise NotExplorable(
-            "the search has no ledger, so it can't apply your checks: add --set 'expect.checks=[]'"
+            "the search has no ledger, so it can't apply your checks: "
+            f"add --set {shell.quote('expect.checks=[]')}"
         )
     hostile: list[str] = []
     for index, fault in enumerate(scenario.faults):

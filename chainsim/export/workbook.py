@@ -52,7 +52,8 @@ def _packed(database: Database) -> memoryview:
     from xlsxwriter.exceptions import FileCreateError
 
     packed = _OpenBuffer()
-    with TemporaryDirectory() as scratch:
+    # After an error, XlsxWriter leaves files open, which Windows can't remove.
+    with TemporaryDirectory(ignore_cleanup_errors=True) as scratch:
         options = {"constant_memory": True, "use_zip64": True, "tmpdir": scratch}
         try:
             with Workbook(packed, options) as book:

@@ -19,6 +19,7 @@ from chainsim.external.hash_seed import fixed
 from chainsim.external.host import EVENT, Host
 from chainsim.external.wire import without_notes
 from chainsim.guard import timeout_s
+from scenarios import shell
 
 Transcript = Sequence[tuple[bytes, bytes]]
 
@@ -52,7 +53,7 @@ def check_in_new_process(host: Host, transcript: Transcript) -> None:
     second = _answers_of_new_process(host.protocol, lines, 1 if own_seed == 2 else 2)
     advice = (
         "The order of a set and hash() differ between Python processes: use sorted() and hashlib, "
-        "or start the command with PYTHONHASHSEED=0"
+        f"or start the command with {shell.assignment('PYTHONHASHSEED', '0').rstrip()}"
     )
     if own_seed is not None:
         advice = (

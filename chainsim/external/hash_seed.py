@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Final
 
 from consensus.protocol import is_external
+from scenarios import shell
 
 VARIABLE: Final = "PYTHONHASHSEED"
 _HEADER: Final = re.compile(rb"# PYTHONHASHSEED=([0-9]{1,10})\s")
@@ -34,7 +35,7 @@ def of(*protocols: str) -> int | None:
 def prefix(*protocols: str) -> str:
     """The assignment with which a suggested command begins; empty if it needs none."""
     seed = of(*protocols)
-    return "" if seed is None else f"{VARIABLE}={seed} "
+    return "" if seed is None else shell.assignment(VARIABLE, str(seed))
 
 
 def header(protocol: str) -> str:

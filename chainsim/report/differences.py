@@ -133,7 +133,7 @@ def names_of(folders: Sequence[Path]) -> tuple[str, ...]:
     """Display names for run folders: the folder name, or the path if names collide."""
     names = [folder.resolve().name for folder in folders]
     return tuple(
-        str(folder) if names.count(name) > 1 else name
+        folder.as_posix() if names.count(name) > 1 else name
         for name, folder in zip(names, folders, strict=True)
     )
 

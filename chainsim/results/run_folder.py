@@ -7,6 +7,7 @@ hidden folder that is renamed once the digest is known; a killed run leaves the 
 from __future__ import annotations
 
 import json
+import os
 import shutil
 import tempfile
 from collections.abc import Collection, Iterable, Iterator
@@ -20,6 +21,7 @@ from chainsim.chain.database import locking_problem
 from chainsim.exit_codes import Refused
 from chainsim.output_files import valid_unicode, write_file
 from chainsim.stopping import Abandoned
+from scenarios.paths import has_folder
 
 RUNS: Final = Path("runs")
 """The default folder for runs, relative to the working directory."""
@@ -154,6 +156,17 @@ def find(argument: str, runs: Path = RUNS, taken: Collection[Path] = ()) -> Path
     return folder
 
 
+def means_last(argument: str, runs: Path = RUNS) -> bool:
+    """Whether an argument stands for the newest run. PowerShell swallows an unquoted ``@last``, so
+    ``last`` does too, unless it names a file, a folder or a run."""
+    if argument != "last":
+        return argument == LAST
+    with suppress(OSError):  # ``find`` reports it
+        if any(name.startswith(argument) for name in finished(runs)):
+            return False
+    return not os.path.lexists(argument)
+
+
 def as_argument(file: Path) -> str:
     """Formats ``file`` with a slash, so that it can't be mistaken for a shipped scenario's name."""
     return file.as_posix() if "/" in file.as_posix() else f"./{file}"
@@ -162,8 +175,8 @@ def as_argument(file: Path) -> str:
 def portable(folder: Path) -> str:
     """A run folder's path for the files in it, which may be shared: only its name if the path
     is absolute, or if it has bytes that are no text."""
-    path = str(folder)
-    return folder.name if folder.is_absolute() or valid_unicode(path) != path else path
+    path = folder.as_posix()
+    return folder.name if folder.anchor or valid_unicode(path) != path else path
 
 
 def rules_version(folder: Path) -> int | None:
@@ -192,12 +205,12 @@ def _refuse_newer(folder: Path) -> None:
 
 
 def _found(argument: str, runs: Path, taken: Collection[Path]) -> Path:
-    if argument == LAST:
+    if means_last(argument, runs):
         return _last(runs)
     as_path = Path(argument)
     if as_path.is_dir() and (as_path / SCENARIO).is_file():
         return as_path
-    if "/" in argument:
+    if has_folder(argument):
         what = (
             "is not a run folder: it has no scenario.toml" if as_path.is_dir() else "does not exist"
         )

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Callable
 from contextlib import closing, suppress
 from pathlib import Path
@@ -108,7 +107,7 @@ def record_steps(scenario: Scenario, runs: Path, level: Level) -> tuple[RunSumma
             name = run_folder.run_name(scenario.name, scenario.seed, result.digest)
             final = run_folder.finish(folder, name)
             with run_folder.removed_if_cut(final):
-                summary = summarise(scenario, result, run.wall_s, os.fspath(final), code=code)
+                summary = summarise(scenario, result, run.wall_s, final.as_posix(), code=code)
                 _write_summary(final, summary)
         except OSError as error:
             raise run_folder.Unwritable(f"can't write to {runs}: {error.strerror}") from error
@@ -225,7 +224,7 @@ def _save(folder: Path, played: Played, wall_s: float, code: dict[str, str]) -> 
     final = run_folder.finish(folder, name)
     try:
         with run_folder.removed_if_cut(final):
-            summary = summarise(scenario, result, wall_s, os.fspath(final), misbehaviour, code)
+            summary = summarise(scenario, result, wall_s, final.as_posix(), misbehaviour, code)
             summary = msgspec.structs.replace(summary, fork=fork)
             _write_summary(final, summary)
     except Exception as error:

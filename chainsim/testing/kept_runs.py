@@ -13,6 +13,7 @@ from chainsim.external.child import ChildFailure
 from chainsim.external.commands import flag
 from chainsim.output_files import write_file
 from chainsim.results import run_folder
+from scenarios import shell
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
 
@@ -84,7 +85,8 @@ def _recorded(cluster: Savable, code: str) -> str:
 
 def _replay_command(folder: str | Path, scenario: Scenario, code: str) -> str:
     variables = hash_seed.prefix(scenario.consensus.protocol) + _path_of(code)
-    return f"{variables}python -m chainsim replay {folder}{flag(scenario.consensus.protocol)}"
+    run = shell.quote(Path(folder).as_posix())
+    return f"{variables}python -m chainsim replay {run}{flag(scenario.consensus.protocol)}"
 
 
 def _verdict(summary: RunSummary) -> str:
@@ -113,4 +115,4 @@ def _path_of(code: str) -> str:
     if not code or folder == here:
         return ""
     inside = folder.is_relative_to(here)
-    return f"PYTHONPATH={folder.relative_to(here) if inside else folder} "
+    return shell.assignment("PYTHONPATH", str(folder.relative_to(here) if inside else folder))

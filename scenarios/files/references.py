@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from scenarios.errors import ScenarioError
+from scenarios.paths import with_slashes
 
 SUFFIXES: Final = (
     ".csv", ".tsv", ".tab", ".txt", ".xlsx", ".xlsm", ".xlsb", ".xls", ".ods", ".ics",
@@ -33,7 +34,7 @@ def named_files(document: dict[str, Any], folder: Path) -> list[Path]:
         for item in value if isinstance(value, list) else [value]:
             name = item.get("file") if isinstance(item, dict) else is_file(item) and item
             if isinstance(name, str) and not (isinstance(item, dict) and "text" in item):
-                found[folder / name] = None
+                found[folder / with_slashes(name, folder)] = None
     return list(found)
 
 
@@ -53,7 +54,7 @@ def move_files(document: dict[str, Any], folder: Path) -> None:
 
 def is_file(value: Any) -> bool:
     """Whether a value is a file path rather than the name of a shipped data set."""
-    return isinstance(value, str) and bool(re.search(r"(?i)/|\.[a-z]{1,8}\d?$", value))
+    return isinstance(value, str) and bool(re.search(r"(?i)[/\\]|\.[a-z]{1,8}\d?$", value))
 
 
 def data_file_advice(path: str) -> str:

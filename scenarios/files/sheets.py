@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import csv
 import datetime
+import os
 import re
 import unicodedata
 from collections.abc import Callable, Iterable, Iterator
@@ -136,10 +137,11 @@ def file_bytes(path: Path, times: int = 1) -> bytes:
             )
         return path.read_bytes()
     except (OSError, ValueError) as error:
-        raise FileError(
-            f"the file can't be read: {getattr(error, 'strerror', None) or error}",
-            remedy=Remedy.PATH,
-        ) from None
+        problem = f"the file can't be read: {getattr(error, 'strerror', None) or error}"
+        if isinstance(error, PermissionError) and os.name == "nt":
+            problem += "; if another program, such as Excel, has it open, close it there"
+            raise FileError(problem, remedy=Remedy.STATED) from None
+        raise FileError(problem, remedy=Remedy.PATH) from None
 
 
 END_OF_FILE: Final = "\x1a"

@@ -43,6 +43,7 @@ from scenarios.market.genesis import USUAL_START
 from scenarios.market.party_names import matches_note
 from scenarios.market.raw_genesis import tables
 from scenarios.meanings import Meanings
+from scenarios.paths import with_slashes
 from scenarios.short_lists import listed
 from scenarios.syntax.conversion import Converter
 from scenarios.syntax.earlier_amounts import EarlierReading
@@ -322,7 +323,7 @@ def _reader(use: str, options: Reading, folder: Path) -> Callable[[Reading], Con
     size = {"log": LOG_SIZE, "latency": LATENCY_SIZE}.get(use, 1)
     skipped = SkippedLines(options)
     if options.text is None:
-        data = file_bytes(folder / options.file, size)
+        data = file_bytes(folder / with_slashes(options.file, folder), size)
     else:
         data = options.text.encode(errors="replace")
     if data.startswith(WORKBOOK) and options.encoding:

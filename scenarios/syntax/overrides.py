@@ -14,9 +14,10 @@ from collections.abc import Iterable
 from decimal import Decimal
 from typing import Any, Final
 
+from scenarios import shell
 from scenarios.errors import ScenarioError, kind_of, quoted
 
-_STEP: Final = re.compile(r'(?:^|\.)([A-Za-z0-9_-]+|"[^"]+")|\[([0-9]{1,9})\]')
+_STEP: Final = re.compile(r"""(?:^|\.)(?:([A-Za-z0-9_-]+)|"([^"]+)"|'([^']+)')|\[([0-9]{1,9})\]""")
 _SURROGATE: Final = re.compile(r"[\ud800-\udfff]")
 """Matches the characters that stand for an argument's undecodable bytes (PEP 383)."""
 
@@ -31,7 +32,8 @@ def parse_path(path: str) -> tuple[Step, ...] | None:
         found = _STEP.match(path, position)
         if found is None:
             return None
-        steps.append(found[1].strip('"') if found[1] is not None else int(found[2]))
+        name = found[1] or found[2] or found[3]
+        steps.append(name or int(found[4]))
         position = found.end()
     return tuple(steps) if steps and isinstance(steps[0], str) else None
 
@@ -43,6 +45,21 @@ def parse_value(text: str) -> Any:
     except (ValueError, ArithmeticError, RecursionError):
         return text
     return document["value"] if len(document) == 1 else text
+
+
+def for_shell(override: str) -> str:
+    """Quote an override for a printed command. PowerShell 5 drops the double quotes inside an
+    argument, so Windows gets TOML's single quotes wherever they mean the same."""
+    if shell.dialect() != "posix":
+        respelled = override.replace('"', "'")
+        if _meaning(respelled) == _meaning(override):
+            override = respelled
+    return shell.quote(override)
+
+
+def _meaning(override: str) -> tuple[tuple[Step, ...] | None, Any]:
+    path, _, text = override.partition("=")
+    return parse_path(path.strip()), parse_value(text.strip())
 
 
 def split_values(text: str, separators: str = ",") -> list[str]:

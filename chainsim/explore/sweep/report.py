@@ -38,6 +38,7 @@ from chainsim.terminal.stall import observations
 from chainsim.text.quantities import plural
 from consensus.claims import RULES
 from consensus.external import command_of
+from scenarios import shell
 from scenarios.schema import declared
 
 GROUPS_SHOWN = 12
@@ -291,8 +292,10 @@ def _sweep(one: SweepReport, program: str, flag: str, arguments: str) -> Rendera
         if group.is_mismatch:
             lines.append(Text(f"  {determinism.ADVICE}", style="dim"))
             continue
+        folder = shell.quote(group.run_dir)
         if group.needs_hash_seed and arguments:
-            lines.append(_unbroken(f"  PYTHONHASHSEED=0 {program} {arguments}"))
+            prefix = shell.assignment("PYTHONHASHSEED", "0")
+            lines.append(_unbroken(f"  {prefix}{program} {arguments}"))
         elif group.repeat:
             where = " on the ledger alone" if group.ledger_only else ""
             lines.append(_unbroken(f"  repeat it{where}: {group.repeat}"))
@@ -301,12 +304,12 @@ def _sweep(one: SweepReport, program: str, flag: str, arguments: str) -> Rendera
             how = f" (run it with{flag})" if flag else how
             lines.append(_unbroken(f"  smallest: {group.shrunk}{how}"))
         elif group.run_dir:
-            lines.append(_unbroken(f"  {program} shrink {group.run_dir}{flag}", "dim"))
+            lines.append(_unbroken(f"  {program} shrink {folder}{flag}", "dim"))
         if group.shrunk and ALONE in group.faults:
-            lines.append(_unbroken(f"  {program} run {group.shrunk}{flag}", "dim"))
+            lines.append(_unbroken(f"  {program} run {shell.quote(group.shrunk)}{flag}", "dim"))
         elif group.run_dir and (flag or group.kind in ("safety", "liveness")):
-            which = "  # the run before shrinking" if group.shrunk else ""
-            lines.append(_unbroken(f"  {program} replay {group.run_dir} --timeline{which}", "dim"))
+            which = shell.comment("the run before shrinking") if group.shrunk else ""
+            lines.append(_unbroken(f"  {program} replay {folder} --timeline{which}", "dim"))
     if more := one.groups[GROUPS_SHOWN:]:
         lines.append(Text(f"\nand {plural(len(more), 'more group')} (see --json)"))
     if one.groups:

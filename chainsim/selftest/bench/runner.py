@@ -39,7 +39,8 @@ def measured(name: str) -> Row:
         [sys.executable, "-m", "chainsim.selftest.bench", name],
         env={**os.environ, "PYTHONPATH": str(ROOT)},
         capture_output=True,
-        text=True,
+        encoding="utf-8",
+        errors="replace",
         check=False,
     )
     if done.returncode:

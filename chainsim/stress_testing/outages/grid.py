@@ -34,6 +34,7 @@ from chainsim.text.quantities import long_duration
 from scenarios.market.genesis import has_assets
 from scenarios.places.cities import stated_cities
 from scenarios.schema import Scenario
+from scenarios.syntax.overrides import for_shell
 from scenarios.units import UnitError, show_duration
 
 Load = Callable[[Point], Scenario]
@@ -41,9 +42,11 @@ Load = Callable[[Point], Scenario]
 RECOVERY_US: Final = 30 * MINUTE_US
 """The time for which a run must go on after an outage. What still waits at the end of a run counts
 as failed, so a run that ends too early would invent failures."""
+_SHORT_CRASH: Final = 'faults=[{kind="crash",for="5s"}]'
 OTHER_TESTS: Final = (
-    'Use run --vary instead, as in: --set \'faults=[{kind="crash",for="5s"}]\' '
-    "--vary 'faults[0].node=every:validator' --vary 'faults[0].at=every:10s'"
+    f"Use run --vary instead, as in: --set {for_shell(_SHORT_CRASH)} "
+    f"--vary {for_shell('faults[0].node=every:validator')} "
+    f"--vary {for_shell('faults[0].at=every:10s')}"
 )
 SEVERAL_DAYS: Final = (
     "To compare the logs of several dates, vary calendar.start with them, as in --vary "

@@ -40,9 +40,10 @@ _NOT_OF_THE_MARKET: Final = re.compile(r"(faults|expect)\b.*", re.DOTALL)
 """Matches the paths that leave the run without faults as it is."""
 WITHOUT_FAULTS: Final = ("faults=[]", "expect={}")
 """The overrides under which ranges are read, since the fault may still lack a target or start."""
+_LONG_CRASH: Final = 'faults=[{kind="crash",for="2h"}]'
 NEEDS_FAULT: Final = (
     "A stress test moves a fault that has `for`, and no `until` or `when`. To replace the "
-    """scenario's faults with one, add --set 'faults=[{kind="crash",for="2h"}]', and vary both """
+    f"scenario's faults with one, add {as_option(_LONG_CRASH)}, and vary both "
     'faults[0].node and faults[0].at. The kind "isolate" cuts the target off the network.'
 )
 

@@ -12,6 +12,7 @@ from chainsim.stress_testing.screening.probe import Health
 from chainsim.stress_testing.screening.schedule import Pace
 from chainsim.text.moments import clock_of
 from consensus.protocol import is_external
+from scenarios import shell
 from scenarios.faults import Fault
 from scenarios.faults.network import Isolate, Partition
 from scenarios.faults.process import Crash, Pause
@@ -48,7 +49,8 @@ def require_screenable(figure: str | None, scenarios: Iterable[Scenario]) -> Non
     if figure is None:
         raise Refused(
             "--screen needs a stress test: vary a fault over a range, as in "
-            "--vary 'faults[0].node=every:party', or add --rank value_failed_or_late"
+            f"--vary {shell.quote('faults[0].node=every:party')}, "
+            "or add --rank value_failed_or_late"
         )
     for scenario in scenarios:
         if obstacle := obstacle_in(scenario):

@@ -1,0 +1,18 @@
+"""Reads the paths that users write, with the slashes of either Windows or POSIX."""
+
+from __future__ import annotations
+
+import os
+from pathlib import Path
+
+
+def has_folder(argument: str) -> bool:
+    """Whether a command's argument is a path through a folder, and so no mere name."""
+    return "/" in argument or os.sep in argument
+
+
+def with_slashes(path: str, folder: Path) -> str:
+    """A path from a scenario in ``folder``, which may have been written on another system."""
+    if os.sep == "/" and os.path.lexists(folder / path):
+        return path  # here, a backslash can be part of a name
+    return path.replace("\\", "/")
