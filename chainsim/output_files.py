@@ -19,6 +19,7 @@ from pathlib import Path
 from typing import Final
 
 from chainsim.exit_codes import writing
+from chainsim.system.files import copy_owner, rename_patiently, require_unlocked, require_valid_name
 
 _USUAL_MODE: Final = 0o666
 _PRIVATE_MODE: Final = 0o600
@@ -44,6 +45,7 @@ def write_or_refuse(target: Path, content: str | bytes) -> None:
 
 def write_new(target: Path, content: str | bytes) -> None:
     """Creates a file. Raises ``FileExistsError`` if its name is taken, or another ``OSError``."""
+    require_valid_name(target)
     target.touch(exist_ok=False)
     try:
         write_file(target, content)
@@ -56,7 +58,7 @@ def write_private(target: Path, content: bytes) -> None:
     """Writes a file that only its owner can read; a link is replaced. Raises ``OSError``."""
     with _draft(target.parent, _PRIVATE_MODE, target) as draft:
         draft.write_bytes(content)
-        draft.replace(target)
+        rename_patiently(draft.replace, target)
 
 
 @contextmanager
@@ -66,6 +68,8 @@ def replacing(target: Path) -> Iterator[Path]:
     Raises ``OSError`` with ``target`` as its file name. Nested blocks replace a set of files only
     once all of them are written.
     """
+    require_valid_name(target)
+    require_unlocked(target)
     file = _replaceable_file(target)
     if file is None:
         with _naming(target, target):
@@ -74,11 +78,18 @@ def replacing(target: Path) -> Iterator[Path]:
     with _draft(file.parent, _PRIVATE_MODE if file.exists() else _USUAL_MODE, target) as draft:
         yield draft
         if not file.exists():
-            draft.replace(file)
+            rename_patiently(draft.replace, file)
         elif not _take_place(draft, file):
             content = draft.read_bytes()
             draft.unlink()  # frees the space that the content needs
             target.write_bytes(content)
+
+
+def require_writable_folder(folder: Path) -> None:
+    """Raises ``OSError`` if no file can be made in ``folder``. On Windows, ``tempfile`` would take
+    the refusal for a clash of names, and try billions of others."""
+    with _draft(folder, _PRIVATE_MODE, folder):
+        pass
 
 
 def _replaceable_file(target: Path) -> Path | None:
@@ -106,10 +117,10 @@ def _take_place(draft: Path, file: Path) -> bool:
     if status.st_nlink > 1:
         return False
     try:
-        os.chown(draft, status.st_uid, status.st_gid)
+        copy_owner(status, draft)
         shutil.copystat(file, draft)
         os.utime(draft)
-        draft.replace(file)
+        rename_patiently(draft.replace, file)
     except OSError as error:
         if error.errno in (errno.EPERM, errno.EACCES, errno.EBUSY, errno.EINVAL, errno.ENOTSUP):
             return False

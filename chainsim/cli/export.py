@@ -14,6 +14,7 @@ from chainsim.cli.scenario_argument import load_recorded
 from chainsim.exit_codes import ExitCode, Refused
 from chainsim.output_files import write_file
 from chainsim.results import run_folder
+from chainsim.system.files import require_valid_name
 
 if TYPE_CHECKING:
     from chainsim.chain.entries import Chain
@@ -61,6 +62,8 @@ def command(run: str, format_: str, target: Path | None, settings: Path | None) 
         raise Refused("--settings requires --format goaml")
     if target is not None:
         options.refuse_other_format(target, _SUFFIXES.get(format_, f".{format_}"))
+        with output.writing(target):
+            require_valid_name(target)
     if format_ == "genesis":
         return _export_genesis(run, target)
     opened = _of_validator(Path(run), format_) if is_validator(Path(run)) else _of_run(run)

@@ -6,7 +6,6 @@ import os
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from tempfile import TemporaryFile
 from typing import TYPE_CHECKING, Any, Final
 
 import rich_click as click
@@ -15,8 +14,9 @@ from chainsim.cli import output, own_protocol
 from chainsim.cli.entry import disk_full_message
 from chainsim.cli.scenario_argument import offered
 from chainsim.exit_codes import Refused
-from chainsim.output_files import valid_unicode
+from chainsim.output_files import require_writable_folder, valid_unicode
 from chainsim.results import run_folder
+from chainsim.system.files import require_unlocked, require_valid_name
 from scenarios.units import UnitError, parse_duration
 
 if TYPE_CHECKING:
@@ -133,6 +133,9 @@ def seconds(option: str, text: str) -> float:
 
 def refuse_unwritable(target: Path) -> None:
     """Raises ``Refused`` if ``target`` is not writable; call this before slow work."""
+    with output.writing(target):
+        require_valid_name(target)
+        require_unlocked(target)
     new = not target.exists()
     if not new and not target.is_file():
         return  # opening and closing a pipe would signal EOF to its reader
@@ -148,8 +151,9 @@ def refuse_unwritable_folder(folder: Path) -> None:
     folder that doesn't exist yet is removed again."""
     missing = [path for path in (folder, *folder.parents) if not os.path.lexists(path)]
     try:
+        require_valid_name(folder)
         folder.mkdir(parents=True, exist_ok=True)
-        TemporaryFile(dir=folder).close()
+        require_writable_folder(folder)
     except OSError as error:
         raise Refused(f"can't write to {folder}: {error.strerror}") from None
     finally:

@@ -9,18 +9,18 @@ from __future__ import annotations
 import json
 import os
 import shutil
-import tempfile
 from collections.abc import Collection, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from difflib import get_close_matches
 from pathlib import Path
 from typing import Final
 
-from chainsim import __version__
+from chainsim import __version__, system
 from chainsim.chain.database import locking_problem
 from chainsim.exit_codes import Refused
 from chainsim.output_files import valid_unicode, write_file
 from chainsim.stopping import Abandoned
+from chainsim.system.files import rename_patiently, require_valid_name
 from scenarios.paths import has_folder
 
 RUNS: Final = Path("runs")
@@ -69,9 +69,9 @@ def unfinished(parent: Path, scenario: str, seed: int) -> Iterator[Path]:
     Removed again if nothing was written into it, or if the run is cut off. Raises ``Unwritable``.
     """
     try:
+        require_valid_name(parent)
         parent.mkdir(parents=True, exist_ok=True)
-        created = tempfile.mkdtemp(prefix=f".{scenario}-{seed}-", dir=parent)
-        folder = parent / Path(created).name  # from Python 3.12 on, ``created`` is absolute
+        folder = _new_folder(parent, f".{scenario}-{seed}-")
         folder.chmod(0o755)
     except OSError as error:
         raise Unwritable(f"can't write runs to {parent}: {error.strerror}") from error
@@ -82,6 +82,15 @@ def unfinished(parent: Path, scenario: str, seed: int) -> Iterator[Path]:
     finally:
         if folder.exists() and not any(folder.iterdir()):
             shutil.rmtree(folder)
+
+
+def _new_folder(parent: Path, prefix: str) -> Path:
+    """Like ``mkdtemp``, whose folders other users of Windows can't read, even after ``chmod``."""
+    while True:
+        folder = parent / (prefix + os.urandom(4).hex())  # noqa: TID251 - no result depends on it
+        with suppress(FileExistsError):
+            folder.mkdir(0o755)
+            return folder
 
 
 @contextmanager
@@ -118,18 +127,31 @@ def _require_database(folder: Path) -> None:
 
 
 def finish(folder: Path, name: str) -> Path:
-    """Renames an unfinished run to the first free of ``name``, ``name.2``, ``name.3`` …"""
+    """Renames an unfinished run to the first free of ``name``, ``name.2``, ``name.3`` …
+
+    Its files must be closed. Raises ``Unwritable`` if Windows keeps the folder locked.
+    """
     count = 1
     while True:
         target = folder.parent / (name if count == 1 else f"{name}.{count}")
-        # mkdir claims the name among runs that end together; rename replaces the empty folder.
-        try:
-            target.mkdir()
-        except FileExistsError:
-            count += 1
-            continue
+        with suppress(FileExistsError):
+            return _rename_if_free(folder, target)
+        count += 1
+
+
+def _rename_if_free(folder: Path, target: Path) -> Path:
+    """Raises ``FileExistsError`` if the name is taken, even by a run that ends at the same time."""
+    if not system.IS_WINDOWS:
+        target.mkdir()  # claims the name; rename replaces the empty folder
         with removed_if_cut(target):
             return folder.rename(target)
+    try:
+        return rename_patiently(folder.rename, target)  # Windows never replaces a folder
+    except PermissionError as error:
+        raise Unwritable(
+            f"can't rename {folder} to {target.name}: {error.strerror}. Close any program that "
+            "has its files open, or choose a folder that no program scans or synchronises."
+        ) from error
 
 
 def keep_inputs(folder: Path, files: Iterable[Path]) -> None:

@@ -175,8 +175,8 @@ def record(
                 _write_scenario(folder, played.scenario)
             with gc_disabled():
                 summary = _save(folder, played, wall_s, code)
-        except RunFailed:
-            raise  # the folder already has its final name
+        except (RunFailed, run_folder.Unwritable):
+            raise  # the folder already has its final name, or can't get it
         except BaseException as error:
             with suppress(OSError):  # keep the partial output even if the disk is full
                 recorder.close()

@@ -2,7 +2,6 @@
 
 import csv
 import gc
-import tempfile
 from pathlib import Path
 
 import matplotlib
@@ -117,9 +116,7 @@ def test_stored_warning_names_a_data_file_without_its_absolute_path(tmp_path):
     assert warning.startswith("days.csv: ")
 
 
-def test_relative_run_folder_stays_relative_as_of_python_3_12(tmp_path, monkeypatch):
-    make = tempfile.mkdtemp
+def test_relative_run_folder_stays_relative(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(tempfile, "mkdtemp", lambda **options: str(tmp_path / make(**options)))
     with run_folder.unfinished(Path("runs"), "quick", 1) as folder:
         assert run_folder.finish(folder, "done") == Path("runs/done")
