@@ -105,7 +105,7 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
     to: str | None = None
     """The party or account that gets the amount."""
     for_: str | None = None
-    """The cash that the buyer of a sale pays in all. Left out: the series' price, or from schema 6
+    """The cash that the buyer of a sale pays in all. Left out: the series' price, or else
     the face value of debt, with accrued interest."""
     price: Price | None = None
     """The clean price per 100 at which debt is issued. For a commodity, the value of one unit in

@@ -62,7 +62,7 @@ class Step(Table, frozen=True, kw_only=True, rename={"from_": "from"}):
     """``false``: the step is sent at its time, whatever has happened, and no step waits for it.
     ``true``: it waits for all earlier steps, and all later ones wait for it. Left out: it waits for
     earlier steps on the same trade or accounts. Administrative steps, such as a freeze or a coupon,
-    behave as with ``true``. From schema 5, other parties' business doesn't wait for a restrictive
+    behave as with ``true``. Other parties' business doesn't wait for a restrictive
     order, such as a freeze, unless one of the two steps has ``true``."""
     units: Annotated[tuple[str, ...], msgspec.Meta(max_length=8)] | None = None
     """The currency or series of amounts that ``body`` gives as bare minor units."""

@@ -60,7 +60,7 @@ class Transfers(Steady, frozen=True, kw_only=True, tag="transfers"):
     order, is drawn as payer or payee with the weight 1/n. Left out: equal."""
     ordered: bool | None = None
     """Whether cash transfers keep their planned order, as the payments of a log do. Left out: true
-    from schema 4 on with 24-hour days, but false in a capacity search (``--limit``)."""
+    with 24-hour days, but false in a capacity search (``--limit``)."""
     urgent: bool | None = None
     """With ``queue``: whether these payments go before their payer's ordinary ones."""
 

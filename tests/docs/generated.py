@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import sys
 from collections import Counter
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable
 from pathlib import Path
 
 from chainsim.checks import CHECKS, ELECTIONS
@@ -37,14 +37,16 @@ from tests.docs import (
 ROOT = Path(__file__).parents[2]
 
 
-def registry_table(registry: Mapping[str, type], heading: str) -> str:
-    """Tabulates a registry from module docstrings, or class docstrings where a module is shared."""
-    per_module = Counter(kind.__module__ for kind in registry.values())
+def fault_kinds() -> str:
+    """Tabulates the faults from module docstrings, or class docstrings where a module is shared."""
+    per_module = Counter(kind.__module__ for kind in FAULTS.values())
     rows = []
-    for name, kind in registry.items():
+    for name, kind in FAULTS.items():
         alone = per_module[kind.__module__] == 1
-        rows.append((f"`{name}`", first_sentence(kind.__module__) if alone else summary(kind)))
-    return table((heading, "description"), rows)
+        description = first_sentence(kind.__module__) if alone else summary(kind)
+        fields = ", ".join(f"`{field}`" for field in faults.own_fields(kind))
+        rows.append((f"`{name}`", description, fields))
+    return table(("fault", "description", "own fields"), rows)
 
 
 def behaviours() -> str:
@@ -144,10 +146,17 @@ def proofs() -> str:
 
 LEDGER_RULE_CHECKS = (
     "auctions",
+    "authority",
+    "consent",
+    "conservation",
     "coupons",
     "delivery-versus-payment",
+    "economics",
     "eligibility",
+    "entitlements",
+    "obligations",
     "offers",
+    "programme-cap",
     "registers",
     "restraints",
     "securities",
@@ -224,7 +233,7 @@ GENERATED: dict[str, Callable[[], str]] = {
     "settings-disk": lambda: described("disk"),
     "settings-clients": lambda: described("clients"),
     "protocols": lambda: table(*consensus.compared()),
-    "faults": lambda: registry_table(FAULTS, "fault"),
+    "faults": fault_kinds,
     "transaction-reference": lambda: "".join(
         f"\n## {name}\n\n{summary}\n"
         + ("\n" + table(("field", "type", "default", "remark"), rows) if rows else "")
@@ -238,7 +247,6 @@ GENERATED: dict[str, Callable[[], str]] = {
     "shipped-scenarios": shipped_scenarios,
     "unsteady": unsteady,
     "behaviours": behaviours,
-    "fault-examples": faults.examples,
     "disk-files": disk_files,
     "disk-example": disk_example,
     "unseen-bugs": unseen_bugs,

@@ -237,7 +237,8 @@ def test_run_folder_page_lists_every_field_record_and_table(
 
 @pytest.mark.parametrize("page", ["docs/reference/simulation.md", "docs/reference/settings.md"])
 def test_documented_setting_defaults_match_the_loader(page: str) -> None:
-    scenario = loader.load_text('name = "defaults"\nduration = "1s"\nvalidators = 4\n[clients]\n')
+    text = 'schema = 6\nname = "defaults"\nduration = "1s"\nvalidators = 4\n[clients]\n'
+    scenario = loader.load_text(text)
     resolved = tomllib.loads(loader.resolved_toml(scenario))
     given = re.findall(
         r"^\| `(\w+)\.(\w+)` \| `([^`]+)` \|", (ROOT / page).read_text("utf-8"), re.MULTILINE

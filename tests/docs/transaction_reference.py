@@ -22,12 +22,12 @@ E4_UNITS = {
     "coupon": "percent a year",
     "rate": "percent",
     "price": "per 100 of face value",
-    "OFFER_OPEN.price": "per 100 of face value, or per fine ounce of metal",
+    "OFFER_OPEN.price": "per 100 of face value, or per unit of a commodity",
     "value": "per 100 of face value",
     "haircut": "percent",
     "cutoff": "per 100 of face value, or percent if bids are rates",
     "FX_FIX.rate": "units per US dollar",
-    "PRICE_FIX.price": "home currency per fine ounce",
+    "PRICE_FIX.price": "home currency per unit",
 }
 """The unit of each field with four decimals. A new such field needs an entry."""
 SHORT_LIST = 2

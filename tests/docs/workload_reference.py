@@ -23,6 +23,8 @@ PLAIN = {
     inspect.StructType: "table",
 }
 """The page's word for each type without a unit or bounds. A new kind of type needs an entry."""
+STARTS_AT_ZERO = " From schema 6, the default is 0."
+"""Ends the description of a field whose struct keeps the default of older schemas."""
 
 
 def sections() -> Iterator[tuple[str, str, list[tuple[str, ...]]]]:
@@ -45,7 +47,10 @@ def _rows(cls: type, prefix: str) -> Iterator[tuple[str, ...]]:
     meanings = descriptions(cls)
     for field in struct_type(cls).fields:
         name = prefix + field.encode_name
-        yield f"`{name}`", _kind(field.type), _default(field), meanings[field.name]
+        default, meaning = _default(field), meanings[field.name]
+        if meaning.endswith(STARTS_AT_ZERO):
+            default, meaning = '`"0s"`', meaning.removesuffix(STARTS_AT_ZERO)
+        yield f"`{name}`", _kind(field.type), default, meaning
         for suffix, nested in _tables(field.type):
             yield from _rows(nested, f"{name}{suffix}.")
 

@@ -4,8 +4,7 @@ For example, a step waits for its day's opening, and for earlier steps on its tr
 need not wait for an earlier step whose party is absent, whose client lost it, or whose verb has
 failed. An earlier step also counts as done if Byzantine nodes have confirmed it, or if another
 branch of a fork has executed it. Unordered cash transfers, and the steps of a script with
-`wait = false`, are exempt. From schema 5, business need not wait for another party's restrictive
-order.
+`wait = false`, are exempt. Business need not wait for another party's restrictive order.
 """
 
 from __future__ import annotations
