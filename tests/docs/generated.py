@@ -100,7 +100,7 @@ def properties() -> str:
     for name, check in (CHECKS | ELECTIONS).items():
         assert isinstance(check, type)
         definition = sys.modules[check.__module__].__doc__ or ""
-        if name in LEDGER_RULE_CHECKS:
+        if name in DESCRIBED_ELSEWHERE:
             definition = definition.partition("\n\n")[0]
         text = " ".join(definition.split())
         rows.append((f"`{name}`", check.kind, re.sub("``", "`", text)))
@@ -144,9 +144,10 @@ def proofs() -> str:
     return table(("kind", "what the validator signed"), rows)
 
 
-LEDGER_RULE_CHECKS = (
+DESCRIBED_ELSEWHERE = (
     "auctions",
     "authority",
+    "claims",
     "consent",
     "conservation",
     "coupons",
@@ -154,14 +155,18 @@ LEDGER_RULE_CHECKS = (
     "economics",
     "eligibility",
     "entitlements",
+    "equal-state-roots",
+    "no-needless-view-change",
     "obligations",
     "offers",
+    "one-signed-digest",
     "programme-cap",
     "registers",
     "restraints",
     "securities",
+    "step-order",
 )
-"""Checks whose docstrings, after their first line, repeat the rules in the ledger's README."""
+"""Checks whose docstrings, after their first line, repeat rules that the page links to."""
 
 
 def disk_files() -> str:

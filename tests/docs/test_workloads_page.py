@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from typing import Any
 
@@ -27,6 +28,13 @@ def paths(schema: dict[str, Any], path: str, definitions: dict[str, Any]) -> Ite
         yield from paths(field, inner, definitions)
 
 
+def documented_verbs() -> list[str]:
+    """The verbs of which the page on scenario files has an example, in its order."""
+    page = "docs/reference/scenario-files.md"
+    examples = " ".join(rows(page, "## Verbs") + rows(page, "### Governance"))
+    return list(dict.fromkeys(re.findall(r"\{ (\w+) =", examples)))
+
+
 def test_workloads_page_lists_every_field_of_every_workload_including_nested_ones() -> None:
     definitions = json_schema()["$defs"]
     text = (ROOT / PAGE).read_text("utf-8")
@@ -35,4 +43,7 @@ def test_workloads_page_lists_every_field_of_every_workload_including_nested_one
         section = text.split(f"## {kind}\n")[1].split("\n#")[0]
         if "(#rate-fields)" in section:
             shown = rows(PAGE, "## Rate fields") + shown
+        if kind == "verbs":
+            after_time = shown.index("steps[].at") + 1
+            shown[after_time:after_time] = [f"steps[].{verb}" for verb in documented_verbs()]
         assert ["kind", *shown] == list(paths(definitions[workload.__name__], "", definitions))

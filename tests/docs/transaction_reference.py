@@ -5,6 +5,7 @@ from __future__ import annotations
 import datetime
 from collections.abc import Iterator
 from decimal import Decimal
+from itertools import groupby
 from typing import Any
 
 import msgspec
@@ -30,7 +31,7 @@ E4_UNITS = {
     "PRICE_FIX.price": "home currency per unit",
 }
 """The unit of each field with four decimals. A new such field needs an entry."""
-SHORT_LIST = 2
+SHORT_LIST = 3
 """Up to this many required fields without remarks get a sentence instead of a table."""
 LONG_TABLE = 6
 """A table with this many rows is not repeated for the sake of one further field."""
@@ -51,7 +52,8 @@ def sections() -> Iterator[tuple[str, str, list[tuple[str, ...]]]]:
         if not rows:
             yield name, f"{description} It has no fields.", []
         elif len(rows) <= SHORT_LIST and all(row[2:] == ("required", "") for row in rows):
-            fields = " and ".join(f"{field} ({kind})" for field, kind, *_ in rows)
+            *others, last = (f"{field} ({kind})" for field, kind, *_ in rows)
+            fields = f"{', '.join(others)} and {last}" if others else last
             yield name, f"{description} It requires {fields}.", []
         elif first != name:
             yield name, f"{description} Its fields are those of [{first}](#{first.lower()}).", []
@@ -59,7 +61,13 @@ def sections() -> Iterator[tuple[str, str, list[tuple[str, ...]]]]:
             shared = f"It has the fields of [{base}](#{base.lower()}), and one more:"
             yield name, f"{description} {shared}", rows[-1:]
         else:
-            yield name, description, rows
+            yield name, description, list(_merged(rows))
+
+
+def _merged(rows: list[tuple[str, ...]]) -> Iterator[tuple[str, ...]]:
+    """Lets adjacent fields share a row if their type, default and remark are equal."""
+    for shared, group in groupby(rows, key=lambda row: row[1:]):
+        yield ", ".join(row[0] for row in group), *shared
 
 
 def _senders(transaction: str) -> str:

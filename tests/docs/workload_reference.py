@@ -11,6 +11,7 @@ from msgspec import inspect
 from scenarios.syntax.conversion import struct_type
 from scenarios.syntax.descriptions import as_text, descriptions
 from scenarios.units import UNITS
+from scenarios.verbs.spec import FIELDS as FIELDS_OF_VERBS
 from scenarios.workload import WORKLOADS
 from scenarios.workload.steady import Steady
 
@@ -39,6 +40,10 @@ def sections() -> Iterator[tuple[str, str, list[tuple[str, ...]]]]:
         if issubclass(workload, Steady):
             description += " It also has the [rate fields](#rate-fields)."
             rows = [row for row in rows if row not in shared]
+        if kind == "verbs":
+            description += " Each step also has one verb."
+            verbs = {f"`steps[].{verb}`" for verb in FIELDS_OF_VERBS}
+            rows = [row for row in rows if row[0] not in verbs]
         yield kind, description, rows
     yield "Rate fields", "The workloads with a steady rate share these fields.", shared
 
