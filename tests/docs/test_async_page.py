@@ -17,7 +17,7 @@ TRIO = ("-p", "pytest_trio.plugin")
 @pytest.fixture
 def run(pytester, monkeypatch):
     monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
-    pytester.makefile(".toml", market=MARKET)
+    pytester.makefile(".toml", invoices=MARKET)
 
     def run_test(text, *options):
         pytester.makepyfile(test_bot=text)
@@ -29,10 +29,10 @@ def run(pytester, monkeypatch):
 
 def test_the_bot_pays_twice_and_its_run_is_saved(run, pytester):
     result = run(BOT, *TRIO)
-    result.stdout.fnmatch_lines(["E *assert 48000 == 49000", "*chainsim replay runs/market-*"])
+    result.stdout.fnmatch_lines(["E *assert 48000 == 49000", "*chainsim replay runs/invoices-*"])
     result.stdout.no_fnmatch_line("*ExceptionGroup*")
     result.stdout.no_fnmatch_line("*saved run differs*")
-    (saved,) = pytester.path.glob("runs/market-*/scenario.toml")
+    (saved,) = pytester.path.glob("runs/invoices-*/scenario.toml")
     assert len(load(str(saved)).workload[-1].steps) == 2
 
 

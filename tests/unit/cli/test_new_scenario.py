@@ -54,9 +54,9 @@ def test_the_template_settles_its_bill_although_the_leader_crashes(template):
         if row["asset"] == "TB-91"
     }
     assert held == {
-        "bank-a/bonds": 50_000_000,
-        "bank-b/bonds": 40_000_000,
-        "exchange-a/bonds": 10_000_000,
+        "bank-a/cash": 50_000_000,
+        "bank-b/cash": 40_000_000,
+        "exchange-a/cash": 10_000_000,
     }
 
 
@@ -95,27 +95,35 @@ def test_an_auction_gives_the_average_yield_of_its_allotments(template):
     assert auction.rows[-1].figures["wtd_avg_yield_pct"].ours == "10.3520"
 
 
-UNLICENSED = ', licence = "LICENSED"'
+LICENSED = '"exchange", balance'
+UNLICENSED = '"exchange", licence = "NONE", balance'
 TRADE = 'quantity = "10000000.00 PKR TB-91", clean_price = 97.60'
 LICENSING = '[[workload]]\nkind = "onboarding"\n\n[expect]'
-REGULATORS = '{ id = "regulator", role = "licensor" }, { id = "secp", role = "registrar" },'
+REGISTRAR = '{ id = "secp", role = "registrar" },'
+
+
+def with_log(template, business):
+    """The template with a row of a log in place of its steps."""
+    row = f'date = 2027-03-02, time = "14:00", from = "bank-a", to = "exchange-a", {business}'
+    without_steps = re.sub(r"(?ms)^steps = \[.*?^\]", "", template)
+    return f'{without_steps}[[workload]]\nkind = "log"\nrows = [{{ {row} }}]\n'
 
 
 @pytest.mark.parametrize("business", [TRADE, 'amount = "5.00 PKR"'], ids=["trade", "payment"])
 def test_business_of_an_unlicensed_exchange_gets_a_warning_with_its_remedy(template, business):
-    assert warnings_of(template.replace(TRADE, business)) == []
-    [warning] = warnings_of(template.replace(TRADE, business).replace(UNLICENSED, ""))
+    assert warnings_of(with_log(template, business)) == []
+    [warning] = warnings_of(with_log(template, business).replace(LICENSED, UNLICENSED))
     assert warning.endswith('add licence = "LICENSED" to "exchange-a" in genesis.parties')
 
 
 def test_an_exchange_that_a_workload_licenses_gets_no_warning(template):
-    text = template.replace(UNLICENSED, "").replace("[expect]", LICENSING)
-    assert warnings_of(text.replace("parties = [", f"parties = [{REGULATORS}")) == []
+    text = with_log(template, TRADE).replace(LICENSED, UNLICENSED).replace("[expect]", LICENSING)
+    assert warnings_of(text.replace("parties = [", f"parties = [{REGISTRAR}")) == []
 
 
 @pytest.mark.parametrize("word", ["exchange", "vasp"])
 def test_a_bid_of_an_exchange_is_reported_in_the_words_of_the_file(template, word):
-    text = template.replace('"exchange", licence', f'"{word}", licence')
+    text = template.replace(LICENSED, f'"{word}", balance')
     expected = f'"exchange-a" has the role {word}, and only the role "bank"'
     [warning] = warnings_of(text.replace('dealer = "bank-b"', 'dealer = "exchange-a"'))
     [error] = errors_of(text.replace('id = "march"', 'id = "march"\ndealers = ["exchange-a"]'))

@@ -228,5 +228,5 @@ def test_the_templates_last_trade_has_a_proof_while_its_votes_are_in_flight(chai
     chainsim("new", "bill")
     folder = api.run("bill.toml", {"consensus.protocol": "qbft"}, out="runs").folder
     assert "to bank-a/cash had settled" in proven(chainsim, folder, "exchange-a#1")
-    allotment = "allotment of 40,000,000.00 PKR of TB-91 to bank-b/bonds had settled"
+    allotment = "allotment of 40,000,000.00 PKR of TB-91 to bank-b/cash had settled"
     assert allotment in proven(chainsim, folder, "bank-b#1")

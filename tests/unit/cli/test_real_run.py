@@ -23,11 +23,11 @@ def note(source: str, *overrides: str) -> str:
 
 def test_the_template_gets_advice_that_shortens_it(chainsim, template):
     assert "about 3 d 10 h. Half of that is a second run" in note(template)
-    assert "to 206 s, add --set calendar.day=1m." in note(template)
-    assert "about 206 s" in note(template, "calendar.day=1m")
+    assert "to 205 s, add --set calendar.day=1m." in note(template)
+    assert "about 205 s" in note(template, "calendar.day=1m")
     assert "shorten" not in note(template, "calendar.day=1m")
     shortened = chainsim("run", template, "--set", "calendar.day=1m")
-    assert "An auction and a trade settled on time" in shortened.stdout
+    assert "An auction and a sale settled on time" in shortened.stdout
 
 
 def test_a_duration_in_hours_is_shortened_with_the_days(template):

@@ -61,7 +61,8 @@ def test_show_prints_validators_coalitions_and_timeline(tmp_path: Path) -> None:
     path = tmp_path / "a.toml"
     invoke("new", str(path))
     fault = '{ kind = "crash", node = "primary", at = "30s", for = "10s" }'
-    code, text = invoke("show", str(path), "--set", f"faults=[{fault}]", "--set", "workload=[]")
+    no_business = ("--set", "workload=[]", "--set", "steps=[]")
+    code, text = invoke("show", str(path), "--set", f"faults=[{fault}]", *no_business)
     assert code == 0
     assert "7 validators, quorum 5, 2 may be Byzantine" in text
     assert "halt: silence of 3" in text
