@@ -79,15 +79,18 @@ def _guarded(arguments: list[str]) -> int:
 
 def _run(arguments: list[str]) -> int:
     from chainsim.cli.group import cli
-    from scenarios import shell  # only now is it known that no user's file hides the package
 
     completing = os.environ.get(COMPLETE)
     if completing:
         from click.shell_completion import shell_complete
 
         return shell_complete(cli, {}, "chainsim", COMPLETE, completing)
-    with cli.make_context("chainsim", shell.expand_patterns(arguments)) as context:
-        context.meta["chainsim.arguments"] = shell.join(arguments)
+    if any("*" in word or "?" in word for word in arguments):
+        from scenarios import shell  # --help starts without this package
+
+        arguments = shell.expand_patterns(arguments)
+    with cli.make_context("chainsim", list(arguments)) as context:  # click consumes the list
+        context.meta["chainsim.arguments"] = arguments
         cli.invoke(context)
     return ExitCode.OK
 

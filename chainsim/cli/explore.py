@@ -15,6 +15,7 @@ from chainsim.cli.scenario_argument import load
 from chainsim.cores import available_cores
 from chainsim.exit_codes import ExitCode, Refused, decisive
 from chainsim.external.commands import flag
+from scenarios import shell
 from scenarios.syntax.overrides import split_values
 
 if TYPE_CHECKING:
@@ -197,7 +198,7 @@ def _show(reports: list[SweepReport], plans: list[Job], *, as_json: bool) -> Non
 
     flags = [flag(job.base.consensus.protocol) for job in plans]
     context = click.get_current_context(silent=True)
-    arguments = context.meta.get("chainsim.arguments", "") if context else ""
+    arguments = shell.join(context.meta.get("chainsim.arguments", ())) if context else ""
     output.console().print(render(reports, output.invocation(), flags, arguments), crop=False)
 
 

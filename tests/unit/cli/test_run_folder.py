@@ -140,3 +140,14 @@ def test_prefix_of_repeated_runs_selects_the_newest_unless_another_scenario_matc
     make_run(tmp_path, "day-extended-1-0a1b2c3d", written=4)
     with pytest.raises(run_folder.RunNotFound, match="matches 4 runs"):
         run_folder.find("day", tmp_path)
+
+
+def test_run_or_file_called_last_keeps_its_name(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    newest = make_run(run_folder.RUNS, "quick-1-aaaa", written=9)
+    assert run_folder.find("last") == newest
+    Path("last").touch()
+    assert not run_folder.means_last("last")
+    Path("last").unlink()
+    named = make_run(run_folder.RUNS, "last-day-1-aaaa")
+    assert run_folder.find("last") == named

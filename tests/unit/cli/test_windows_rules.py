@@ -15,7 +15,6 @@ from chainsim.chain import database
 from chainsim.exit_codes import Interrupted
 from chainsim.results import run_folder
 from chainsim.system import files
-from tests.unit.cli.test_run_folder import make_run
 
 LOCKED = PermissionError(errno.EACCES, "Access is denied")
 
@@ -133,14 +132,3 @@ def test_last_means_the_newest_run(command, chainsim, small):
     done = chainsim(*command.format("last").split())
     assert done.returncode == expected.returncode != 2
     assert done.stdout == expected.stdout.replace("@last", "last")
-
-
-def test_run_or_file_called_last_keeps_its_name(tmp_path, monkeypatch):
-    monkeypatch.chdir(tmp_path)
-    newest = make_run(run_folder.RUNS, "quick-1-aaaa", written=9)
-    assert run_folder.find("last") == newest
-    Path("last").touch()
-    assert not run_folder.means_last("last")
-    Path("last").unlink()
-    named = make_run(run_folder.RUNS, "last-day-1-aaaa")
-    assert run_folder.find("last") == named
