@@ -19,7 +19,7 @@ unexport PYTHONOPTIMIZE
 # Without cached bytecode, each process that a test or a sweep starts compiles the packages again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: help run stress live report test test-slow test-times coverage docs lint check floors wheel bench explore etcd pysyncobj mutants counterexamples scenarios fuzz acceptance golden-update pictures lock clean
+.PHONY: help run stress live report test test-slow test-times coverage docs lint check floors wheel windows bench explore etcd pysyncobj mutants counterexamples scenarios fuzz acceptance golden-update pictures lock clean
 
 help:
 	@echo 'make run            the flagship scenario: a real auction settled by PBFT, with faults'
@@ -35,6 +35,7 @@ help:
 	@echo 'make check          make lint, then all tests, including the slow ones'
 	@echo 'make floors         run a scenario with the oldest dependencies that setup.cfg allows'
 	@echo 'make wheel          install a built wheel and run the flagship scenario in an empty folder'
+	@echo 'make windows        test the simulator with a Python for Windows, under Wine'
 	@echo 'make bench          measure the CPU time of a decision, a run and a transaction'
 	@echo 'make explore        a thousand seeds each of explore-base and explore-money, all checks on'
 	@echo 'make etcd           build the adapter for etcd raft (needs Go and its sources) and explore it'
@@ -111,6 +112,10 @@ floors:
 wheel:
 	@$(INSTALL) run
 	@sh requirements/wheel.sh
+
+windows:
+	@$(INSTALL) dev
+	@sh tests/windows/wine/run.sh $(ARGS)
 
 mutants:
 	@$(INSTALL) run

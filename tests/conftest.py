@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import gc
+import sys
 import tempfile
 from collections.abc import Callable, Generator
 from functools import lru_cache
@@ -24,7 +25,7 @@ pytest_plugins = [
     "tests.timing.totals",
 ]
 
-collect_ignore = ["windows"]  # make windows runs these
+collect_ignore = [] if sys.platform == "win32" else ["windows"]
 
 GOLDEN = Path(__file__).parent / "golden"
 LONG = (

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import fcntl
 from collections.abc import Callable
 
 import pytest
@@ -25,6 +24,8 @@ def shipped_run(
 
     Copy its ``run_dir`` before writing there, and don't call it while code is patched.
     """
+    import fcntl  # Windows lacks it, but loads this plugin too
+
     session_folder = tmp_path_factory.getbasetemp()
     if hasattr(request.config, "workerinput"):  # each worker has a subfolder
         session_folder = session_folder.parent

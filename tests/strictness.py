@@ -18,6 +18,8 @@ class TimeLimit(BaseException):
 
 @pytest.hookimpl(wrapper=True)
 def pytest_timeout_set_timer() -> Generator[None, object, object]:
+    if not hasattr(signal, "SIGALRM"):  # on Windows, a thread keeps the time
+        return (yield)
     before = signal.getsignal(signal.SIGALRM)
     result = yield
     handler = signal.getsignal(signal.SIGALRM)

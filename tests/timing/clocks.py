@@ -1,6 +1,5 @@
 """The clocks that measure tests."""
 
-import resource
 from pathlib import Path
 
 from chainsim.wall_clock import now_ns
@@ -8,6 +7,8 @@ from chainsim.wall_clock import now_ns
 
 def cpu_seconds() -> float:
     """The CPU time of this process, and of its child processes that have ended."""
+    import resource  # Windows lacks it, and doesn't measure tests
+
     usages = map(resource.getrusage, (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN))
     return sum(usage.ru_utime + usage.ru_stime for usage in usages)
 

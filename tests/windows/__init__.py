@@ -1,1 +1,1 @@
-"""Tests that run on Windows, or under Wine by ``make windows``; the Linux suite skips them."""
+"""Tests that need Windows. On Linux, ``make windows`` runs them under Wine."""

@@ -1,0 +1,1 @@
+"""The Linux side of ``make windows``: it sets Wine up, and compares both systems."""
