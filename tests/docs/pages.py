@@ -18,7 +18,6 @@ full size such commands run in a fork of the test's process; ``test_readme.py`` 
 from __future__ import annotations
 
 import os
-import pty
 import re
 import shlex
 import subprocess
@@ -224,7 +223,7 @@ class Session:
 
     def shell(self, command: str) -> str:
         """Runs a shell command on a terminal, and returns its output without progress lines."""
-        screen, terminal = pty.openpty()
+        screen, terminal = os.openpty()
         with subprocess.Popen(
             ["sh", "-c", command],
             cwd=self.folder,
@@ -238,7 +237,7 @@ class Session:
 
     def _forked(self, words: list[str]) -> str:
         """Like ``shell``, for a call of chainsim in a copy of this process."""
-        screen, terminal = pty.openpty()
+        screen, terminal = os.openpty()
 
         def command() -> None:
             os.chdir(self.folder)

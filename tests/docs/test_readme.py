@@ -17,9 +17,8 @@ from tests.live.person import Person
 from tests.unit.cli.stress_market import MARKET
 
 FINDS_A_BUG = "--stop-on-failure"
-RUN_ELSEWHERE = ("make run", "intruder", "role:exchange", FINDS_A_BUG, "--live", "--real")
-"""The tests of shipped scenarios, of ``attack`` and of HotStuff run such commands as the first
-four, and ``tests/live/`` the other two."""
+RUN_ELSEWHERE = ("make run", FINDS_A_BUG, "--real")
+"""The tests of shipped scenarios, of HotStuff and of real processes run these commands."""
 README = (ROOT / "README.md").read_text("utf-8")
 
 
@@ -27,14 +26,13 @@ def run(command: str, session: Session) -> tuple[int, str]:
     """Runs a README command and returns its exit code and output."""
     words = shlex.split(command)
     if "--live" in words:
-        # The market's 45 minutes would outlast the terminal's time-out.
-        words += ["--set", "duration=40s", "--set", "workload[0].stop=12s"]
+        cheat, expel = re.findall(r"`(:\w[^`]+)`", README)
         with Person(session.folder, "-m", *words) as terminal:
             terminal.sees("QUORUM")
-            terminal.press(":" + re.search(r"`(pay [^`]+)`", README)[1] + "\r")
-            terminal.sees("in block")
-            terminal.press("+" * 10)
-            screen = terminal.sees("RESULT")
+            terminal.press(f"++{cheat}\r")
+            terminal.sees("who voted for which version", "A B")
+            terminal.press(f"{expel}\r")
+            screen = terminal.sees("exchange-b no longer votes", "4 of 4 validators take part")
             terminal.press("q")
             return terminal.ends(), screen
     if words[0] == "make":
@@ -71,14 +69,16 @@ def test_every_readme_command_exits_0_unless_it_finds_a_bug(tmp_path: Path) -> N
     for command in sized(short, commands()):
         code, output = run(command, session)
         assert code == (3 if command.endswith(FINDS_A_BUG) else 0), f"{command}\n{output}"
+        if command.startswith("chainsim run") and "--live" not in command:
+            assert "✓ everything holds" in output, f"{command}\n{output}"
 
 
 def test_the_readmes_tests_pass_and_fail_once_their_subjects_are_broken(pytester) -> None:
     [example] = (it.text for it in blocks(README) if it.language == "python")
-    # Without the first, no block is made; without the second, the retry pays again.
-    broken = example.replace("c.settle()", "").replace(', reference="invoice-1"', "")
+    # Without the first, nothing forks; without the second, the retry pays again.
+    broken = example.replace(", quorum=3", "").replace(', reference="invoice-1"', "")
     Session(pytester.path).save_scenarios(README)
     pytester.makepyfile(test_ledger=example, test_broken=broken)
     result = pytester.runpytest("-p", "chainsim.pytest_plugin", "-rf")
     result.assert_outcomes(passed=2, failed=2)
-    result.stdout.fnmatch_lines(["E *assert () != ()", "E *assert 38100 == 39100"])
+    result.stdout.fnmatch_lines(["E *DID NOT RAISE*", "E *assert 39999998000 == 39999999000"])

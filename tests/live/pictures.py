@@ -67,6 +67,18 @@ PAY_ACROSS_A_SPLIT = (
 SHOTS = (
     Shot(
         "dashboard",
+        (130, 42),
+        ("run", "programme", "--live"),
+        (
+            (" g30\r", ("PAUSED", ":30.000000")),
+            (":byzantine exchange-b conflicting-votes\r", ("conflicting-votes from", "q quit")),
+            ("g35\r", (":35.000000", "A B")),
+            ("\x1b", ("q quit",)),
+        ),
+        "chainsim run programme --live: Exchange B votes for two versions of each block",
+    ),
+    Shot(
+        "dashboard-split",
         (160, 45),
         ("run", "--live"),
         (*PAY_ACROSS_A_SPLIT, (":heal", (": heal",))),

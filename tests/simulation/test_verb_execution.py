@@ -31,9 +31,8 @@ def away(party: str, at: str, length: str) -> str:
 # Absence
 
 
-def readme_market() -> dict:
-    page = (Path(__file__).parents[2] / "README.md").read_text()
-    document = tomllib.loads(re.search(r"```toml\n(.*?)```", page, re.DOTALL)[1])
+def verb_market() -> dict:
+    document = tomllib.loads(Path(__file__).with_name("verb_market.toml").read_text("utf-8"))
     return document | {"consensus": {"signatures": "fast"}}
 
 
@@ -44,8 +43,8 @@ STARTS_MS = (0, 1400, 1550, 1700, 1850, 2000, 9950, 10150, 10350, 10550)
 
 @pytest.mark.parametrize("kind", ["crash", "isolate"])
 @pytest.mark.parametrize("target", TARGETS)
-def test_readme_market_completes_under_any_fault_of_ten_seconds(kind, target):
-    document, turn = readme_market(), TARGETS.index(target) + 5 * (kind == "crash")
+def test_verb_market_completes_under_any_fault_of_ten_seconds(kind, target):
+    document, turn = verb_market(), TARGETS.index(target) + 5 * (kind == "crash")
     for at_ms in sized([STARTS_MS[turn % 10]], STARTS_MS):
         fault = {"kind": kind, "node": target, "at": f"{at_ms}ms", "for": "10s"}
         run = chainsim.run(chainsim.load(document | {"faults": [*document["faults"], fault]}))

@@ -9,8 +9,7 @@ import chainsim as api
 from chainsim.api.chains import verify_folder
 from chainsim.chain.database import opened
 
-README = (Path(__file__).parents[3] / "README.md").read_text("utf-8")
-MARKET = re.findall(r"`market.toml`:\s+```toml\n(.*?)```", README, re.DOTALL)[0]
+MARKET = (Path(__file__).parents[2] / "simulation/verb_market.toml").read_text("utf-8")
 LAST_PAYMENT = '{ pay = "1 oz GOLD"'
 NEW_VALIDATORS = '{ admit = "east" }, { expel = "v1" }, '
 
@@ -18,9 +17,9 @@ NEW_VALIDATORS = '{ admit = "east" }, { expel = "v1" }, '
 @pytest.mark.parametrize(
     ("protocol", "steps"),
     [("pbft", ""), ("pbft", NEW_VALIDATORS), ("qbft", NEW_VALIDATORS)],
-    ids=["readme", "new-validators", "qbft"],
+    ids=["pbft", "new-validators", "qbft"],
 )
-def test_each_payment_of_the_readmes_market_has_a_proof(chainsim, protocol, steps):
+def test_each_payment_of_a_small_market_has_a_proof(chainsim, protocol, steps):
     Path("market.toml").write_text(MARKET.replace(LAST_PAYMENT, steps + LAST_PAYMENT))
     run = api.run("market.toml", {"consensus.protocol": protocol}, out="runs")
     result = verify_folder(run.folder)
