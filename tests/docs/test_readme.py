@@ -19,6 +19,8 @@ from tests.unit.cli.stress_market import MARKET
 FINDS_A_BUG = "--stop-on-failure"
 RUN_ELSEWHERE = ("make run", FINDS_A_BUG, "--real")
 """The tests of shipped scenarios, of HotStuff and of real processes run these commands."""
+EXIT_CODES = {FINDS_A_BUG: 3, "--live": 130}
+"""The codes other than 0, by a command's last word. The user quits the dashboard early."""
 README = (ROOT / "README.md").read_text("utf-8")
 
 
@@ -60,7 +62,7 @@ def shortened(command: str) -> str:
 
 
 @pytest.mark.timeout(sized(600, 3600))
-def test_every_readme_command_exits_0_unless_it_finds_a_bug(tmp_path: Path) -> None:
+def test_every_readme_command_ends_as_the_page_says(tmp_path: Path) -> None:
     """Below full size, other tests run the commands in ``RUN_ELSEWHERE``."""
     (tmp_path / "small.toml").write_text(MARKET)
     short = [shortened(it) for it in commands() if not any(map(it.endswith, RUN_ELSEWHERE))]
@@ -68,7 +70,7 @@ def test_every_readme_command_exits_0_unless_it_finds_a_bug(tmp_path: Path) -> N
     session.save_scenarios(README)
     for command in sized(short, commands()):
         code, output = run(command, session)
-        assert code == (3 if command.endswith(FINDS_A_BUG) else 0), f"{command}\n{output}"
+        assert code == EXIT_CODES.get(command.split()[-1], 0), f"{command}\n{output}"
         if command.startswith("chainsim run") and "--live" not in command:
             assert "✓ everything holds" in output, f"{command}\n{output}"
 
