@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 import sys
 from pathlib import Path
 
@@ -10,6 +9,7 @@ import pytest
 
 from chainsim.cli import main
 from chainsim.external import setting
+from scenarios import shell
 from scenarios.loader import load_text
 from scenarios.schema import Scenario
 
@@ -30,7 +30,7 @@ RESTART = 'faults = [{ kind = "restart", node = "a", at = "1s", downtime = "100m
 
 def command(*arguments: str) -> str:
     script = str(Path(__file__).with_name("sequencer.py"))
-    return shlex.join([sys.executable, "-S", script, *arguments])
+    return shell.join([sys.executable, "-S", script, *arguments])
 
 
 def scenario(bug: str = "", more: str = "") -> Scenario:

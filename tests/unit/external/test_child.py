@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 import sys
 from collections.abc import Iterator
 from contextlib import closing
@@ -14,6 +13,7 @@ from chainsim.external import child, commands, session, wire
 from chainsim.external.child import Child, ChildFailure
 from chainsim.external.session import Session
 from chainsim.stopping import Abandoned, time_limit
+from scenarios import shell
 
 GREET = """
 import os, sys, time
@@ -32,7 +32,7 @@ def _no_permission() -> Iterator[None]:
 
 
 def command(program: str) -> str:
-    return shlex.join([sys.executable, "-S", "-c", f"exec({GREET + program!r})"])
+    return shell.join([sys.executable, "-S", "-c", f"exec({GREET + program!r})"])
 
 
 def test_answer_that_arrives_in_pieces_is_joined() -> None:

@@ -15,6 +15,7 @@ import pytest
 # pytester unloads modules first imported by a nested run; these must not be imported twice.
 import chainsim.runs.recorded
 import chainsim.testing  # noqa: F401
+from scenarios import shell
 from tests.sources import ROOT
 
 FORK = """
@@ -46,21 +47,20 @@ def run(pytester: pytest.Pytester, text: str, *options: str) -> pytest.RunResult
 
 def command(folder: Path, line: str) -> subprocess.CompletedProcess[str]:
     """Run a printed replay command in a subprocess, against this checkout."""
-    words = line.split()
+    prefix, words = line.split("python -m ")
     environment = dict(os.environ)
     path = [str(ROOT)]
-    while "=" in words[0]:
-        name, _, value = words.pop(0).partition("=")
-        assert name == "PYTHONPATH"
-        path.append(value)
+    if prefix:
+        folder_name = re.search(r"PYTHONPATH='?([^'\" ]+)", prefix)[1]
+        assert prefix == shell.assignment("PYTHONPATH", folder_name)
+        path.append(folder_name)
     environment["PYTHONPATH"] = os.pathsep.join(path)
-    assert words.pop(0) == "python"
     return subprocess.run(
-        [sys.executable, *words],
+        [sys.executable, "-m", *words.split()],
         cwd=folder,
         env=environment,
         capture_output=True,
-        text=True,
+        encoding="utf-8",
         timeout=60,
         check=False,
     )
@@ -139,7 +139,7 @@ def test_replay_command_sets_pythonpath_for_a_protocol_in_the_test_file(
     result = pytester.runpytest_inprocess("-p", "chainsim.pytest_plugin")
     result.assert_outcomes(failed=1)
     line = replay_line(result)
-    assert line.startswith("PYTHONPATH=inner ")
+    assert line.startswith(shell.assignment("PYTHONPATH", "inner"))
     assert command(pytester.path, line).returncode == 3
 
 
