@@ -16,7 +16,7 @@ from typing import Final, Literal
 
 _PLAIN_WORD: Final = re.compile(r"[\w+=:./\\-]+")
 """Matches a word that needs no quotes on Windows. PowerShell interprets ``@`` and commas."""
-_WINDOWS_WORD: Final = re.compile(r"""'([^']*)'(?!\S)|((?:"[^"]*"|[^\s"])+)|(")""")
+_WINDOWS_WORD: Final = re.compile(r"""'((?:[^']|'')*)'(?!\S)|((?:"[^"]*"|[^\s"])+)|(")""")
 """Matches a word in single quotes, any other word, or a double quote that is never closed."""
 _DOUBLE_QUOTED: Final = re.compile(r'"((?:[^"]|"")*)"')
 
@@ -82,7 +82,10 @@ def split(command: str) -> list[str]:
     for literal, word, unclosed in _WINDOWS_WORD.findall(command):
         if unclosed:
             raise ValueError("No closing quotation")
-        words.append(literal or _DOUBLE_QUOTED.sub(lambda part: part[1].replace('""', '"'), word))
+        if literal:
+            words.append(literal.replace("''", "'"))
+        else:
+            words.append(_DOUBLE_QUOTED.sub(lambda part: part[1].replace('""', '"'), word))
     return words
 
 

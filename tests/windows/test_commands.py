@@ -1,6 +1,5 @@
 """A tour of the commands and of the Python API."""
 
-import json
 import sys
 from pathlib import Path
 
@@ -36,18 +35,19 @@ TOURS = {
         ("report last", 0, "report.html"),
         ("report last --format png -o chart.png", 0, ".png"),
         ("run programme --seed 2", 0, "everything holds"),
-        ("compare programme-1 programme-2", 0, "finality"),
+        ("compare programme-1 programme-2", 1, "finality"),
     ],
     "fork": [
-        ("run colluders-fork --set expect={}", 3, "fork"),
-        ("forensics last", 3, "guilty"),
+        ("run colluders-fork", 0, "fork"),
+        ("forensics last", 0, "guilty"),
+        ("run small.toml --set consensus.quorum=n --fault crash", 4, "liveness"),
         ("when last --points 2 --tries 2 --jobs 2", 0, ""),
         ("shrink last", 0, "smallest.toml"),
     ],
     "search": [
         ("attack sandbox role:exchange --jobs 2", 0, "halt"),
         ("stress sovereign-week --targets bank-a --every 8h --jobs 1", 0, "stress.html"),
-        (f"explore explore-protocol --set {PAXOS} --seeds 6 --jobs 2", 0, "6"),
+        (f"explore explore-protocol --set {PAXOS} --seeds 2 --jobs 2", 3, "agreement"),
         (f'exhaust "{ROOT}/docs/examples/equivocator.toml" --set faults=[]', 0, "states"),
     ],
 }
@@ -76,10 +76,10 @@ def test_commands_for_real_nodes_name_wsl_and_write_nothing(chainsim, command):
 
 def test_a_protocol_in_another_program_is_explored(process):
     program = shell.join([sys.executable, str(ROOT / "chainsim/examples/tendermint.py")])
-    done = process("explore", "explore-protocol", "--exec", program, "--seeds", "3", "--json")
-    assert (done.returncode, json.loads(done.stdout)["runs"]) == (0, 3)
+    done = process("explore", "explore-protocol", "--exec", program, "--seeds", "3", "--jobs", "1")
+    assert (done.returncode, "seeds 0 to 2" in done.stdout) == (0, True), done.stderr
 
 
 def test_the_api_runs_and_varies_a_scenario(small, tmp_path):
     assert api.run(tmp_path / small).ok
-    assert len(api.vary(tmp_path / small, {"validators": [4, 7]}, jobs=2).runs) == 2
+    assert len(api.vary(tmp_path / small, {"validators": [4, 7]}, jobs=2).rows) == 2

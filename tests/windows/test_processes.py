@@ -72,15 +72,14 @@ def test_a_restart_passes_on_the_variables_and_the_exit_code():
         assert command.wait() == 7
 
 
-@pytest.mark.parametrize("name", ["SIGINT", "SIGBREAK"])
-def test_an_interrupted_run_keeps_its_folder(process, tmp_path, name):
+@pytest.mark.parametrize(("name", "code", "kept"), [("SIGINT", 130, 1), ("SIGBREAK", 149, 0)])
+def test_ctrl_c_keeps_a_run_and_ctrl_break_removes_it(process, tmp_path, name, code, kept):
     (tmp_path / "keys.py").write_text(
         "import chainsim, signal\n"
         "class Press(chainsim.Check):\n"
         "    def on_block(self, *_):\n"
         "        self.blocks = getattr(self, 'blocks', 0) + 1\n"
-        f"        if self.blocks == 3: signal.raise_signal(signal.{name})\n"
+        f"        if self.blocks == 400: signal.raise_signal(signal.{name})\n"
     )
-    done = process("run", "sovereign-day", "--set", "expect.checks=['keys:Press']")
-    assert done.returncode == {"SIGINT": 130, "SIGBREAK": 149}[name], done.stderr
-    assert process("verify", "last").returncode == 0
+    done = process("run", "national-day", "--set", "expect.checks=['keys:Press']")
+    assert (done.returncode, len(list(tmp_path.glob("runs/*")))) == (code, kept), done.stderr

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import signal
 import sys
 from threading import Event
 from typing import Any
@@ -12,6 +11,7 @@ import pytest
 from chainsim import Refused
 from chainsim.external import ChildFailure
 from chainsim.external.commands import require_internal
+from chainsim.system.timers import GUARD_TIMER
 from chainsim.testing import CheckFailed, Cluster, WrongUse, cluster
 from tests.unit.external import node_classes
 from tests.unit.external.node_classes import Blank, CountsRepeats, Propose, Voting
@@ -81,7 +81,7 @@ def test_a_certificate_of_repeated_votes_is_found() -> None:
         ("Loops", "hang", r"(?s)used 0.5 s of CPU time.*in cast"),
         ("SharesState", "misuse", "changed SharesState.everyone, which all nodes share"),
         ("Unseeded", "nondeterminism", "use self.random"),
-        ("OrdersBySet", "nondeterminism", "use sorted.*PYTHONHASHSEED=0"),
+        ("OrdersBySet", "nondeterminism", "use sorted.*PYTHONHASHSEED='?0"),
     ],
 )
 def test_a_faulty_handler_is_reported(
@@ -93,15 +93,15 @@ def test_a_faulty_handler_is_reported(
         after_one_request(getattr(node_classes, name)).check()
     assert failure.value.kind == kind
     assert "host.py" not in str(failure.value)
-    assert signal.getsignal(signal.SIGPROF) == signal.SIG_DFL
+    assert not GUARD_TIMER.has_handler()
 
 
 def test_a_run_leaves_the_callers_cpu_timer_running() -> None:
-    signal.setitimer(signal.ITIMER_PROF, 1000)
+    GUARD_TIMER.set(1000)
     try:
         after_one_request(Voting)
     finally:
-        left_s, _ = signal.setitimer(signal.ITIMER_PROF, 0)
+        left_s, _ = GUARD_TIMER.set(0)
     assert left_s > 900
 
 

@@ -57,7 +57,7 @@ def test_a_run_has_one_digest_and_verifies_and_replays_on_the_other_system(chain
 
 def test_a_sweep_has_one_digest(chainsim):
     sweep = ("explore", "explore-base", "--seeds", "12", "--jobs", "2", "--json")
-    linux, windows = (json.loads(chainsim(system, *sweep)) for system in PYTHONS)
+    linux, windows = (json.loads(chainsim(system, *sweep))["sweeps"][0] for system in PYTHONS)
     assert linux["digest"] == windows["digest"]
 
 
