@@ -268,7 +268,7 @@ class Measurement:
             checks=checks,
             figures=measures.figures,
             culprits=[culprit for culprit, _ in measures.evidence],
-            fork_culprits=fork.culprits if fork else (),
+            fork=fork,
             receipts=Receipts(chain),
             submissions=[(row.plan, row.number or -row.ticket) for row in planned if row.plan],
             requests=tables.requests,

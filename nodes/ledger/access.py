@@ -15,6 +15,7 @@ from typing import Final
 
 import msgspec
 
+from nodes.ledger import details
 from nodes.ledger.codes import E_KEY, E_LICENCE, E_PAUSED, E_ROLE, Refused
 from nodes.ledger.compliance.conditions import licence_holder
 from nodes.ledger.compliance.parties import check_second_authority
@@ -92,7 +93,7 @@ def check(ctx: TxContext, type_name: str, body: Body) -> None:
     if row.licence_states:
         holder = licence_holder(ctx, sender)
         if holder is not None and holder.licence not in row.licence_states:
-            raise Refused(E_LICENCE, f"licence of {holder.id} is {holder.licence}")
+            raise Refused(E_LICENCE, details.NO_LICENCE.text(name=holder.id, state=holder.licence))
     if row.co_signers:
         CO_SIGNERS[row.co_signers](ctx, body)
 

@@ -27,6 +27,7 @@ class Fields(msgspec.Struct, frozen=True):
     """The account, party or federal asset that the detail names."""
     bid: int = 0
     count: int = 0
+    state: str = ""
 
 
 class Template(msgspec.Struct, frozen=True):
@@ -51,10 +52,11 @@ class Template(msgspec.Struct, frozen=True):
         name: str = "",
         bid: int = 0,
         count: int = 0,
+        state: str = "",
     ) -> str:
         """Format the refusal's detail text as the receipt stores it."""
         return self.wording.format(
-            amount=amount, other=other, asset=asset, name=name, bid=bid, count=count
+            amount=amount, other=other, asset=asset, name=name, bid=bid, count=count, state=state
         )
 
     def in_major_units(self, fields: Fields, units: Units, asset: str) -> str:
@@ -98,6 +100,7 @@ WRONG_LEGS: Final = Template("the delivery is of a series, the payment of a curr
 NO_DEBT: Final = Template("{asset} is no bond or bill")
 NO_EXCHANGE: Final = Template("{name} is no exchange")
 NO_CLIENT: Final = Template("{name} is not a client's account at an exchange")
+NO_LICENCE: Final = Template("licence of {name} is {state}")
 TOO_FEW_REMAIN: Final = Template("{count} validators would remain, 4 are needed")
 
 TEMPLATES: Final = tuple(it for it in globals().values() if isinstance(it, Template))

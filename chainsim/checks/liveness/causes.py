@@ -184,6 +184,9 @@ class Causes:
         name = "partition" if "cut-off" in groups else "validators-down"
         name = "diverged" if groups.keys() & {Inability.MUTED, Inability.DISPUTING} else name
         name = "byzantine" if "byzantine" in groups else name
+        if committee.fault_bound.quorum and left >= committee.safe_quorum:
+            clause += f", although {committee.safe_quorum} would be safe"
+            return Cause(name, clause, "consensus.quorum", faults)
         return Cause(name, clause, "" if faults else "validators", faults)
 
     def _cut_off(self, wait: Wait) -> Cause | None:

@@ -23,9 +23,11 @@ from chainsim.results.changes.overtaking import Overtaking, swapped_by_leader, s
 from chainsim.results.changes.pairs import Pair, pairs
 from chainsim.results.changes.relations import Needs
 from chainsim.results.changes.values import MAX_CAUSES, Cause, Kind, joint
+from nodes.ledger import details
 from nodes.ledger.codes import E_DEADLINE, E_LATE, E_LICENCE
 from nodes.ledger.issuance.auction_book import is_competitive
 from nodes.ledger.receipts import Posting
+from nodes.ledger.refusals import decode_refusal
 from nodes.ledger.transactions import AuctionClose, Bid, BidCommit, BidReveal, LicenceSet
 from scenarios.plan.order import body_of
 from scenarios.plan.remedies import TOO_LATE, Key
@@ -59,8 +61,8 @@ class Causes:
         """For an account's share in a sale: the accounts that its bids or orders name."""
         assert context.genesis is not None, "a run with assets has a genesis"
         self._books: Final = Books(context.genesis)
-        self._revocations: Final[dict[str, Cause]] = {}
-        """The faults that ended a licence, by the detail of the refusals that follow."""
+        self._revocations: Final[dict[tuple[str, str], Cause]] = {}
+        """The faults that ended a licence, by its holder and its new state."""
         for request, receipt, _ in reversed(disturbed.foreign):
             step = Submission(0, request.sender, receipt.type, request.operation)
             keys = [("account", it.account) for it in receipt.postings]
@@ -68,7 +70,7 @@ class Causes:
             cause = Cause("fault", request.sender, receipt.type)
             self._note(keys, cause)
             if isinstance(body := body_of(step), LicenceSet):
-                self._revocations[f"licence of {body.party} is {body.state}"] = cause
+                self._revocations[body.party, body.state] = cause
         for pair in self.pairs:
             if pair.disturbed.succeeded:
                 self._books.enter(pair.step.party, pair.step.type, pair.step.operation)
@@ -221,7 +223,9 @@ class Causes:
         if not code and (overdue := self._overdue_before(pair)):
             return _cause("deadline", overdue, self._delays.root(overdue))
         if code == E_LICENCE:  # only the refusal names the custodian of an investor
-            return self._revocations.get(pair.row.detail)
+            match decode_refusal(pair.row.detail):
+                case details.Detail(details.NO_LICENCE, fields):
+                    return self._revocations.get((fields.name, fields.state))
         if code and code not in _MISSED:
             return None
         close = self._close_of(pair) if code == E_LATE else None

@@ -8,6 +8,7 @@ import msgspec
 
 from chainsim.checks import CheckResult
 from chainsim.results.downtime.yearly import Downtime
+from chainsim.results.fork.values import Fork
 from chainsim.results.measured import Measured
 from chainsim.results.money.movement import Movement
 from chainsim.results.money.summary.obligations import Obligations, ValueDate
@@ -26,8 +27,7 @@ class Facts(msgspec.Struct, frozen=True, kw_only=True):
     checks: tuple[CheckResult, ...]
     figures: Mapping[str, Measured]
     culprits: Sequence[str] = ()
-    fork_culprits: Sequence[str] = ()
-    """The validators that forensics proves guilty of a fork."""
+    fork: Fork | None = None
     receipts: Iterable[Receipt]
     """The receipts of the agreed chain, in order."""
     submissions: Sequence[tuple[Submission, int]]

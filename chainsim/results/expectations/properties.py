@@ -65,7 +65,7 @@ def culprits(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         wanted, got = sorted(set(scenario.expect.culprits)), sorted(set(facts.culprits))
         # Scenarios from before runs named a fork's culprits list only the others, and still pass.
         if got != wanted:
-            got = sorted({*facts.culprits, *facts.fork_culprits})
+            got = sorted({*facts.culprits, *(facts.fork.culprits if facts.fork else ())})
         covered = "only misbehaviour that signed messages prove"
         if declared(scenario).opaque:
             covered = "the protocol shows no votes that could prove misbehaviour"

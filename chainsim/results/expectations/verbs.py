@@ -9,6 +9,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.results.expectations.facts import Facts, line, unjudged
+from chainsim.results.fork.wording import scope
 from chainsim.results.summary import IGNORED, ExpectationLine
 from chainsim.results.transactions.request_log import RequestRow
 from chainsim.results.transactions.requests import Requests
@@ -72,7 +73,9 @@ def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
             wanted = OK if outcome.ok else IGNORED
         step = _plans(verbs.steps[judged])[outcome.position]
         code, why = _result(outcome, judged, step, details)
-        got = f"{code} ({why})" if why else code
+        # Another branch may have executed a step that the measured one lacks.
+        got = f"{code} {scope(facts.fork)}" if facts.fork and not outcome.code else code
+        got += f" ({why})" if why else ""
         if outcome.code not in ("", OK) and verb.spec.expect_code is None:
             got += f'; if that is intended, add expect_code = "{outcome.code}"'
         covered = remark(outcome, judged) if outcome.ok else ""
@@ -84,6 +87,8 @@ def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
             result = unjudged(result, "the run ends before its result")
         if not result.ok:
             clause = f'the step "{text}" {_fate(outcome, wanted, why)} ({code}; {place})'
+            if facts.fork:
+                clause = f"{scope(facts.fork)}, {clause}"
             result = replace(result, clause=clause)
         yield result
 

@@ -38,7 +38,7 @@ STALLS: Final = {
     "empty-blocks": "the network kept running, but recorded nothing that users asked for",
     "starvation": "some users were not served, while others were",
     "laggard": "a validator fell behind the others and did not catch up in time",
-    "mute": "a validator was back, but took no part in decisions any more",
+    "mute": "at least one validator stopped taking part in decisions",
     "old-view": "a validator was back, but did not follow the others to their leader",
     "groundless-view-change": "validators changed their leader without a reason",
     "short-timeouts": "validators kept giving their leader less time than the network needs",

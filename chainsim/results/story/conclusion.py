@@ -32,12 +32,15 @@ def _worst_concern(story: Story, service: Passage, amber: str) -> list[Passage]:
     concern = next(iter(story.outcome.concerns), None)
     if story.money.escapes:
         return [cost.escapes(story), story.reversals, *cost.worst_setbacks(story)]
-    if setbacks := cost.worst_setbacks(story):
-        return [*setbacks]
-    if concern is None:
-        return []
     # Among several faults, the story doesn't know which one to blame.
     fault = story.faults if len(story.faults) == 1 else ()
+    # Without a comparison, a setback names no cause, even if its deadline passed in an outage.
+    hides_outage = story.recovery.completed is False and not story.money.is_compared
+    context = [fault, service] if hides_outage else []
+    if setbacks := cost.worst_setbacks(story, *context):
+        return setbacks
+    if concern is None:
+        return []
     outage = [fault, service, cost.held_up(story)]
     passages: dict[str, list[Passage]] = {
         "overnight": [story.credit],

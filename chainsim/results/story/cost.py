@@ -12,7 +12,7 @@ from msgspec.structs import replace
 from chainsim.results.changes.values import Cause, joint
 from chainsim.results.changes.wording import brief_cause
 from chainsim.results.money.summary import wording
-from chainsim.results.money.summary.obligations import business_minutes
+from chainsim.results.money.summary.obligations import FAILURES, business_minutes
 from chainsim.results.money.summary.orders import ORDER_NOUNS
 from chainsim.results.money.summary.row_wording import FULL_DAY_US, hours
 from chainsim.results.money.summary.setback_values import Origin, Setback
@@ -30,6 +30,9 @@ _OF_PAYERS: Final = (E_DEADLINE, E_FREE_BAL, E_FUNDS)
 
 _RESULTS: Final = {"unpaid": ("unpaid",), "failed": ("failed", "unsold"), "late": ("late", "later")}
 """The results of setbacks that make up each concern."""
+
+_ONE_WAY: Final = {"payment", "transfer", "coupon", "claim", "redemption", "refund"}
+"""The kinds of business in which only the payee waits. In a sale, the payer lacks its goods too."""
 
 MIN_DELAY_US: Final = 60_000_000
 
@@ -66,12 +69,13 @@ def _precedes_faults(story: Story, setback: Setback) -> bool:
     return setback.result == "failed" and (setback.asset, setback.code) in story.early_refusals
 
 
-def worst_setbacks(story: Story) -> list[Iterator[str]]:
+def worst_setbacks(story: Story, *context: Iterable[str]) -> list[Iterable[str]]:
     """The passages on every default, on any order that stopped a failing run's business, and on
-    the worst other concern, in which the faults' harm goes first. Empty without any of these."""
-    groups = _grouped(_of_origin(story.money, "faults"))[:MAX_SETBACKS]
+    the worst other concern, in which the faults' harm goes first. Empty without any of these.
+    The passages of ``context`` follow that harm."""
     early, later = _own_groups(story)
-    groups += later[:MAX_SETBACKS] + early[:MAX_SETBACKS]
+    sections = _grouped(_of_origin(story.money, "faults")), later, early
+    groups = [group for section in sections for group in section[:MAX_SETBACKS]]
     chosen = list(filter(_is_default, groups))
     if story.outcome.tone == "bad":
         chosen += [group for group in groups if group[0].is_rightly_blocked][:1]
@@ -82,8 +86,18 @@ def worst_setbacks(story: Story) -> list[Iterator[str]]:
         if group[0].result in _RESULTS.get(concern, ()) and not group[0].is_rightly_blocked
     ]
     chosen += [group for group in harms[:1] if group not in chosen]
+    # The first amount in an asset would pass for its total, so the other parts must follow it.
+    totals = _totals(*chosen)
+    chosen += [group for group in groups if group not in chosen and _totals(group) & totals]
     passages = [(_caused if it[0].origin == "faults" else _own)(story, it) for it in chosen]
-    return [*passages, _unknown_blame(story)] if harms else passages
+    rests = [[_rest(each)] for each in sections if _totals(*each[MAX_SETBACKS:]) & totals]
+    return [*passages, *rests, *context, _unknown_blame(story)] if harms else [*passages, *rests]
+
+
+def _totals(*groups: Sequence[Setback]) -> set[tuple[str, bool]]:
+    """The totals of failures to which some setbacks add, as (asset, whether orders blocked it)."""
+    failures = (setback for group in groups for setback in group if setback.result in FAILURES)
+    return {(setback.asset, setback.is_rightly_blocked) for setback in failures}
 
 
 def _is_default(group: Sequence[Setback]) -> bool:
@@ -228,9 +242,8 @@ def _grouped(setbacks: Iterable[Setback]) -> list[list[Setback]]:
             why = setback.cause and setback.cause.family
         elif setback.ground in ("queued", "not-received") or setback.code in _OF_PAYERS:
             why = why, setback.asset  # the reason names the payers, who differ by asset
-        groups.setdefault((setback.result, setback.order, setback.is_extra, why), []).append(
-            setback
-        )
+        key = setback.result, setback.order, setback.is_extra, setback.is_foreseen, why
+        groups.setdefault(key, []).append(setback)
     # An authority meant to block its rows, so they must not crowd out what went wrong.
     return sorted(groups.values(), key=lambda group: (not _is_default(group), bool(group[0].order)))
 
@@ -262,7 +275,7 @@ def _result(story: Story, group: Sequence[Setback]) -> str:
             return "failed to settle"
         case "unsold":
             return f"of face value {'was still' if story.is_cut_short else 'stayed'} unsold"
-        case "unpaid" if all(setback.is_foreseen for setback in group):
+        case "unpaid" if first.is_foreseen:
             return "stayed unpaid until the run ended, and so would miss its deadline"
         case "unpaid":
             return (
@@ -456,13 +469,12 @@ def balances(story: Story) -> Iterator[str]:
 
 
 def _bearers(story: Story) -> Iterator[str]:
-    if unpaid := _payees(story, "failed"):
-        yield f"the shortfall fell on {unpaid}"
-    if waiting := _payees(story, "late"):
-        if story.money.count("late_anyway"):
-            yield f"the payments that were late only with the faults went to {waiting}"
-        else:
-            yield f"the late payments went to {waiting}"
+    if unpaid := _payees(story, "failed", FAILURES):
+        scope = " only with the faults" if story.money.count("failed_anyway") else ""
+        yield f"the amounts that stayed unpaid{scope} were meant for {unpaid}"
+    if waiting := _payees(story, "late", ["late"]):
+        scope = " only with the faults" if story.money.count("late_anyway") else ""
+        yield f"the payments that settled late{scope} were meant for {waiting}"
     yield from balances(story)
     if need := story.need:
         extra = wording.rounded(story.money, need.extra, need.currency)
@@ -471,8 +483,13 @@ def _bearers(story: Story) -> Iterator[str]:
         yield f"the need for liquidity rose most for {need.party}, by {extra}"
 
 
-def _payees(story: Story, part: Breach) -> str:
-    """List the parties with the largest failed or late receipts; a sole one needs no amount."""
+def _payees(story: Story, part: Breach, results: Sequence[str]) -> str:
+    """List the parties with the largest failed or late receipts; a sole one needs no amount.
+    Empty unless all the faults' setbacks with these ``results`` are known to be plain payments."""
+    for setback in _of_origin(story.money, "faults"):
+        kinds = {business.kind for business in setback.business}
+        if setback.result in results and not (kinds and kinds <= _ONE_WAY):
+            return ""
     rankings = []
     for table in story.parties:
         rows = (

@@ -26,7 +26,7 @@ from chainsim.results.story.membership_votes import vote_clauses
 from chainsim.results.story.names import Names, party_names, party_of
 from chainsim.results.story.network import aftermath, defences
 from chainsim.results.story.parties import PartyTable, party_tables
-from chainsim.results.story.permissions import are_seats_business, licences, membership
+from chainsim.results.story.permissions import permissions
 from chainsim.results.story.recovery import Recovery, interruptions, recovery_of
 from chainsim.results.story.setbacks import named_setbacks
 from chainsim.results.story.sites import (
@@ -46,6 +46,7 @@ from chainsim.results.summary_parts.highlight_values import (
 from chainsim.results.verdict import coming_stop
 from chainsim.text.moments import Clock
 from chainsim.text.prose import first_few
+from consensus.types import Quorum
 from scenarios.schema import Scenario
 
 _MINUTE_US: Final = 60_000_000
@@ -102,6 +103,8 @@ class Story(msgspec.Struct, frozen=True, kw_only=True):
     fork: ForkAccount | None = None
     cut_off_by: str = ""
     """The cause of the longest outage, if no party could reach the ledger in it."""
+    set_quorum: Quorum | None = None
+    """The scenario's ``consensus.quorum``, which may be why a tolerable fault stopped service."""
     stopped_at: str = ""
     """The start of the longest outage, unless it is that of the last of ``faults``."""
     hint: str = ""
@@ -146,14 +149,13 @@ def story_of(
         stopped_at = moment(summary, longest.from_us)
     escapes = (replace(each, order=names.in_order(each.order)) for each in money.escapes or ())
     highlights = summary.highlights or Highlights()
-    seats = membership(summary, names) if are_seats_business(summary) else ()
     return Story(
         outcome=outcome,
         clock=summary.clock,
         alarms=tuple(alarms(summary, outcome)),
         is_cut_short=summary.is_cut_short,
         business=tuple(settled(summary, outcome)),
-        rulings=(*licences(summary, names), *seats, *rulings(summary)),
+        rulings=(*permissions(summary, names), *rulings(summary)),
         reversals=tuple(reversals(summary)),
         faults=tuple(clause for _, clause in events),
         links=unreliable_links(scenario),
@@ -196,6 +198,7 @@ def story_of(
         entry_failures=tuple(entry_failures(summary, names)),
         unserved=tuple(unserved(summary, names)),
         cut_off_by=cut_off_by(longest, names) if longest else "",
+        set_quorum=scenario.consensus.quorum if scenario else None,
         stopped_at=stopped_at,
         verb_business=highlights.verb_business or (),
         early_refusals=highlights.early_refusals or (),

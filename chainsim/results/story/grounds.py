@@ -15,7 +15,7 @@ from nodes.ledger.codes import E_CAP, E_DEADLINE, E_FREE_BAL, E_FUNDS, E_NOT_DUE
 GROUNDS: Final[dict[Ground, str]] = {
     "no-step": "the scenario has no step that pays this",
     "planned-late": "the scenario plans this only after the deadline",
-    "not-received": "the instructions had not reached the ledger by the deadline",
+    "not-received": "the ledger had not executed the instructions by the deadline",
     "given-up": "the sender gave up the request",
     "expired": "the deadline passed before settlement",
     "expired-unagreed": "the deadline passed before both sides had agreed",
@@ -39,7 +39,7 @@ def ledger_reason(money: Settlements, *group: Setback) -> str:
     if setback.ground == "no-step" and kinds & {"coupon", "redemption"}:
         return f'{GROUNDS["no-step"]}, which is the job of a "coupons" workload'
     if setback.ground == "not-received" and payers and kinds <= {"payment", "transfer"}:
-        return f"the instructions of {payers} had not reached the ledger by the deadline"
+        return f"the ledger had not executed the instructions of {payers} by the deadline"
     if (setback.ground, setback.code) == ("overruled", "REDEEM"):
         return "the series was redeemed before the trade could settle"
     if not setback.code.startswith("E_"):

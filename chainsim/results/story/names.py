@@ -23,7 +23,7 @@ from scenarios.schema import Scenario
 ROLES: Final = {
     "ministry": "the finance ministry",
     "central-bank": "the central bank",
-    "licensor": "the licensing authority",
+    "licensor": "the regulator",
     "registrar": "the securities registrar",
 }
 """Phrases for roles that only one institution has; the others are called by name."""

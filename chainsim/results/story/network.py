@@ -78,7 +78,7 @@ def aftermath(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[s
     """Yield clauses on repairs, on changes of the validator set, and on the state at the end."""
     highlights = summary.highlights or Highlights()
     if not are_seats_business(summary):
-        yield from membership(summary, names)
+        yield from (clause for _, clause in membership(summary, names))
     if not summary.fork:  # or else each branch has its own answer
         yield from _fate_of_censored(summary, names)
     if "safety" in outcome.violated:  # little else of the record could be relied on

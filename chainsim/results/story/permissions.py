@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections.abc import Callable, Iterable, Iterator
 from itertools import groupby
 from typing import Final
 
+from chainsim.results.spans import NEVER_US
 from chainsim.results.story.faults import moment
 from chainsim.results.story.names import Names, party_of
 from chainsim.results.summary import RunSummary
@@ -44,30 +46,41 @@ def seats_clause(change: Reconfiguration, name: Callable[[Iterable[str]], str]) 
     return f"{what} the validators"
 
 
-def licences(summary: RunSummary, names: Names) -> Iterator[str]:
-    """Yield clauses on the changes of licences. Like changes in a row share one."""
+def permissions(summary: RunSummary, names: Names) -> list[str]:
+    """The clauses on licences, and on the seats that verbs changed, in the order of their times."""
+    seats = list(membership(summary, names)) if are_seats_business(summary) else []
+    events = [*_licences(summary, names, sorted(at_us for at_us, _ in seats)), *seats]
+    return [clause for _, clause in sorted(events, key=lambda event: event[0])]
+
+
+def _licences(summary: RunSummary, names: Names, seats_us: list[int]) -> Iterator[tuple[int, str]]:
+    """Yield clauses on the changes of licences, each with its time. Like changes in a row share
+    one, unless a seat changed between them."""
     highlights = summary.highlights or Highlights()
     if not highlights.licence_changes:  # up to release 0.12.0, a run stored only the states
         revoked = highlights.licences.get("REVOKED", ())
         suspended = [id_ for id_ in highlights.licences.get("SUSPENDED", ()) if id_ not in revoked]
         for state, firms in (("SUSPENDED", suspended), ("REVOKED", revoked)):
             if firms:
-                yield _DECISIONS[state].format(names.of(firms))
+                yield 0, _DECISIONS[state].format(names.of(firms))
         return
     # The paragraph on the faults tells these revocations.
     faults = (fault for fault in summary.effective_faults if fault.kind == "revoke-licence")
     told = {(party_of(node), "REVOKED") for fault in faults for node in fault.nodes}
     changes = (each for each in highlights.licence_changes if (each.party, each.state) not in told)
-    groups = [(template, list(group)) for template, group in groupby(changes, licence_template)]
+    runs = groupby(changes, lambda it: (licence_template(it), bisect_left(seats_us, it.at_us)))
+    groups = [(template, list(group)) for (template, _), group in runs]
     for template, group in groups[:MAX_SENTENCES]:
-        when = f"{'by' if len(group) > 1 else 'at'} {moment(summary, group[-1].at_us)}"
-        yield f"{when}, {template.format(names.of(change.party for change in group))}"
+        at_us = group[-1].at_us
+        when = f"{'by' if len(group) > 1 else 'at'} {moment(summary, at_us)}"
+        yield at_us, f"{when}, {template.format(names.of(change.party for change in group))}"
     if rest := sum(len(group) for _, group in groups[MAX_SENTENCES:]):
-        yield f"{plural(rest, 'further change')} of licences followed"
+        yield NEVER_US, f"{plural(rest, 'further change')} of licences took place"
     revocations = {each.party for each in highlights.licence_changes if each.state == "REVOKED"}
     revocations -= {party for party, _ in told}
     if kept := [node.id for node in summary.nodes if node.id in revocations and not node.removed]:
-        yield f"despite the revocation, {names.of(kept)} still had a validator's seat at the end"
+        who = names.of(kept)
+        yield NEVER_US, f"despite the revocation, {who} still had a validator's seat at the end"
 
 
 def are_seats_business(summary: RunSummary) -> bool:
@@ -78,20 +91,20 @@ def are_seats_business(summary: RunSummary) -> bool:
     return asked >= len(highlights.reconfigurations)
 
 
-def membership(summary: RunSummary, names: Names) -> Iterator[str]:
-    """Yield clauses on the changes of the validator set, each with its new quorum."""
+def membership(summary: RunSummary, names: Names) -> Iterator[tuple[int, str]]:
+    """Yield clauses on the changes of the validator set, each with its time and new quorum."""
     changes = (summary.highlights or Highlights()).reconfigurations
     moves = [change for change in changes if change.joined or change.left]
     for change in moves[:MAX_SENTENCES]:
-        yield (
-            f"at {moment(summary, change.at_us)}, {seats_clause(change, names.of)}, so that "
-            f"decisions needed {change.quorum} of {change.size}"
-        )
+        at_us = change.at_us
+        what = f"at {moment(summary, at_us)}, {seats_clause(change, names.of)}"
+        yield at_us, f"{what}, so that decisions needed {change.quorum} of {change.size}"
         if change.not_caught_up:
             who = names.of(change.not_caught_up)
-            yield f"in that term, {who} never caught up with the ledger, and so did not vote"
-    if moves[MAX_SENTENCES:]:
-        yield f"{plural(len(moves) - MAX_SENTENCES, 'further change')} of the validators followed"
+            yield at_us, f"in that term, {who} never caught up with the ledger, and so did not vote"
+    if rest := len(moves[MAX_SENTENCES:]):
+        yield NEVER_US, f"{plural(rest, 'further change')} of the validators took place"
     if rotations := [change for change in changes if change.rekeyed]:
         who = names.of(id_ for change in rotations for id_ in change.rekeyed)
-        yield f"by {moment(summary, rotations[-1].at_us)}, {who} had changed keys"
+        at_us = rotations[-1].at_us
+        yield at_us, f"by {moment(summary, at_us)}, {who} had changed keys"

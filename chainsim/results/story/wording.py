@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterator
 from typing import Final
 
@@ -151,6 +152,8 @@ def _stops(story: Story) -> Iterator[str]:
         yield f"{when}service stopped for {length}, until a new leader took over"
     else:
         yield f"{when}service stopped for {length}{why}"
+    if story.set_quorum and recovery.state == "no-quorum":
+        yield f"the votes needed were set by consensus.quorum = {json.dumps(story.set_quorum)}"
     if recovery.is_over and recovery.is_out_of_hours:
         yield "the market was closed at the time"
     if recovery.after_fault_us is not None and not recovery.is_routine:

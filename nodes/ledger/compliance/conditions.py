@@ -56,7 +56,7 @@ def check_licensed(ctx: TxContext, id_: str) -> None:
     party = ctx.party(id_)
     holder = None if party is None else licence_holder(ctx, party)
     if holder is not None and holder.licence != "LICENSED":
-        raise Refused(E_LICENCE, f"licence of {holder.id} is {holder.licence}")
+        raise Refused(E_LICENCE, details.NO_LICENCE.text(name=holder.id, state=holder.licence))
 
 
 def firm_of(ctx: TxContext, account: Account) -> Party | None:
@@ -77,7 +77,7 @@ def check_inflow(ctx: TxContext, account: Account) -> None:
     if firm is None:
         return
     if firm.licence not in ctx.genesis.policies.custody_states:
-        raise Refused(E_LICENCE, f"licence of {firm.id} is {firm.licence}")
+        raise Refused(E_LICENCE, details.NO_LICENCE.text(name=firm.id, state=firm.licence))
     if firm.licence == "NOC_GRANTED" and not firm.goaml:
         raise Refused(E_LICENCE, f"{firm.id} is not registered with goAML")
 

@@ -208,7 +208,7 @@ def subscribe(ctx: TxContext, body: Subscribe) -> None:
         if firm is None or firm.id != expected:
             raise Refused(E_CUSTODY, details.NO_CLIENT.text(name=securities.id))
         if firm.licence != "LICENSED":
-            raise Refused(E_LICENCE, f"licence of {firm.id} is {firm.licence}")
+            raise Refused(E_LICENCE, details.NO_LICENCE.text(name=firm.id, state=firm.licence))
     face = body.amount.amount
     check_holder(ctx, series, securities, face)
     reserved = cost(ctx, offer, series, face)

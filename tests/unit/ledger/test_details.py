@@ -9,8 +9,9 @@ from nodes.ledger import details
 from nodes.ledger.codes import E_DUP
 from nodes.ledger.references import REPEAT, shown_code
 
-VALUES = {"amount": 15, "other": 20, "asset": "PHP", "name": "a/cash", "bid": 7}
+VALUES = {"amount": 15, "other": 20, "asset": "PHP", "name": "a/cash", "bid": 7, "state": "REVOKED"}
 RELEASED = [
+    "licence of a/cash is REVOKED",
     "a/cash has 15 PHP free",
     "a/cash lacks 15 PHP",
     "a/cash would hold 15 PHP",

@@ -284,7 +284,7 @@ def test_an_outage_of_a_party_has_its_times_and_all_requests_that_waited(tmp_pat
     assert "The system of fund was down for 4.5 s, from 1.5 s to 6 s" in cause(observed)
     story = narrative(observed.summary, requests=observed.requests)
     assert "2 transactions waited up to 4 s while" in story.answered
-    assert "the licensing authority" in table_of(observed, "payees"), "though it is no validator"
+    assert "the regulator" in table_of(observed, "payees"), "though it is no validator"
 
 
 def test_first_screen_gives_what_the_run_without_faults_shows(market: Observed) -> None:
@@ -353,7 +353,7 @@ def test_changes_caused_by_faults_are_listed_and_totalled_for_each_party(tmp_pat
     text = Reader(page(observed)).ids
     # East misses a coupon of 400 KES and keeps the 7 KES that it could not send to West.
     assert "Because the network was out, " in text["answer"]
-    assert "The shortfall fell on East <i>Bank</i> (400.00 KES)" in text["answer"]
+    assert "stayed unpaid were meant for East <i>Bank</i> (400.00 KES)" in text["answer"]
     assert "East <i>Bank</i>ends with 393.00 KES less" in text["changes"]
     assert "Treasuryends with 450.00 KES more" in text["changes"]
     assert "Treasuryissuer9,000.00 KES8,550.00 KES" in text["changes"]

@@ -58,7 +58,7 @@ def test_an_unsold_issue_names_both_absent_bidders_and_the_issuer():
         ),
         (
             "At the worst moment, the faults held up 3.99 trillion IDR, 50 % of the day's value. "
-            "None of it had settled when the run ended. The shortfall fell on treasury."
+            "None of it had settled when the run ended."
         ),
         (
             "The result needs attention because of failed settlements, changed balances, "
@@ -152,7 +152,8 @@ def test_a_payer_that_waits_for_an_absent_partys_cash_is_named():
 def test_late_receipts_are_given_for_each_party_and_currency():
     summary = run("faults[0].node=city:north", "faults[0].for=150m")
     assert (
-        "The late payments went to cedar (3,500.00 EUR) and birch (8,000.00 USD and 3,000.00 EUR). "
+        "The payments that settled late were meant for cedar (3,500.00 EUR) "
+        "and birch (8,000.00 USD and 3,000.00 EUR). "
         "The two-hour recovery objective of the international standard for settlement systems "
         "(PFMI) was missed. Settlement on the day of the "
         "outage was not completed on time. An extension of 31 min would have been needed."

@@ -196,7 +196,7 @@ def test_a_fault_that_makes_a_late_payment_later_is_blamed_for_that():
 def test_list_of_payees_says_that_it_leaves_out_what_is_late_anyway():
     steps = pay("1T12:00", "elm", "oak", 50) + pay("1T17:05", "ash", "elm", 50)
     summary = run(steps, pay("1T16:30", "ash", "oak", 7), crash("1T16:00", "ash", "20h"))
-    assert "The payments that were late only with the faults went to oak" in told(summary)
+    assert "The payments that settled late only with the faults were meant for oak" in told(summary)
 
 
 def test_interrupted_run_is_advised_to_finish_its_comparison():
@@ -263,4 +263,4 @@ def test_every_byzantine_behaviour_has_a_phrase():
 def test_a_payment_that_fails_anyway_is_not_explained_by_the_outage():
     story = told(run(pay("1T16:30", "elm", "oak", 50), crash("1T16:00", NETWORK, "2h")))
     assert "With or without the faults, 50.00 EUR" in story
-    assert "had not reached the ledger" not in story
+    assert "had not executed" not in story

@@ -122,6 +122,10 @@ def failed(summary: Settlements, *, is_cut_short: bool = False) -> str:
     failures = [setback for setback in summary.setbacks or () if setback.result in FAILURES]
     if failures and all(setback.order for setback in failures):
         verb = "was blocked by an order only with the faults"
+    elif not_due := [each for each in failures if each.is_foreseen and not each.defaults]:
+        verb += " or was still unpaid"
+        if not_due == failures:
+            verb = "was still unpaid at the end, before its deadline"
     return _harm(summary, "failed", verb)
 
 
