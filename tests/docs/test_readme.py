@@ -84,3 +84,16 @@ def test_the_readmes_tests_pass_and_fail_once_their_subjects_are_broken(pytester
     result = pytester.runpytest("-p", "chainsim.pytest_plugin", "-rf")
     result.assert_outcomes(passed=2, failed=2)
     result.stdout.fnmatch_lines(["E *DID NOT RAISE*", "E *assert 39999998000 == 39999999000"])
+
+
+def test_the_readmes_recipe_pays_coupons_and_repays_the_bill(tmp_path: Path) -> None:
+    recipe = re.search(r"add `(workload = .*?)`, and a `duration`.*?`(.*?)`", README, re.DOTALL)
+    assert recipe is not None
+    session = Session(tmp_path)
+    session.save_scenarios(README)
+    with (tmp_path / "market.toml").open("a") as market:
+        market.write(f"{recipe[1]}\nduration = {recipe[2]}\n")
+    code, output = run("chainsim run market.toml", session)
+    assert code == 0, output
+    for payment in ("redemption of BILL", "coupon 1 of BOND", "coupon 1 of SUKUK"):
+        assert re.search(rf"{payment} .* on time", output), output
