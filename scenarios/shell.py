@@ -25,7 +25,8 @@ def dialect() -> Literal["posix", "cmd", "powershell"]:
     """The user's shell. On Windows this is a guess: cmd exports PROMPT, and PowerShell doesn't."""
     if sys.platform == "win32":
         return "cmd" if "PROMPT" in os.environ else "powershell"
-    return "posix"
+    else:
+        return "posix"
 
 
 def quote(word: str) -> str:

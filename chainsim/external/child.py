@@ -17,7 +17,7 @@ from chainsim.external import wire
 from chainsim.guard import TIMEOUT_VARIABLE, timeout_s
 from chainsim.stopping import checkpoint
 from chainsim.system.children import start_tied
-from chainsim.system.descriptors import READABLE, Poll, is_broken_pipe
+from chainsim.system.descriptors import READABLE, Poll, is_broken_pipe, make_non_blocking
 from chainsim.text.foreign import harmless
 from scenarios import shell
 
@@ -91,7 +91,7 @@ class Child:
         )
         self._poll: Final = Poll()
         for descriptor in (self._in, self._err):
-            os.set_blocking(descriptor, False)
+            make_non_blocking(descriptor)
         for descriptor in (self._out, self._err):
             self._poll.register(descriptor, READABLE)
         self._only_output: Final = [(self._out, READABLE)]

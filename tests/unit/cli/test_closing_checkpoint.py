@@ -1,6 +1,5 @@
 """When a simulated run is stored, a quorum of its honest validators signs the last block."""
 
-import re
 from pathlib import Path
 
 import pytest

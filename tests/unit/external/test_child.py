@@ -20,7 +20,7 @@ import os, sys, time
 os.read(0, 99)
 os.write(1, b'{"version":1,"fault_model":"crash","links":"datagram"}\\n')
 """
-ECHO = "for line in sys.stdin: print(line, end='', flush=True)"
+ECHO = "for line in sys.stdin.buffer: os.write(1, line)"
 ONE_ANSWER_PER_READ = "while os.read(0, 9999): os.write(1, b'[]\\n')"
 ONE_ANSWER_PER_LINE = "for line in sys.stdin: print([], flush=True)"
 

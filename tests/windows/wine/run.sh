@@ -35,7 +35,7 @@ set_up() {
     $linux -m pip install -qq --no-deps --no-compile --require-hashes --only-binary :all: \
         --platform win_amd64 --python-version 3.12 --target "$home/py/Lib/site-packages" \
         --requirement "$home/wheels.txt"
-    cp tests/windows/wine/workarounds.py "$home/py/Lib/site-packages/sitecustomize.py"
+    cp tests/windows/wine/workarounds.py "$home/py/Lib/sitecustomize.py"
     wine wineboot --init
     wine winecfg -v win10
 
