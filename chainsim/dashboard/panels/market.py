@@ -35,17 +35,23 @@ def due(scene: Scene, width: int, height: int) -> list[Row]:
         # A cut note is better than a hidden item.
         entries = [_held(scene, item, None) for item in items[:height]]
     rows = _with_rest(entries, items, height, partial(_more_held, scene))
-    upcoming = market.upcoming[: height - len(rows)]
-    largest = max(market.upcoming, key=lambda item: item.worth, default=None)
-    if largest and upcoming[1:] and largest not in upcoming:
-        upcoming[-1] = largest
-    for item in upcoming:
+    # The reading of the market may be older than the clock of this frame.
+    ahead = [
+        item
+        for item in market.upcoming
+        if item.planned_us is None or item.planned_us > scene.now_us
+    ]
+    upcoming = [("next", item) for item in ahead[: height - len(rows)]]
+    largest = max(ahead, key=lambda item: item.worth, default=None)
+    if largest and upcoming[1:] and largest not in ahead[: len(upcoming)]:
+        upcoming[-1] = "later", largest  # It passes over the items in between.
+    for label, item in upcoming:
         when = (
             _deadline(scene, item)
             if item.planned_us is None
             else short_time(scene, item.planned_us)
         )
-        rows += _entry(scene, span("next".ljust(STATE), "dim"), item, span(when, "dim"), width)
+        rows += _entry(scene, span(label.ljust(STATE), "dim"), item, span(when, "dim"), width)
     return rows or [row(span(" nothing more is due", "dim"))]
 
 

@@ -5,9 +5,11 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
+from msgspec.structs import replace
 
 from chainsim.dashboard import readings, scenario_file
 from chainsim.dashboard.app import App
+from chainsim.dashboard.panels.market import due
 from chainsim.results.money.running import LOOK_AHEAD
 from chainsim.results.money.summary.totals import condense
 from chainsim.runs.build import build
@@ -125,3 +127,16 @@ def test_day_says_why_its_gauge_omits_a_payment_that_is_under_way() -> None:
     press(app, "tab")
     until(app.run, 2_010_000)
     assert ") under way" in screen(app, 200, 60)
+
+
+def test_due_panel_calls_neither_a_past_step_nor_a_distant_one_next() -> None:
+    app = App(live(load("programme", ["consensus.signatures=fast"])), 1_000)
+    until(app.run, 8_200_000)
+    old = app.scene().market
+    until(app.run, 10_700_000)
+    # While a long plan runs, one reading of the market serves many frames.
+    scene = replace(app.scene(), read_market=lambda: old)
+    lines = ["".join(text for text, _ in row).split() for row in due(scene, 120, 20)]
+    assert min(words[-1] for words in lines if words[0] == "next") == "00:00:11"
+    labels = ["".join(text for text, _ in row).split()[0] for row in due(app.scene(), 120, 3)]
+    assert labels[-2:] == ["next", "later"]
