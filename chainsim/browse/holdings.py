@@ -98,6 +98,12 @@ class Holdings:
         source, asset = self._source, self.holders(name)
         if (series := source.assets[name]) is None:
             return asset
+        state = source.state
+        if state and not series.metal:
+            asset = replace(asset, redeemed=state.get(kinds.REDEEMED, name) is not None)
+        elif state and (attestation := state.get(kinds.ATTESTATION, name)):
+            reserves = source.amount(attestation.fine_units, name)
+            asset = replace(asset, reserves=reserves, attested=attestation.date)
         notes = tuple(dict.fromkeys((*source.state_notes, *asset.notes)))
         return replace(asset, notes=notes, terms=self._terms(series))
 

@@ -32,6 +32,7 @@ from chainsim.browse.wording import (
 )
 from chainsim.text.accounts import account_label
 from chainsim.text.quantities import plural, seconds
+from nodes.ledger import kinds
 from nodes.ledger.codes import OK
 from nodes.ledger.currencies import OUNCES, commodity_unit
 
@@ -203,6 +204,9 @@ def _asset(asset: values.Asset, source: Source, limit: int | None) -> Screen:
 def _terms(asset: values.Asset, source: Source) -> Iterator[tuple[str, Cell]]:
     if not (terms := asset.terms):
         return
+    if asset.reserves is not None:
+        basis = f"attested on {asset.attested}, less later redemptions"
+        yield "reserves", f"{money(source, asset.reserves)} ({basis})"
     yield from ((name, terms[name]) for name in ("name", "isin", "underlying"))
     is_metal = commodity_unit(terms["metal"], None) == OUNCES
     yield "metal" if is_metal else "commodity", terms["metal"]
@@ -210,7 +214,7 @@ def _terms(asset: values.Asset, source: Source) -> Iterator[tuple[str, Cell]]:
     yield "issued", terms["issue_date"]
     yield "denomination", money(source, source.amount(terms["denomination"], asset.id))
     if not terms["metal"]:
-        yield "matures", terms["maturity_date"]
+        yield "matures", _maturity(asset, source)
         rules = terms["terms"]
         schedule = f"{plural(rules['frequency'], 'payment')} a year, {rules['day_count']}"
         if rules["coupon_type"] == "floating":
@@ -222,6 +226,16 @@ def _terms(asset: values.Asset, source: Source) -> Iterator[tuple[str, Cell]]:
     yield "countries", ", ".join(terms["rules"]["countries"])
     yield "holders need", ", ".join(terms["rules"]["topics"])
     yield from _rates(terms.get("terms", {}))
+
+
+def _maturity(asset: values.Asset, source: Source) -> str:
+    maturity: str = asset.terms["maturity_date"]
+    if asset.redeemed:
+        return f"{maturity}; redeemed"
+    today = source.state.get(*kinds.DAY) if source.state else None
+    if today and today.date.isoformat() >= maturity and asset.supply.minor:
+        return f"{maturity}; still outstanding on {today.date}"
+    return maturity
 
 
 def _rates(terms: dict[str, Any]) -> Iterator[tuple[str, Cell]]:

@@ -8,6 +8,7 @@ Hashes are hexadecimal, and times are microseconds from the start. None means un
 
 from __future__ import annotations
 
+import datetime
 from collections.abc import Callable, Iterator
 from typing import Any, Final, Literal
 
@@ -228,6 +229,11 @@ class Asset(Shown, frozen=True, kw_only=True):
     """The fields of a series, with its conventions as ``terms``; empty for a currency."""
     supply: Amount
     holders: tuple[Holding, ...]
+    reserves: Amount | None = None
+    """A commodity's unencumbered stock on the date ``attested``, less later redemptions."""
+    attested: datetime.date | None = None
+    redeemed: bool | None = None
+    """Whether debt has been repaid at maturity."""
 
 
 class Balances(Shown, frozen=True, kw_only=True):
