@@ -119,6 +119,9 @@ def fault_table(text: str, default_at: str, validators: list[str]) -> dict[str, 
     """The ``stated_table`` of a line, with defaults for its targets and its time."""
     table = stated_table(text)
     kind = table["kind"]
+    if kind == "byzantine" and "behaviour" not in table:
+        remedy = "such as behaviour=equivocate; `chainsim run --fault help` lists them"
+        raise _mistake(text, f"byzantine needs a behaviour, {remedy}")
     if "nodes" in FAULTS[kind].__struct_fields__ and "nodes" not in table:
         table.setdefault("node", "primary")
     if kind == "partition":

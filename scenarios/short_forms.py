@@ -15,7 +15,7 @@ from msgspec.structs import replace
 from nodes.ledger.currencies import places_of
 from scenarios import older_schemas
 from scenarios.data_files import shipped_calendars
-from scenarios.errors import ScenarioError, unknown
+from scenarios.errors import ScenarioError, typing_hint, unknown
 from scenarios.market.genesis import first_business_day
 from scenarios.market.genesis_merge import holders_without_account, merged
 from scenarios.market.genesis_spec import (
@@ -103,6 +103,9 @@ class ShortForms:
             place = f"{path}[{index}]"
             if not is_verb(step):
                 others[place] = step
+                continue
+            if not _has_verb(step):
+                self.errors.append(ScenarioError(place, _missing_verb(step)))
                 continue
             verbs[place] = step
             if "at" not in step and f"{path}[{index - 1}]" in others:
@@ -279,6 +282,15 @@ def _traders(workload: Auction | Dvp, scenario: Scenario) -> list[str]:
         return list(workload.dealers)
     parties = merged(scenario).parties
     return [party.id for party in parties if PARTY_ROLES.get(party.role or "") == "dealer"]
+
+
+def _missing_verb(step: Raw) -> str:
+    hints = (typing_hint(key, FIELDS) for key in step)
+    hint = next(filter(None, hints), ".")
+    return (
+        f"the step has no verb{hint} The verbs are {', '.join(FIELDS)}; "
+        'for other transactions, use a workload of kind = "script"'
+    )
 
 
 def _lacks_type(step: Any) -> bool:

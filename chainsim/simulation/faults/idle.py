@@ -10,7 +10,7 @@ from nodes.byzantine import traits_of
 from nodes.ledger.governance.validators import IN_PROGRESS
 from nodes.ledger.receipts import Receipt
 from nodes.touched import Deeds, Touched
-from scenarios.faults.primitives import Hostile, HostileClient, Mangle, OnLinks, Primitive
+from scenarios.faults.primitives import Hostile, HostileClient, Link, Mangle, OnLinks, Primitive
 
 NOBODY: Final = "it hit nobody"
 COVERED: Final = "covered by another fault"
@@ -49,6 +49,10 @@ def reason(primitive: Primitive, touched: Touched, processes: Processes) -> str:
         return _of_behaviour(primitive, touched, processes)
     if isinstance(primitive, OnLinks) and not touched.chances:
         return OnLinks.IDLE
+    if isinstance(primitive, Link):
+        odds_ppm = primitive.loss_ppm, primitive.duplicate_ppm, primitive.reorder_ppm
+        if 0 in odds_ppm and not any(odds_ppm):
+            return "its probability is 0 %"
     if isinstance(primitive, Mangle) and touched.matches:
         if touched.matches < (primitive.nth or 0):
             return f"fewer than {primitive.nth} messages matched"

@@ -115,6 +115,7 @@ def test_fault_counts_its_effects(fault: Fault, touched: dict[str, int]) -> None
         (Mangle(type="commit", drop=True, **AT), "no message matched"),
         (Mangle(nth=9, drop=True, **AT), "fewer than 9 messages matched"),
         (Link(from_="a", loss=1, **AT), "chance spared all messages"),
+        (Link(from_="a", loss=0, **AT), "its probability is 0 %"),
         (
             Flapping(from_="a", down=MS, up=SECOND, **AT),
             "its lines were up whenever a message went over them",

@@ -1,0 +1,57 @@
+"""Mistakes in a user's first market get a message with a remedy."""
+
+from __future__ import annotations
+
+import pytest
+
+from scenarios.errors import ScenarioErrors
+from scenarios.fault_line import read_fault_line
+from scenarios.loader import load, load_text
+
+MARKET = 'schema = 6\nname = "mine"\nextends = "programme"\nreplace = ["workload", "expect"]\n'
+AUCTION = """
+[[workload]]
+kind = "auction"
+id = "march"
+series = "BILL"
+target = "1m USD"
+bids = [{ dealer = "bank-a", amount = "1m USD", price = 98 }]
+opens = "1s"
+first_bid = "2s"
+closes = "5s"
+allots = "6s"
+settles = "7s"
+"""
+
+
+@pytest.mark.parametrize(("word", "hint"), [("attest", "."), ("isue", '; did you mean "issue"?')])
+def test_step_without_a_verb_names_the_verbs_and_the_script(word: str, hint: str) -> None:
+    with pytest.raises(ScenarioErrors) as caught:
+        load_text(f'{MARKET}steps = [{{ {word} = "100 oz GOLD" }}]')
+    [error] = caught.value.errors
+    assert (error.path, error.line) == ("steps[0]", 5)
+    assert error.message.startswith(f"the step has no verb{hint} The verbs are issue, pay, ")
+    assert 'kind = "script"' in error.message
+
+
+@pytest.mark.parametrize("line", ["byzantine exchange-b double-vote", "byzantine"])
+def test_byzantine_fault_without_a_behaviour_says_where_they_are_listed(line: str) -> None:
+    remedy = "needs a behaviour, such as .*--fault help"
+    with pytest.raises(ScenarioErrors, match=remedy):
+        load("sandbox", [f"--fault={line}"])
+    with pytest.raises(ScenarioErrors, match=remedy):
+        read_fault_line(line, load("sandbox"), 0)
+
+
+@pytest.mark.parametrize(
+    ("opener", "is_warned"),
+    [
+        ("steps = []", True),
+        ('steps = []\n[[workload]]\nkind = "days"', False),
+        ('steps = [{ issue = "1 oz GOLD", to = "ministry" }]', False),
+    ],
+)
+def test_auction_without_a_business_day_gets_a_remedy(opener: str, is_warned: bool) -> None:
+    warnings: list = []
+    load_text(MARKET + opener + AUCTION, report=warnings.append)
+    assert any('add a workload of kind = "days"' in str(text) for text in warnings) == is_warned
