@@ -36,6 +36,7 @@ set_up() {
         --platform win_amd64 --python-version 3.12 --target "$home/py/Lib/site-packages" \
         --requirement "$home/wheels.txt"
     cp tests/windows/wine/workarounds.py "$home/py/Lib/sitecustomize.py"
+    rm "$home/py/DLLs/_wmi.pyd" # it crashes Wine 8, and the module platform manages without it
     wine wineboot --init
     wine winecfg -v win10
 

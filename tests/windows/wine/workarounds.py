@@ -1,4 +1,4 @@
-"""Fills two gaps of Wine 8. It becomes the ``sitecustomize`` of the Python under Wine."""
+"""Fills a gap of Wine 8. It becomes the ``sitecustomize`` of the Python under Wine."""
 
 import sys
 from importlib.machinery import PathFinder
@@ -24,4 +24,3 @@ class TrioWithBaseSockets:
 
 
 sys.meta_path.insert(0, TrioWithBaseSockets())
-sys.modules["_wmi"] = None  # it crashes Wine, and the module platform manages without it
