@@ -153,7 +153,7 @@ BUGS: dict[str, list[tuple[Edit, Script]]] = {
         ((redemption, "_redeem_one", "rest, net(held.frozen)", "rest, 0"), FROZEN_BILLS),
         ((restraint, "freeze", "ctx.move(", "("), play(sample(s.freeze))),
         ((restraint, "unfreeze", "ctx.move(", "("), play(sample(s.unfreeze))),
-        (drop(conditions, "check_inflow", 'E_LICENCE, f"licence'),
+        (drop(conditions, "check_inflow", "E_LICENCE, details.NO_LICENCE"),
          play(sample(s.transfer, target="exchange-n/main"))),
         (drop(parties, "bar", "E_ROLE"), play(sample(s.bar, party="sbp"))),
     ],
