@@ -7,8 +7,10 @@ No write fails, because ``entry`` calls ``standard_streams.protect``.
 from __future__ import annotations
 
 import os
+import shutil
 import sys
 from functools import cache
+from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from chainsim.cli import own_protocol
@@ -133,19 +135,22 @@ def invocation() -> str:
     prefix = own_protocol.PREFIX.get()
     program = sys.argv[0]
     if program.endswith("__main__.py"):
-        return f"{prefix}{_interpreter()} -m chainsim"
+        return f"{prefix}{_local_program(sys.executable) or 'python'} -m chainsim"
+    is_script = Path(program).stem == "chainsim"
+    if is_script and not shutil.which("chainsim"):  # its environment is not activated
+        return prefix + (_local_program(program) or "chainsim")
     return f"{prefix}chainsim"
 
 
-def _interpreter() -> str:
-    """Python's path if it is under the working directory, and otherwise its usual name."""
+def _local_program(program: str) -> str | None:
+    """A program's quoted path, if it is under the working directory."""
     from scenarios import shell  # a user's file may hide the package when this module loads
 
     try:
-        path = os.path.relpath(sys.executable)
+        path = os.path.relpath(program)
     except ValueError:  # it is on another drive
-        return "python"
-    return "python" if path.startswith(os.pardir) else shell.program(path)
+        return None
+    return None if path.startswith(os.pardir) else shell.program(path)
 
 
 def plain_lines(interval_ns: int) -> Callable[[int, str], None]:

@@ -8,10 +8,10 @@ import re
 import sys
 from collections.abc import Callable
 from pathlib import Path, PureWindowsPath
-from time import sleep  # noqa: TID251 - no result depends on it
 from typing import Final
 
 from chainsim import system
+from chainsim.wall_clock import sleep
 
 _FORBIDDEN: Final = re.compile(r'[<>:"|?*\x00-\x1f]')
 _DEVICE: Final = re.compile(r"(?i)(con|conin\$|conout\$|prn|aux|nul|(?:com|lpt)[1-9¹²³]) *(?:\.|$)")

@@ -77,7 +77,8 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
     at: Time | None = None
     """When the verb begins. Left out: after the verb above it, or early on the first day."""
     issue: str | None = None
-    """The amount of a bond, bill, commodity or currency to create."""
+    """The amount of a bond, bill, commodity or currency to create. The vault attests the
+    reserves that a commodity needs, unless a workload attests them."""
     pay: str | None = None
     """The amount of any asset to transfer."""
     sell: str | None = None
@@ -124,7 +125,8 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
     reference: Reference | None = None
     """The idempotency key of the verb: a repetition has the first outcome, and does nothing."""
     expect_code: str | None = None
-    """The code with which the verb must fail, or ``any``. Left out: it must succeed."""
+    """The code with which the verb must fail. ``any`` accepts every result, even success. Left
+    out: it must succeed."""
     wait: bool | None = None
     """As in a script. With ``false``, the verb's transactions wait only for one another."""
     typed: bool | None = None

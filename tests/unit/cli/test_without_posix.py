@@ -10,6 +10,7 @@ import pytest
 
 import chainsim as api
 from chainsim import _packages, system
+from chainsim.cli import output
 from tests.sources import MODULES
 from tests.unit.cli.conftest import environment
 from tests.unit.cli.stress_market import MARKET, RATE
@@ -73,3 +74,11 @@ def test_python_3_11_on_windows_gets_one_line():
     message = "chainsim needs Python 3.12 or newer on Windows, and this is Python 3.11.\n"
     assert (done.returncode, done.stderr) == (2, message)
     assert _packages.python_problem() == ""
+
+
+def test_printed_commands_name_a_script_that_is_not_on_the_path(tmp_path, monkeypatch):
+    script = Path(".venv", "Scripts", "chainsim")
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("PATH", str(tmp_path))
+    monkeypatch.setattr(sys, "argv", [str(tmp_path / script)])
+    assert output.invocation().endswith(str(script))
