@@ -42,6 +42,11 @@ def quote(word: str) -> str:
     return f'"{escaped}"'
 
 
+def quote_path(path: str) -> str:
+    """Quote a path with forward slashes, so that a stored command suits every system."""
+    return quote(path.replace(os.sep, "/"))
+
+
 def _powershell_literal(text: str) -> str:
     return "'" + text.replace("'", "''") + "'"
 

@@ -173,7 +173,7 @@ def vary(
         if variants.figure is None:
             return Variation(runs.rows, given)
         name = loading.argument_for(scenario)
-        start, is_seeded = f"chainsim run {shell.quote(name)}", seed is not None or seeds > 1
+        start, is_seeded = f"chainsim run {shell.quote_path(name)}", seed is not None or seeds > 1
         repeat = partial(variants.command, start, fixed, seeded=is_seeded)
         ranking = runs.ranking(asks_screening=screen)
         if gap := unchecked_runs(ranking):

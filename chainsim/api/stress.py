@@ -142,7 +142,7 @@ class StressJob:
         """The command line that repeats a run; None if the scenario has no file."""
         if not self._options.scenario:
             return None
-        start = f"{self._program} run {shell.quote(self._options.scenario)}"
+        start = f"{self._program} run {shell.quote_path(self._options.scenario)}"
         return self.variants.command(start, self._fixed, row, seeded=self._options.seeds > 1)
 
 

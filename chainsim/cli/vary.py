@@ -198,7 +198,7 @@ def _print_in_order(
 
 
 def _print_ranked(request: Request, variants: Variants, ranking: Ranking) -> None:
-    start = f"{output.invocation()} run {shell.quote(request.scenario)}"
+    start = f"{output.invocation()} run {shell.quote_path(request.scenario)}"
     is_seeded = request.seed is not None or request.seeds > 1
     repeat = partial(variants.command, start, (), seeded=is_seeded, complete=request.settings)
     rows, further = rank_cells(ranking, repeat)

@@ -236,6 +236,9 @@ def _found(argument: str, runs: Path, taken: Collection[Path]) -> Path:
         what = (
             "is not a run folder: it has no scenario.toml" if as_path.is_dir() else "does not exist"
         )
+        if results := sorted([*as_path.glob("*.html"), *as_path.glob("*.csv")]):
+            # The folder of a stress test or an attack test has its results ready.
+            what += f". Open its {' or '.join(file.name for file in results[:2])} instead"
         raise RunNotFound(f"{argument} {what}")
     names = finished(runs)
     if argument in names:

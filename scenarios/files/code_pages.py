@@ -14,6 +14,7 @@ _MARKS: Final = (
     (b"\xfe\xff", "utf-16"),
 )
 """Byte-order marks."""
+_MAX_OFFERS: Final = 3
 
 
 def doubt_encoding(data: bytes, pages: list[str], warn: Callable[..., None]) -> None:
@@ -24,9 +25,20 @@ def doubt_encoding(data: bytes, pages: list[str], warn: Callable[..., None]) -> 
             own, other = (word[0].decode(it, "replace") for it in (pages[0], rival))
             if own != other and "\ufffd" not in other:
                 cause = f'the encoding is guessed as {pages[0]}, which gives "{own[:40]}"'
-                question = f'for "{other[:40]}", set encoding = "{rival}"; if the guess is right'
+                question = f"{_other_spellings(word[0], pages)}; if the guess is right"
                 warn(cause, question, data.count(b"\n", 0, word.start()) + 1, encoding=pages[0])
                 return
+
+
+def _other_spellings(word: bytes, pages: list[str]) -> str:
+    """Offers the spellings of the next few code pages, as the second guess may be wrong too."""
+    guess = word.decode(pages[0], "replace")
+    offers: dict[str, str] = {}
+    for page in pages:
+        spelling = word.decode(page, "replace")
+        if spelling != guess and "\ufffd" not in spelling and len(offers) < _MAX_OFFERS:
+            offers.setdefault(spelling, f'for "{spelling[:40]}", set encoding = "{page}"')
+    return "; ".join(offers.values())
 
 
 _LATIN: Final = ("cp1252", "cp1250", "cp1254", "mac_roman")

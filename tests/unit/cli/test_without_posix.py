@@ -82,3 +82,14 @@ def test_printed_commands_name_a_script_that_is_not_on_the_path(tmp_path, monkey
     monkeypatch.setenv("PATH", str(tmp_path))
     monkeypatch.setattr(sys, "argv", [str(tmp_path / script)])
     assert output.invocation().endswith(str(script))
+
+
+def test_a_stress_tests_folder_has_portable_commands_and_names_its_results(chainsim):
+    scenario = Path("data", "market.toml")
+    scenario.parent.mkdir()
+    scenario.write_text(MARKET)
+    test = ("--set", RATE, "--targets", "birch", "--every", "6h", "--jobs", "1", "--json")
+    result = json.loads(chainsim("stress", str(scenario), *test).stdout)
+    assert " run data/market.toml " in result["runs"][0]["command"]
+    refusal = chainsim("export", str(Path(result["page"]).parent), "--format", "csv")
+    assert "Open its rows.csv or stress.html" in refusal.stderr

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 import chainsim
+from scenarios.files.code_pages import doubt_encoding
 from scenarios.files.summary import FileSummary
 from scenarios.loader import ScenarioErrors, load_text
 from tests.unit.scenarios.files.answers import followed
@@ -298,3 +299,12 @@ def test_many_unreadable_deadlines_get_the_advice_to_ignore_their_column():
     text = timed(*(f"09:30,cycle {number}" for number in range(30)), header="Time,Deadline")
     with pytest.raises(ScenarioErrors, match='Deadline = "ignore"'):
         log(text, **DEADLINES)
+
+
+def test_a_doubtful_encoding_offers_each_other_spelling():
+    questions = []
+    pages = ["mac_roman", "cp1252", "cp1254", "cp1250"]
+    doubt_encoding(
+        "Żubr".encode("cp1250"), pages, lambda _, text, *__, **___: questions.append(text)
+    )
+    assert re.findall(r'"(.*?)"', questions[0]) == ["¯ubr", "cp1252", "Żubr", "cp1250"]
