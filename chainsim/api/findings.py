@@ -33,6 +33,7 @@ from chainsim.runs.patience import impatient
 from chainsim.runs.recorded import RunFailed, run_recorded
 from chainsim.simulation.status import Progress
 from chainsim.stopping import Abandoned, checkpoint, grace
+from consensus.protocol import is_external
 from scenarios import shell
 from scenarios.loader import brief_toml
 from scenarios.schema import Scenario
@@ -121,6 +122,11 @@ class Saver:
                 start = as_script(scenario) if group.ledger_only else scenario
                 small = shrink(start, group.check, limit_s=limit_s, run=run, tell=tell)
             except NothingFails:
+                if is_external(scenario.consensus.protocol):
+                    observer.note(
+                        f"The violation of {group.check} did not repeat, so it is not shrunk. The "
+                        "protocol may depend on the order of a set; explore with --twice to check."
+                    )
                 return
         failure = small.outcome.failure(small.check)
         needs: list[str] = []

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import sys
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
 from chainsim.cli import entry
+from chainsim.explore.sweep.outcome import NothingFails
 from tests.unit.cli.conftest import Chainsim
 
 MODULE = """
@@ -96,3 +98,14 @@ def test_custom_protocol_is_imported_from_the_current_folder(
     (tmp_path / "mine_of_this_folder.py").write_text(text, encoding="utf-8")
     done = chainsim("show", "quick", "--set", "consensus.protocol=mine_of_this_folder:Mine")
     assert done.returncode == 0, done.stderr
+
+
+def test_a_find_that_does_not_repeat_points_to_the_test_of_determinism(chainsim, monkeypatch):
+    monkeypatch.setattr("chainsim.api.findings.shrink", Mock(side_effect=NothingFails))
+    paxos = "consensus.protocol=chainsim.examples.paxos:Paxos"
+    done = chainsim(
+        "explore", "explore-protocol", "--set", paxos, "--stop-on-failure", "--jobs", "1"
+    )
+    assert done.returncode == 3
+    assert "did not repeat" in done.stderr
+    assert "--twice" in done.stderr
