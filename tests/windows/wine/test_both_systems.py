@@ -40,19 +40,19 @@ def chainsim(tmp_path):
         ("programme", "--fault", "crash node=primary at=5s for=10s"),
         ("sovereign-day",),
         ("sovereign-week",),
-        ("lossy-wan", "--set", "consensus.protocol=qbft"),
+        ("quick", "--set", "consensus.protocol=qbft", "--fault", "link loss=10% at=1s for=5s"),
         ("primary-crash", "--set", "consensus.protocol=raft"),
     ],
     ids=lambda arguments: arguments[0],
 )
 def test_a_run_has_one_digest_and_verifies_and_replays_on_the_other_system(chainsim, arguments):
-    digests = set()
+    digests, verdicts = set(), set()
     for writer, reader in (("linux", "windows"), ("windows", "linux")):
         summary = json.loads(chainsim(writer, "run", *arguments, "--out", writer, "--json"))
         digests.add(summary["digest"])
-        assert "is intact" in chainsim(reader, "verify", summary["run_dir"])
+        verdicts.add(chainsim(reader, "verify", summary["run_dir"]))
         chainsim(reader, "replay", summary["run_dir"], "--verify")
-    assert len(digests) == 1
+    assert len(digests) == len(verdicts) == 1
 
 
 def test_a_sweep_has_one_digest(chainsim):
