@@ -23,7 +23,7 @@ _verify = runpy.run_path(str(EXAMPLE))["verify"]
 
 
 def outsiders_facts(proof: object, genesis: object) -> dict | None:
-    """What the manual's independent verifier reads in a proof; None if it rejects it."""
+    """The fact that the manual's verifier reads in a proof; None if it rejects the proof."""
     with TemporaryDirectory() as folder:
         paths = Path(folder, "proof.json"), Path(folder, "genesis.json")
         for path, content in zip(paths, (proof, genesis), strict=True):

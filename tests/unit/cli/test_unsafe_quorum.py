@@ -1,4 +1,4 @@
-"""What the commands say about ``consensus.quorum``."""
+"""The commands' messages about ``consensus.quorum``."""
 
 import json
 import shlex
