@@ -10,7 +10,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim import wall_clock
-from chainsim.checks import SPECIFICATION
+from chainsim.checks.suite import SPECIFICATION
 from chainsim.exit_codes import writing
 from chainsim.explore.generate.market.ledger import LEDGER, as_script
 from chainsim.explore.shrink.listing import as_told, remaining_lines

@@ -100,7 +100,7 @@ def _show(small: Shrunk, target: Path, before: tuple[int, int], *, as_json: bool
         }
         output.write_json(result)
         return
-    from chainsim.checks import SPECIFICATION
+    from chainsim.checks.suite import SPECIFICATION
     from chainsim.explore.shrink.listing import remaining_lines
 
     ended = "" if small.complete else "; the time was up; a longer --limit may find a smaller one"

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import Final
 
-from chainsim.checks import Check, CheckContext, CheckResult
-from chainsim.checks.base import AtHeight, Text
+from chainsim.checks.base import AtHeight, Check, CheckResult, Text
+from chainsim.checks.context import CheckContext
 from chainsim.checks.safety.agreement import Agreement
 from chainsim.checks.safety.claims import Claims
 from chainsim.checks.safety.elections import OneLeader

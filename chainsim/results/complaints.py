@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 
-from chainsim.checks import CheckResult
+from chainsim.checks.base import CheckResult
 from chainsim.results.expectations import tolerated
 from chainsim.results.outcome import outcome_of
 from chainsim.results.run_result import RunResult

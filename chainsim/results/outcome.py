@@ -11,7 +11,7 @@ from chainsim.results.summary_parts.node_values import Censored
 from chainsim.results.summary_parts.outcome_values import Concern, Failure, Outcome, Tone
 
 if TYPE_CHECKING:
-    from chainsim.checks import CheckResult
+    from chainsim.checks.base import CheckResult
     from chainsim.results.run_result import RunResult
     from chainsim.results.summary import CheckLine, FaultLine, RunSummary
 

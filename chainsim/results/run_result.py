@@ -7,7 +7,7 @@ from typing import Final
 
 import msgspec
 
-from chainsim.checks import CheckResult
+from chainsim.checks.base import CheckResult
 from chainsim.checks.context import RunEnd
 from chainsim.checks.results import all_receipts
 from chainsim.exit_codes import ExitCode

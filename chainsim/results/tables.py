@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 import msgspec
 from msgspec.structs import replace
 
-from chainsim.checks import CheckResult
+from chainsim.checks.base import CheckResult
 from chainsim.checks.context import NodeStatus
 from chainsim.results.money.movement import Movement
 from chainsim.results.money.summary.obligations import ValueDate

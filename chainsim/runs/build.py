@@ -9,7 +9,7 @@ from typing import Final
 from msgspec import UNSET
 from msgspec.structs import force_setattr, replace
 
-from chainsim.checks import CheckSuite, checks_of
+from chainsim.checks.suite import CheckSuite, checks_of
 from chainsim.exit_codes import ExitCode
 from chainsim.external.session import SEEMS_DISKLESS
 from chainsim.results.downtime.yearly import Downtime

@@ -8,8 +8,7 @@ from typing import Any, Final
 
 from msgspec.structs import force_setattr
 
-from chainsim.checks import CheckContext
-from chainsim.checks.context import Watching
+from chainsim.checks.context import CheckContext, Watching
 from chainsim.results.spans import NEVER_US
 from chainsim.results.validators.final_state import standings
 from chainsim.runs.setup import Setup

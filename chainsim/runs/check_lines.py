@@ -6,7 +6,7 @@ from collections.abc import Iterable
 
 import msgspec
 
-from chainsim.checks import CheckResult
+from chainsim.checks.base import CheckResult
 from chainsim.results.summary import CheckLine, ClaimLine, FindingLine, FirstViolation
 from chainsim.timeline.steps import claimed_value
 

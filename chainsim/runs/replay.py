@@ -18,7 +18,7 @@ import msgspec
 from chainsim import __version__
 from chainsim.chain.comparison import database_difference
 from chainsim.chain.database import Unreadable
-from chainsim.checks import ON_REQUEST, RANKS
+from chainsim.checks.suite import ON_REQUEST, RANKS
 from chainsim.exit_codes import ExitCode, writing
 from chainsim.results import run_folder
 from chainsim.results.run_result import RunResult

@@ -13,8 +13,8 @@ from rich.console import Console, RenderableType
 from rich.padding import Padding
 from rich.text import Text
 
-from chainsim.checks import RANKS
 from chainsim.checks.base import Stall
+from chainsim.checks.suite import RANKS
 from chainsim.results.fork.values import Fork
 from chainsim.results.fork.wording import contrast, guilt
 from chainsim.results.story.alarms import BROKEN

@@ -16,8 +16,8 @@ from typing import TYPE_CHECKING, Any, Final
 from msgspec.structs import replace
 
 from chainsim.api.attributes import refuse_unknown
-from chainsim.checks import CHECKS, ELECTIONS
 from chainsim.checks.base import moment
+from chainsim.checks.suite import CHECKS, ELECTIONS
 from chainsim.external.replica import ExternalReplica
 from chainsim.output_files import write_file
 from chainsim.results.complaints import complaints

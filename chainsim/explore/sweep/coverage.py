@@ -9,7 +9,7 @@ from typing import Final
 import msgspec
 from msgspec import inspect
 
-from chainsim.checks import Check, CheckResult
+from chainsim.checks.base import Check, CheckResult
 from chainsim.checks.sometimes import Events
 from chainsim.explore.generate.faults.other_nodes import node_kinds_hit
 from chainsim.explore.generate.market.ledger import has_market

@@ -14,10 +14,11 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.checks import RANKS, CheckContext, CheckSuite, LedgerStatus, RunEnd
+from chainsim.checks.context import CheckContext, LedgerStatus, RunEnd
 from chainsim.checks.money.stored import differences
 from chainsim.checks.safety.exactly_once import ExactlyOnce
 from chainsim.checks.safety.replayed import Replayed
+from chainsim.checks.suite import RANKS, CheckSuite
 from chainsim.checks.users import UsersCheck
 from chainsim.explore.generate.market.disorder import drawn_out
 from chainsim.explore.generate.market.ledger import as_script, planned, seeded

@@ -12,10 +12,10 @@ from typing import Final
 import msgspec
 
 from chainsim._packages import PACKAGES
-from chainsim.checks import SPECIFICATION, Check, CheckResult
-from chainsim.checks.base import Stall
+from chainsim.checks.base import Check, CheckResult, Stall
 from chainsim.checks.safety.agreement import Agreement
 from chainsim.checks.safety.claims import Claims
+from chainsim.checks.suite import SPECIFICATION
 from chainsim.explore.generate.strategies.censorship import plans_authority_orders
 from chainsim.explore.sweep.coverage import Coverage, own_verdicts
 from chainsim.explore.sweep.effect import Effect, effect_of

@@ -11,7 +11,7 @@ from rich.padding import Padding
 from rich.table import Table
 from rich.text import Text
 
-from chainsim.checks import SPECIFICATION
+from chainsim.checks.suite import SPECIFICATION
 from chainsim.exit_codes import ExitCode, decisive
 from chainsim.explore.sweep import determinism
 from chainsim.explore.sweep.chunks import BUCKET

@@ -16,9 +16,10 @@ from msgspec.structs import replace
 
 from chainsim.chain.source import Damage
 from chainsim.chain.walk import Walk
-from chainsim.checks import CheckResult, CheckSuite
+from chainsim.checks.base import CheckResult
 from chainsim.checks.context import NodeStatus, RunEnd
 from chainsim.checks.results import outcome_of
+from chainsim.checks.suite import CheckSuite
 from chainsim.processes.deployed.admissions import Admissions
 from chainsim.processes.deployed.diagnosis import checked_records
 from chainsim.processes.deployed.folder import Folder, Unusable, is_folder

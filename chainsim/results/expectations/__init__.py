@@ -10,7 +10,7 @@ from typing import Final
 
 import msgspec
 
-from chainsim.checks import CheckResult
+from chainsim.checks.base import CheckResult
 from chainsim.exit_codes import ExitCode, decisive
 from chainsim.results.expectations import bounds, ledger, properties, verbs
 from chainsim.results.expectations.bounds import metric_wanted

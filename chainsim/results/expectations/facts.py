@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, S
 
 import msgspec
 
-from chainsim.checks import CheckResult
+from chainsim.checks.base import CheckResult
 from chainsim.results.downtime.yearly import Downtime
 from chainsim.results.fork.values import Fork
 from chainsim.results.measured import Measured

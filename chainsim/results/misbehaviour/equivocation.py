@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from chainsim.checks import CheckContext
+from chainsim.checks.context import CheckContext
 from chainsim.results.history import History
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Proposed

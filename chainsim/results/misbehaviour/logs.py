@@ -7,7 +7,7 @@ from typing import Any, Final, Self
 
 import msgspec
 
-from chainsim.checks import CheckContext
+from chainsim.checks.context import CheckContext
 from chainsim.results.misbehaviour.evidence import Origin
 from chainsim.results.spans import NEVER_US
 from chainsim.results.summary import MisbehaviourLine

@@ -10,9 +10,9 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
-from chainsim.checks import CheckSuite
 from chainsim.checks.context import BalanceKey
 from chainsim.checks.money.settlements import Reconciliation
+from chainsim.checks.suite import CheckSuite
 from chainsim.results.money.clock import BusinessClock, RealCalendar, planned_openings, starts_of
 from chainsim.results.money.credit import CreditMeter
 from chainsim.results.money.deadlines import Deadlines

@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from typing import Final
 
-from chainsim.checks import RANKS
 from chainsim.checks.safety.durability import NEVER_EXECUTED
+from chainsim.checks.suite import RANKS
 from chainsim.results.money.summary.wording import SOURCES, queue_overflow
 from chainsim.results.outcome import Outcome, idle_faults
 from chainsim.results.summary import CheckLine, RunSummary, Subject

@@ -12,7 +12,7 @@ from typing import Final
 import msgspec
 
 from chainsim import wall_clock
-from chainsim.checks import ON_REQUEST
+from chainsim.checks.suite import ON_REQUEST
 from chainsim.explore.generate.market.ledger import LEDGER
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.sweep.chunks import run_chunk

@@ -12,8 +12,8 @@ from typing import Final, NamedTuple
 from msgspec import UNSET
 from msgspec.structs import replace
 
-from chainsim.checks import CheckSuite
 from chainsim.checks.money.audit import Audit
+from chainsim.checks.suite import CheckSuite
 from chainsim.results.history import History
 from chainsim.results.money.liquidity import Peaks
 from chainsim.results.money.movement import Movement
