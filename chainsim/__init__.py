@@ -87,9 +87,12 @@ else:
     }
 
     def __getattr__(name: str) -> object:
-        if name not in _MODULES:
-            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-        return getattr(import_module(_MODULES[name]), name)
+        if name in _MODULES:
+            return getattr(import_module(_MODULES[name]), name)
+        # Programs may use a moved package without importing it, if a run has imported it for them.
+        if name in getattr(globals().get("_compat"), "MOVED", ()):
+            return import_module(f"{__name__}.{name}")
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
 
     def __dir__() -> list[str]:
         return sorted({*globals(), *__all__})

@@ -70,6 +70,8 @@ def pytest_load_initial_conftests(early_config: pytest.Config) -> None:
     if rewriter in sys.meta_path:
         importer = _PlainImporter()
         sys.meta_path.insert(sys.meta_path.index(rewriter), importer)
+        # A program that used chainsim before it started pytest has installed the released paths.
+        sys.meta_path.sort(key=lambda finder: not getattr(finder, "MUST_BE_FIRST", False))
         early_config.add_cleanup(lambda: sys.meta_path.remove(importer))
 
 

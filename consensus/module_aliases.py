@@ -13,29 +13,59 @@ from importlib import import_module
 from importlib.machinery import ModuleSpec
 from importlib.util import find_spec
 from types import ModuleType
+from typing import Final
 
 
 class _AliasImporter:
-    """Imports moved modules under their old names. A real module of that name takes precedence."""
+    """Imports moved modules, and all modules in moved packages, under their old names."""
 
-    def __init__(self, moved: Mapping[str, str]) -> None:
-        self._moved = moved
+    MUST_BE_FIRST: Final = True
+    """Any finder that searches folders would load a second copy of a moved package's submodule."""
+
+    def __init__(self, package: str, moved: Mapping[str, str]) -> None:
+        self._prefix: Final = f"{package}."
+        self._moved: Final = moved
+
+    def _current_name(self, name: str) -> str:
+        # Each parent is resolved before its child, because both may have moved.
+        path = ""
+        for part in name.removeprefix(self._prefix).split("."):
+            path = f"{path}.{part}" if path else part
+            path = self._moved.get(path, path)
+        return self._prefix + path
 
     def find_spec(self, name: str, path: object = None, target: object = None) -> ModuleSpec | None:
+        if not name.startswith(self._prefix):
+            return None
+        current = self._current_name(name)
+        if current == name or (real := find_spec(current)) is None:
+            return None
+        is_package = real.submodule_search_locations is not None
         # Inheriting from importlib.abc.Loader would slow down the start of every command.
-        return ModuleSpec(name, self) if name in self._moved else None  # type: ignore[arg-type]
+        return ModuleSpec(name, self, origin=real.origin, is_package=is_package)  # type: ignore[arg-type]
 
     def create_module(self, spec: ModuleSpec) -> None:
         return None
 
     def exec_module(self, module: ModuleType) -> None:
-        sys.modules[module.__name__] = import_module(self._moved[module.__name__])
+        sys.modules[module.__name__] = import_module(self._current_name(module.__name__))
 
 
 def alias_modules(package: str, moved: Mapping[str, str]) -> None:
-    """Keep moved modules importable, given ``{old path: new path}`` relative to ``package``."""
-    paths = {f"{package}.{old}": f"{package}.{new}" for old, new in moved.items()}
-    sys.meta_path.append(_AliasImporter(paths))
+    """Keep moved modules importable, given ``{old path: new path}`` relative to ``package``.
+
+    A package's entry covers all its modules. If a module has left a package that moved later, its
+    old path begins with the package's new one.
+    """
+    sys.meta_path.insert(0, _AliasImporter(package, moved))
+
+
+def moved_into(folder: str, names: str, *, source: str | None = None) -> dict[str, str]:
+    """The entries for modules that kept their ``names``, which spaces separate, and moved into
+    ``folder`` from its parent, or else from the package ``source``."""
+    if source is None:
+        source = folder.rpartition(".")[0]
+    return {f"{source}.{name}".removeprefix("."): f"{folder}.{name}" for name in names.split()}
 
 
 def forward_attributes(package: str, module: str) -> Callable[[str], object]:

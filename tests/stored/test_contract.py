@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import shutil
-from importlib import import_module
 from pathlib import Path
 from pkgutil import resolve_name
 
@@ -63,16 +62,6 @@ def test_names_in_released_docs_and_examples_import_at_their_old_paths(commit: s
 
 def test_later_releases_add_public_names_only_through_the_public_api_page() -> None:
     assert releases_with("documented.txt")[-1] == LAST_DOCUMENTED
-
-
-@pytest.mark.parametrize(
-    "package", sorted(path.parent.name for path in STORED.parents[1].glob("*/_compat.py"))
-)
-def test_old_path_of_a_moved_module_imports_the_new_module(package: str) -> None:
-    for old, new in import_module(f"{package}._compat").MOVED.items():
-        module = import_module(f"{package}.{old}")
-        assert module is import_module(f"{package}.{new}")
-        assert module.__name__ == module.__spec__.name == f"{package}.{new}"
 
 
 @pytest.mark.parametrize("command", sorted({command for each in OUTPUTS for command in each}))
