@@ -26,8 +26,8 @@ from chainsim.explore.sweep.search import Search
 from chainsim.explore.sweep.strategies import scenario_of
 from chainsim.explore.sweep.workers import require_importable, workers
 from chainsim.external.protocol_code import UNKNOWN
-from chainsim.results.run_folder import require_room
 from chainsim.runs.baseline import SHARED
+from chainsim.runs.new_folder import require_room
 from chainsim.stopping import Abandoned, is_interrupted, left_s, shorten_limit, time_limit
 from chainsim.text.quantities import plural
 from scenarios.schema import Scenario, is_long

@@ -14,6 +14,7 @@ from chainsim.exit_codes import Refused
 from chainsim.external import commands
 from chainsim.results import run_folder
 from chainsim.results.run_folder import as_argument
+from chainsim.runs import new_folder
 from chainsim.runs.idle_cost import long_run_warning
 from chainsim.runs.vote_times import timeout_warning
 from scenarios import loader
@@ -125,7 +126,7 @@ def for_full_runs(scenario: Scenario, say: Callable[[str], None]) -> Scenario:
 def keep_inputs(folder: Path, source: Source, overrides: Iterable[str]) -> None:
     """Copies a scenario file's data files into a run folder, for reference. Raises ``OSError``."""
     if argument := argument_for(source):
-        run_folder.keep_inputs(folder, loader.files_of(argument, overrides))
+        new_folder.keep_inputs(folder, loader.files_of(argument, overrides))
 
 
 def argument_for(source: Source) -> str:

@@ -8,7 +8,8 @@ from typing import Any
 import msgspec
 
 from chainsim.chain.database import Database
-from chainsim.chain.schema import BalanceKey, Row
+from chainsim.chain.schema import Row
+from nodes.ledger.records import BalanceKey
 
 
 def final_balances(database: Database) -> dict[BalanceKey, int]:

@@ -7,11 +7,11 @@ from typing import Any, Final
 
 import msgspec
 
-from chainsim.chain.schema import BalanceKey, Row
+from chainsim.chain.schema import Row
 from consensus.messages import Request
 from nodes.block import Block
 from nodes.ledger.receipts import Receipt
-from nodes.ledger.records import PARTITIONS, Balance
+from nodes.ledger.records import BalanceKey
 from nodes.ledger.references import shown_code
 from nodes.ledger.transactions import decode
 
@@ -42,16 +42,6 @@ def may_lack_results(stored: Receipt) -> bool:
     if not stored.type.startswith(("DVP_", "OFFER_")):
         repeatable |= {"dvp", "offer"}
     return any(name.partition(".")[0] in repeatable for name, _ in stored.data)
-
-
-def by_partition(holdings: Iterable[tuple[str, str, Balance]]) -> dict[BalanceKey, int]:
-    """The parts of (account, asset, balance) that are not zero."""
-    return {
-        (account, asset, partition): amount
-        for account, asset, held in holdings
-        for partition, amount in zip(PARTITIONS, held.parts, strict=True)
-        if amount
-    }
 
 
 def apply_postings(balances: dict[BalanceKey, int], receipts: Iterable[Receipt]) -> None:

@@ -18,7 +18,7 @@ from chainsim.chain.database import Database, Unreadable
 from chainsim.chain.origin import Origin, read_extent
 from chainsim.chain.packing import CheckpointPacker, unpack_batch
 from chainsim.chain.rows import balance_rows, block_rows, may_lack_results
-from chainsim.chain.schema import BLOCK_TABLES, BalanceKey, Row
+from chainsim.chain.schema import BLOCK_TABLES, Row
 from chainsim.chain.source import Damage, Slot
 from chainsim.chain.state import check_state
 from consensus.messages import Batch, Certificate, CertifiedState, Commit, CommitCertificate
@@ -27,6 +27,7 @@ from consensus.types import Digest
 from nodes.block import Block, Header
 from nodes.ledger.codes import E_DUP, OK
 from nodes.ledger.receipts import SYSTEM_INDEX, Posting, Receipt
+from nodes.ledger.records import BalanceKey
 from nodes.ledger.references import REPEAT
 from nodes.ledger.versions import RULES_V8
 

@@ -8,8 +8,6 @@ from __future__ import annotations
 from typing import Any, Final
 
 Row = tuple[Any, ...]
-BalanceKey = tuple[str, str, str]
-"""(account, asset, partition), as in ``nodes.ledger.receipts.Posting``."""
 
 SCHEMA: Final = """
 CREATE TABLE meta (key TEXT PRIMARY KEY, value TEXT NOT NULL) WITHOUT ROWID;

@@ -10,19 +10,12 @@ from pathlib import Path
 from chainsim.chain.origin import Extent, Origin, origin_row
 from chainsim.chain.packing import CheckpointPacker, pack_batch
 from chainsim.chain.rows import all_receipts, apply_postings, balance_rows, block_rows, storable
-from chainsim.chain.schema import (
-    EMPTY_SCHEMA,
-    NO_LEDGER,
-    RUN_TABLES,
-    SCHEMA,
-    SIGNED_SCHEMA,
-    BalanceKey,
-    Row,
-)
+from chainsim.chain.schema import EMPTY_SCHEMA, NO_LEDGER, RUN_TABLES, SCHEMA, SIGNED_SCHEMA, Row
 from chainsim.chain.state import CHECKSUM, state_checksum, state_rows
 from consensus.messages import CertifiedState
 from nodes.block import Block
 from nodes.ledger.execution import Ledger
+from nodes.ledger.records import BalanceKey
 
 
 def write_chain(

@@ -15,7 +15,7 @@ from chainsim.cli.run_output import show
 from chainsim.cli.scenario_argument import complete, load
 from chainsim.exit_codes import Refused
 from chainsim.external.commands import require_internal
-from chainsim.results.run_folder import removed_if_cut
+from chainsim.runs.new_folder import removed_if_cut
 
 if TYPE_CHECKING:
     from chainsim.results.summary import RunSummary

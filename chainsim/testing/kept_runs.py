@@ -13,6 +13,7 @@ from chainsim.external.child import ChildFailure
 from chainsim.external.commands import flag
 from chainsim.output_files import write_file
 from chainsim.results import run_folder
+from chainsim.runs import new_folder
 from scenarios import shell
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
@@ -52,9 +53,9 @@ def kept(cluster: Savable) -> str:
 
 def cut_short(scenario: Scenario, code: str) -> str:
     """Save an interrupted test's scenario without running it, because it might hang."""
-    with run_folder.unfinished(run_folder.RUNS, scenario.name, scenario.seed) as folder:
+    with new_folder.unfinished(run_folder.RUNS, scenario.name, scenario.seed) as folder:
         write_file(folder / run_folder.SCENARIO, resolved_toml(scenario))
-        kept = run_folder.finish(folder, f"{scenario.name}-{scenario.seed}-cut-short")
+        kept = new_folder.finish(folder, f"{scenario.name}-{scenario.seed}-cut-short")
     command = _replay_command(kept, scenario, code)
     return f"{command}\nSeed {scenario.seed}: cut short, so nothing was judged."
 

@@ -8,6 +8,7 @@ and exchange rates are integers of 10^-4 and their names end in ``_e4``.
 from __future__ import annotations
 
 import datetime
+from collections.abc import Iterable
 from typing import Final, Literal
 
 import msgspec
@@ -216,6 +217,18 @@ class Balance(msgspec.Struct, frozen=True, array_like=True, gc=False):
 
 PARTITIONS: Final = ("free", "reserved", "frozen", "pledged")
 NO_BALANCE: Final = Balance()
+BalanceKey = tuple[str, str, str]
+"""(account, asset, partition), as in ``receipts.Posting``."""
+
+
+def by_partition(holdings: Iterable[tuple[str, str, Balance]]) -> dict[BalanceKey, int]:
+    """The parts of (account, asset, balance) that are not zero."""
+    return {
+        (account, asset, partition): amount
+        for account, asset, held in holdings
+        for partition, amount in zip(PARTITIONS, held.parts, strict=True)
+        if amount
+    }
 
 
 class Collateral(msgspec.Struct, frozen=True, array_like=True):

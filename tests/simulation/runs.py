@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Mapping
 
-from chainsim.checks.context import BalanceKey
 from chainsim.results.run_result import RunResult
 from chainsim.runs.build import Simulation, build
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Accused, Executed, NodeChanged, Reached, Record, Signed
+from nodes.ledger.records import BalanceKey
 from scenarios.loader import load_text
 
 BASE = """

@@ -8,7 +8,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.checks.base import Text
-from chainsim.checks.context import BalanceKey, CheckContext
+from chainsim.checks.context import CheckContext
 from chainsim.checks.money import (
     auctions,
     authority,
@@ -52,6 +52,7 @@ from consensus.messages import Request
 from nodes.block import Block
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.receipts import CYCLE_TYPES, DVP_EXPIRE, DVP_SETTLE, SYSTEM_INDEX, Receipt
+from nodes.ledger.records import BalanceKey
 from nodes.ledger.transactions import Evidence, Transaction
 from scenarios.units import Amount
 

@@ -16,7 +16,6 @@ from typing import Final
 
 from sortedcontainers import SortedList
 
-from chainsim.checks.context import BalanceKey
 from chainsim.checks.money import terms
 from chainsim.checks.money.entries import (
     Auction,
@@ -37,7 +36,7 @@ from nodes.ledger.closed_days import ClosedDays
 from nodes.ledger.currencies import CURRENCIES
 from nodes.ledger.genesis import OPENING_ORDER, Genesis
 from nodes.ledger.receipts import Receipt
-from nodes.ledger.records import Account, Claim, Party, Series
+from nodes.ledger.records import Account, BalanceKey, Claim, Party, Series
 
 PARTITIONS: Final = ("free", "reserved", "frozen", "pledged")
 

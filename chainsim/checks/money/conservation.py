@@ -10,12 +10,13 @@ from __future__ import annotations
 from itertools import chain
 
 from chainsim.checks.base import Text
-from chainsim.checks.context import BalanceKey, CheckContext, LedgerStatus, RunEnd
+from chainsim.checks.context import CheckContext, LedgerStatus, RunEnd
 from chainsim.checks.results import ChainProperty, all_receipts, label
 from chainsim.trace.records import Executed
 from consensus.types import NodeId, Sequence
 from nodes.block import Block
 from nodes.ledger.receipts import Posting, Receipt
+from nodes.ledger.records import BalanceKey
 
 
 class Conservation(ChainProperty):

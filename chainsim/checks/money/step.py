@@ -8,12 +8,11 @@ from fractions import Fraction
 from typing import Any, Final, NamedTuple, TypeAlias
 
 from chainsim.checks.base import Check, Text, Words
-from chainsim.checks.context import BalanceKey
 from chainsim.checks.money.books import PARTITIONS, Books
 from chainsim.checks.money.entries import Cum, Income
 from chainsim.trace.records import Record
 from nodes.ledger.receipts import Receipt
-from nodes.ledger.records import Series
+from nodes.ledger.records import BalanceKey, Series
 from nodes.ledger.transactions import Body
 
 AUCTIONS: Final = "auctions"

@@ -12,14 +12,14 @@ from __future__ import annotations
 from collections import Counter
 
 from chainsim.checks.base import Check, Text, Words, short
-from chainsim.checks.context import BalanceKey, CheckContext, RunEnd
+from chainsim.checks.context import CheckContext, RunEnd
 from chainsim.checks.results import all_receipts
 from chainsim.trace.epochs import Epochs
 from chainsim.trace.records import Diverged, Executed, NodeChanged, Proven, Reached, Record
 from consensus.types import Digest, NodeId, Sequence
 from nodes.block import Block
 from nodes.ledger.receipts import Receipt
-from nodes.ledger.records import PARTITIONS
+from nodes.ledger.records import PARTITIONS, BalanceKey
 from nodes.observer import blamed
 
 

@@ -12,7 +12,6 @@ from msgspec.structs import replace
 from chainsim.chain.comparison import block_difference
 from chainsim.chain.origin import describe_chain
 from chainsim.chain.rows import all_receipts, block_rows
-from chainsim.chain.schema import BalanceKey
 from chainsim.chain.source import Damage, Slot
 from chainsim.chain.verdict import Problem
 from chainsim.processes.deployed.archive import ARCHIVE, Archive
@@ -29,6 +28,7 @@ from consensus.types import Digest
 from nodes.block import Block
 from nodes.ledger.execution import Ledger
 from nodes.ledger.receipts import Receipt
+from nodes.ledger.records import BalanceKey
 from nodes.store_file import REWRITE_AFTER, SnapshotRecord, StoreFile
 
 

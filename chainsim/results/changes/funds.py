@@ -9,11 +9,11 @@ from itertools import accumulate
 from operator import itemgetter
 from typing import Final
 
-from chainsim.checks.context import BalanceKey
 from chainsim.results.changes.outcomes import NEVER
 from chainsim.results.changes.pairs import Pair
 from chainsim.results.changes.relations import net_funds
 from nodes.ledger.receipts import Posting
+from nodes.ledger.records import BalanceKey
 
 Gap = tuple[int, int, int, Pair]
 """(from, until, amount, pair): a step or deal left a balance lower than without faults."""

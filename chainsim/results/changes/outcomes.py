@@ -6,7 +6,6 @@ from collections import Counter
 from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple
 
-from chainsim.checks.context import BalanceKey
 from chainsim.checks.results import all_receipts, body_in
 from chainsim.results.transactions.request_log import RequestRow
 from chainsim.results.transactions.requests import Requests
@@ -16,6 +15,7 @@ from nodes.ledger import receipts
 from nodes.ledger import transactions as tx
 from nodes.ledger.codes import OK
 from nodes.ledger.receipts import Posting, Receipt
+from nodes.ledger.records import BalanceKey
 
 FATES: Final = {
     **dict.fromkeys(

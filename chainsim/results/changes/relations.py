@@ -6,10 +6,10 @@ from collections import Counter
 from collections.abc import Iterable, Iterator
 from typing import Final, NamedTuple
 
-from chainsim.checks.context import BalanceKey
 from chainsim.results.changes.pairs import Pair
 from nodes.ledger.codes import E_FREE_BAL, E_FUNDS
 from nodes.ledger.receipts import Posting
+from nodes.ledger.records import BalanceKey
 from scenarios.plan import remedies
 from scenarios.plan.order import Place, body_of, subjects_of
 from scenarios.plan.remedies import Key

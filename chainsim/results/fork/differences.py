@@ -7,7 +7,6 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from fractions import Fraction
 from itertools import islice
 
-from chainsim.checks.context import BalanceKey
 from chainsim.checks.money.books import Books
 from chainsim.checks.results import ENVELOPE_CODES
 from chainsim.results.fork.tree import BlockTree, Hashes
@@ -26,6 +25,7 @@ from nodes.block import Block
 from nodes.byzantine.coalition import PAYMENTS
 from nodes.ledger.currencies import places_of
 from nodes.ledger.receipts import Posting, Receipt
+from nodes.ledger.records import BalanceKey
 from nodes.ledger.succession import opening_balances
 from scenarios.plan.probe import user_receipts
 from scenarios.schema import Scenario

@@ -10,7 +10,6 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
-from chainsim.checks.context import BalanceKey
 from chainsim.checks.money.settlements import Reconciliation
 from chainsim.checks.suite import CheckSuite
 from chainsim.results.money.clock import BusinessClock, RealCalendar, planned_openings, starts_of
@@ -43,7 +42,7 @@ from chainsim.text.amounts import tokens_of, unit_of
 from chainsim.text.moments import clock_of
 from consensus.lazy import lazy
 from consensus.types import Digest
-from nodes.ledger.records import Account
+from nodes.ledger.records import Account, BalanceKey
 from scenarios.plan.openings import hours_of, real_weeks_of
 from scenarios.schema import Scenario, is_cut
 from scenarios.workload import Submission

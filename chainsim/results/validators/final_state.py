@@ -8,8 +8,7 @@ from functools import cache
 
 from msgspec.structs import replace
 
-from chainsim.chain.rows import by_partition
-from chainsim.checks.context import BalanceKey, LedgerStatus, NodeStatus, RunEnd
+from chainsim.checks.context import LedgerStatus, NodeStatus, RunEnd
 from chainsim.results.run_result import receipts_of
 from chainsim.simulation.world import World
 from consensus.common.waits import Idle
@@ -18,7 +17,7 @@ from nodes.block import Block
 from nodes.client import Client
 from nodes.ledger.execution import Ledger
 from nodes.ledger.kinds import Key
-from nodes.ledger.records import Balance
+from nodes.ledger.records import Balance, BalanceKey, by_partition
 from nodes.validator import Validator
 
 

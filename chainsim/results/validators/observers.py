@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Reversible
 from typing import Final
 
-from chainsim.chain.rows import all_receipts
+from chainsim.checks.results import all_receipts
 from chainsim.results.summary import WatcherLine
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Proven, Reached, Record

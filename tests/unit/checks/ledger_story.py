@@ -9,7 +9,7 @@ from typing import Any
 import msgspec
 
 from chainsim.checks import CHECKS, CheckContext, CheckResult, CheckSuite, RunEnd
-from chainsim.checks.context import BalanceKey, LedgerStatus
+from chainsim.checks.context import LedgerStatus
 from chainsim.trace.records import Executed
 from consensus.messages import Batch, Request
 from nodes.block import Block, Header
@@ -17,7 +17,7 @@ from nodes.ledger.calendar import next_business_day
 from nodes.ledger.execution import BlockOutcome
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.receipts import Posting, Receipt
-from nodes.ledger.records import PARTITIONS
+from nodes.ledger.records import PARTITIONS, BalanceKey
 from nodes.ledger.transactions import DayOpen
 from tests.unit.checks.story import CHAIN, Story, executed, hear, judge
 from tests.unit.ledger.support import GENESIS, VOTES, Desk

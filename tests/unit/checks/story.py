@@ -14,7 +14,6 @@ import msgspec
 
 from chainsim.checks import CheckContext, CheckResult, CheckSuite, LedgerStatus, NodeStatus, RunEnd
 from chainsim.checks.base import Text
-from chainsim.checks.context import BalanceKey
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Final, Reached, Record, Signed, Submitted
 from consensus.crypto import FastScheme
@@ -24,6 +23,7 @@ from consensus.protocol import Parameters
 from consensus.types import Committee, Member
 from nodes.block import Block, Header
 from nodes.ledger.receipts import Posting, Receipt
+from nodes.ledger.records import BalanceKey
 from nodes.ledger.transactions import Body, Transaction
 from nodes.merkle import root
 

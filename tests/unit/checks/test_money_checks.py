@@ -8,9 +8,8 @@ import msgspec
 import pytest
 
 from chainsim.checks import CheckContext, CheckResult
-from chainsim.checks.context import BalanceKey
 from nodes.ledger.receipts import Posting
-from nodes.ledger.records import Account, Party
+from nodes.ledger.records import Account, BalanceKey, Party
 from nodes.ledger.transactions import (
     Body,
     CashMint,

@@ -10,7 +10,9 @@ from pathlib import Path
 import pytest
 
 from chainsim.results import run_folder
-from chainsim.results.run_folder import RunNotFound, Unwritable
+from chainsim.results.run_folder import RunNotFound
+from chainsim.runs import new_folder
+from chainsim.runs.new_folder import Unwritable
 from tests.unit.cli.conftest import Chainsim
 
 
@@ -29,18 +31,18 @@ def test_run_name_contains_scenario_seed_and_digest_prefix() -> None:
 
 def test_duplicate_run_name_gets_a_suffix_instead_of_overwriting(tmp_path: Path) -> None:
     for content in ("first", "second", "third"):
-        with run_folder.unfinished(tmp_path, "quick", 1) as folder:
+        with new_folder.unfinished(tmp_path, "quick", 1) as folder:
             (folder / "x").write_text(content)
-            run_folder.finish(folder, "quick-1-abc")
+            new_folder.finish(folder, "quick-1-abc")
     found = {path.name: (path / "x").read_text() for path in tmp_path.iterdir()}
     assert found == {"quick-1-abc": "first", "quick-1-abc.2": "second", "quick-1-abc.3": "third"}
 
 
 def test_folder_of_a_crashed_run_is_kept_unless_empty(tmp_path: Path) -> None:
-    with pytest.raises(ValueError), run_folder.unfinished(tmp_path, "a", 1) as folder:
+    with pytest.raises(ValueError), new_folder.unfinished(tmp_path, "a", 1) as folder:
         (folder / "traceback.txt").write_text("…")
         raise ValueError
-    with pytest.raises(ValueError), run_folder.unfinished(tmp_path, "b", 1):
+    with pytest.raises(ValueError), new_folder.unfinished(tmp_path, "b", 1):
         raise ValueError
     left = list(tmp_path.iterdir())
     assert left == [folder]
@@ -49,7 +51,7 @@ def test_folder_of_a_crashed_run_is_kept_unless_empty(tmp_path: Path) -> None:
 
 def test_unwritable_runs_folder_is_named_in_the_error(tmp_path: Path) -> None:
     (tmp_path / "file").write_text("")
-    place = run_folder.unfinished(tmp_path / "file", "a", 1)
+    place = new_folder.unfinished(tmp_path / "file", "a", 1)
     with pytest.raises(Unwritable, match=r"can't write runs to .*file"), place:
         pass
 

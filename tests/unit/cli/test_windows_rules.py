@@ -14,6 +14,7 @@ from chainsim import system
 from chainsim.chain import database
 from chainsim.exit_codes import Interrupted
 from chainsim.results import run_folder
+from chainsim.runs import new_folder
 from chainsim.system import files
 
 LOCKED = PermissionError(errno.EACCES, "Access is denied")
@@ -64,7 +65,7 @@ def test_command_refuses_such_a_name_and_writes_nothing(command, chainsim, windo
 def test_finish_outwaits_a_scanner_and_skips_a_taken_name(windows, monkeypatch):
     rename = Mock(side_effect=[LOCKED, LOCKED, FileExistsError, Path("run.2")])
     monkeypatch.setattr(Path, "rename", rename)
-    run_folder.finish(Path(".run"), "run")
+    new_folder.finish(Path(".run"), "run")
     assert [call.args[0].name for call in rename.mock_calls] == ["run", "run", "run", "run.2"]
 
 

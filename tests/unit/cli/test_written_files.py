@@ -8,7 +8,7 @@ import matplotlib
 import pytest
 
 from chainsim.report import slides
-from chainsim.results import run_folder
+from chainsim.runs import new_folder
 from chainsim.runs.recorded import run_recorded
 from scenarios.loader import load_text
 from tests.unit.cli.conftest import SMALL
@@ -118,5 +118,5 @@ def test_stored_warning_names_a_data_file_without_its_absolute_path(tmp_path):
 
 def test_relative_run_folder_stays_relative(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    with run_folder.unfinished(Path("runs"), "quick", 1) as folder:
-        assert run_folder.finish(folder, "done") == Path("runs/done")
+    with new_folder.unfinished(Path("runs"), "quick", 1) as folder:
+        assert new_folder.finish(folder, "done") == Path("runs/done")

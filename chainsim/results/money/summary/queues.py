@@ -8,7 +8,6 @@ from typing import Final
 
 import msgspec
 
-from chainsim.checks.context import BalanceKey
 from chainsim.results.figures import percentile
 from chainsim.results.money.summary.market_values import Liquidity, QueueLine, Queues
 from nodes.ledger.codes import E_DUP, E_NONCE
@@ -20,6 +19,7 @@ from nodes.ledger.receipts import (
     PAYMENT_SETTLE,
     Receipt,
 )
+from nodes.ledger.records import BalanceKey
 from nodes.ledger.transactions import types_with
 
 _ENTRIES: Final = {"PAYMENT_QUEUE": "payments", "DVP_MATCH": "trades"}
