@@ -18,6 +18,7 @@ RULES_VERSIONS = {
     "d26e56b": 7,
     "c971011": 7,
     "54e9525": 8,
+    "696ca9d": 9,
 }
 """The latest version of the ledger's rules in each release, which its deployments use."""
 RELEASES = tuple(RULES_VERSIONS)

@@ -53,6 +53,9 @@ OWN_CHECK = "own-check-1-5c6bc630"
 VERBS = "verbs-1-94f1160f"
 OUTSIDER = "outsider-1-84c7d942"
 LICENSOR = "delay-freeze-1-617dbe82"
+GOVERNED = "governed-1-e324db16"
+SMALL_QUORUM = "quorum-1-7181455f"
+TRADING = "trading-1-40aae68e"
 EXTERNALS = (EXTERNAL, PAXOS, TENDERMINT)
 """The runs that can be repeated only with ``--exec``."""
 

@@ -12,7 +12,16 @@ from pathlib import Path
 import pytest
 
 import chainsim as api
-from tests.stored.runs import BOND_FORK, DIVERGED, MIXED, RUNS, SPENT_TWICE, copied, summary_of
+from tests.stored.runs import (
+    BOND_FORK,
+    DIVERGED,
+    MIXED,
+    RUNS,
+    SMALL_QUORUM,
+    SPENT_TWICE,
+    copied,
+    summary_of,
+)
 from tests.unit.cli.conftest import Chainsim
 
 MIX = "on a mix of branches A and B"
@@ -41,6 +50,16 @@ def test_a_stored_fork_keeps_its_culprits_and_a_valid_proof_against_each(
     for culprit, proof in zip(fork["culprits"], fork["proofs"], strict=True):
         verified = chainsim("verify", f"runs/{name}/{proof['evidence']}")
         assert verified.stdout.startswith(f"Proven: {culprit}")
+
+
+def test_a_released_small_quorum_still_forks_into_the_recorded_branches_without_a_culprit() -> None:
+    folder = RUNS[SMALL_QUORUM]
+    for run in (api.open_run(folder), api.run(folder / "scenario.toml")):
+        fork, quorum = run.summary.fork, run.summary.unsafe_quorum
+        branches = [set(branch.validators) for branch in fork.branches]
+        assert branches == [{"ministry", "central-bank"}, {"exchange-a", "exchange-b"}]
+        assert (run.exit_code, fork.culprits) == (3, ())
+        assert (quorum.votes, quorum.validators, quorum.needed) == (2, 4, 3)
 
 
 def test_a_stored_diverge_fault_still_makes_the_recorded_validator_diverge() -> None:

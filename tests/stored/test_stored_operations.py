@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from nodes.ledger.kinds import DEBT, PARTY, PAYMENT, QUEUE_SHARE
+from nodes.ledger.kinds import DEBT, PARTY, PAYMENT, QUEUE_SHARE, SERIES
 from tests.cases import sized
 from tests.stored.deployment import INVOICE, SAMPLES
 from tests.stored.releases import RULES_VERSIONS, releases_with_deployment
@@ -234,6 +234,22 @@ def test_a_stored_chain_keeps_its_joint_admission_and_the_queue_share_of_a_firm(
         assert not ledger.get(QUEUE_SHARE, "exchange-b")
 
     restored("54e9525", sample, tmp_path)
+    operate(tmp_path, work)
+
+
+@pytest.mark.parametrize("sample", ["pbft", "snapshot"])
+def test_a_stored_chain_keeps_its_direct_sale_its_protected_names_and_the_unit_of_a_commodity(
+    call, tmp_path: Path, sample: str
+) -> None:
+    """``deployment.toml`` sells exchange-a a bond for an account that it opened itself."""
+
+    async def work(network: Network) -> None:
+        assert await free(call, "exchange-a/own", "PIB-3Y") == 100_000_00
+        assert network.services["v0"].validator.ledger.get(SERIES, "OIL").unit == "barrel"
+        misleading = 'id = "bank-b/own", owner = "exchange-a"'
+        assert (await call("exchange-a", "ACCOUNT_OPEN", "--body", misleading))["code"] == "E_TERMS"
+
+    restored("696ca9d", sample, tmp_path)
     operate(tmp_path, work)
 
 

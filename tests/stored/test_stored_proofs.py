@@ -1,6 +1,6 @@
-"""The proofs, the exported genesis and the JSON of ``show`` and ``verify`` of release 0.12.0.
+"""The proofs, the exported genesis and the JSON of ``show`` and ``verify`` since release 0.12.0.
 
-``54e9525/command.txt`` has the commands that wrote them.
+Each release's ``command.txt`` has the commands that wrote them.
 """
 
 from __future__ import annotations
@@ -12,25 +12,43 @@ from typing import Any
 
 import pytest
 
+from nodes.ledger.execution import Ledger
 from tests.stored.outputs import json_keys
 from tests.stored.releases import STORED
-from tests.stored.runs import RUNS, VERBS, flat
+from tests.stored.runs import GOVERNED, RUNS, VERBS, flat
 from tests.unit.chain.edits import execute
 from tests.unit.cli.conftest import Chainsim
 
-SAMPLES = STORED / "54e9525"
-PROOFS = {"payment": "invoice-1", "holding": "bob"}
+SOURCES = {"54e9525": VERBS, "696ca9d": GOVERNED}
+"""The run from which each release made its samples."""
+PROOFS = {
+    ("54e9525", "payment"): "invoice-1",
+    ("54e9525", "holding"): "bob",
+    ("696ca9d", "payment"): "invoice-1",
+    ("696ca9d", "asset"): "BILL",
+}
 """The argument of ``show`` for each stored proof."""
+PAGES = {
+    ("54e9525", "payment"): "invoice-1",
+    ("696ca9d", "statement"): "ann",
+    ("696ca9d", "programme"): "programme",
+}
+"""The argument of ``show`` for each stored JSON output."""
 PROSE = frozenset({"sentence", "notes", "line", "text"})
 """The fields with text for people, whose wording may change."""
 
 
-@pytest.fixture(autouse=True)
-def samples(tmp_path: Path) -> None:
-    """Copies the samples into the working folder, so that outputs name the recorded paths."""
-    shutil.copytree(RUNS[VERBS], tmp_path / VERBS)
-    for name in ("genesis.json", "payment-proof.json", "holding-proof.json"):
-        shutil.copy(SAMPLES / name, tmp_path)
+@pytest.fixture
+def run(commit: str, tmp_path: Path) -> str:
+    """Copies a release's samples into the working folder, and returns the name of their run.
+
+    Outputs then name the recorded paths.
+    """
+    name, samples = SOURCES[commit], STORED / commit
+    shutil.copytree(RUNS[name], tmp_path / name)
+    for file in (samples / "genesis.json", *samples.glob("*-proof.json")):
+        shutil.copy(file, tmp_path)
+    return name
 
 
 def json_output(chainsim: Chainsim, *arguments: str) -> Any:
@@ -39,57 +57,83 @@ def json_output(chainsim: Chainsim, *arguments: str) -> Any:
     return json.loads(done.stdout)
 
 
-def assert_keeps_fields_and_values(current: Any, sample: str) -> None:
-    released = json.loads((SAMPLES / sample).read_bytes())
+def assert_keeps_fields_and_values(current: Any, commit: str, sample: str) -> None:
+    released = json.loads((STORED / commit / sample).read_bytes())
     assert sorted(set(json_keys(released)) - set(json_keys(current))) == []
     facts = {path: value for path, value in flat(released) if PROSE.isdisjoint(path.split("."))}
     values = dict(flat(current))
     assert {path: values.get(path) for path in facts} == facts
 
 
-@pytest.mark.parametrize("kind", PROOFS)
-def test_a_released_proof_still_proves_its_recorded_fact(chainsim: Chainsim, kind: str) -> None:
+@pytest.mark.usefixtures("run")
+@pytest.mark.parametrize(("commit", "kind"), list(PROOFS))
+def test_a_released_proof_still_proves_its_recorded_fact(
+    chainsim: Chainsim, commit: str, kind: str
+) -> None:
     verified = json_output(chainsim, "verify", f"{kind}-proof.json", "--genesis", "genesis.json")
-    assert_keeps_fields_and_values(verified, f"{kind}-verified.json")
+    assert_keeps_fields_and_values(verified, commit, f"{kind}-verified.json")
 
 
-@pytest.mark.parametrize("kind", PROOFS)
+@pytest.mark.parametrize(("commit", "kind"), list(PROOFS))
 def test_a_new_proof_from_a_stored_run_proves_the_same_fact_under_the_released_genesis(
-    chainsim: Chainsim, kind: str
+    chainsim: Chainsim, run: str, commit: str, kind: str
 ) -> None:
     proof = f"{kind}-proof.json"
     Path(proof).unlink()
-    done = chainsim("show", VERBS, PROOFS[kind], "--proof", proof)
+    done = chainsim("show", run, PROOFS[commit, kind], "--proof", proof)
     assert done.returncode == 0, done.stderr
     verified = json_output(chainsim, "verify", proof, "--genesis", "genesis.json")
-    assert_keeps_fields_and_values(verified, f"{kind}-verified.json")
+    assert_keeps_fields_and_values(verified, commit, f"{kind}-verified.json")
 
 
-def test_a_stored_run_exports_its_released_genesis(chainsim: Chainsim) -> None:
-    done = chainsim("export", VERBS, "--format", "genesis", "-o", "new.json")
+@pytest.mark.parametrize("commit", SOURCES)
+def test_a_stored_run_exports_its_released_genesis(
+    chainsim: Chainsim, run: str, commit: str
+) -> None:
+    done = chainsim("export", run, "--format", "genesis", "-o", "new.json")
     assert done.returncode == 0, done.stderr
-    assert_keeps_fields_and_values(json.loads(Path("new.json").read_bytes()), "genesis.json")
+    exported = json.loads(Path("new.json").read_bytes())
+    assert_keeps_fields_and_values(exported, commit, "genesis.json")
 
 
-def test_verify_gives_the_released_json_for_a_stored_run(chainsim: Chainsim) -> None:
-    assert_keeps_fields_and_values(json_output(chainsim, "verify", VERBS), "chain-verified.json")
+@pytest.mark.parametrize("commit", SOURCES)
+def test_verify_gives_the_released_json_for_a_stored_run(
+    chainsim: Chainsim, run: str, commit: str
+) -> None:
+    verified = json_output(chainsim, "verify", run)
+    assert_keeps_fields_and_values(verified, commit, "chain-verified.json")
 
 
-def test_show_gives_the_released_json_for_a_stored_payment(chainsim: Chainsim) -> None:
-    shown = json_output(chainsim, "show", VERBS, "invoice-1")
-    assert_keeps_fields_and_values(shown, "payment-shown.json")
+@pytest.mark.parametrize(("commit", "kind"), list(PAGES))
+def test_show_gives_the_released_json_for_a_stored_run(
+    chainsim: Chainsim, run: str, commit: str, kind: str
+) -> None:
+    shown = json_output(chainsim, "show", run, PAGES[commit, kind])
+    assert_keeps_fields_and_values(shown, commit, f"{kind}-shown.json")
+
+
+@pytest.mark.parametrize("commit", ["696ca9d"])
+def test_show_reads_a_released_final_state_without_executing_a_block(
+    chainsim: Chainsim, monkeypatch: pytest.MonkeyPatch, run: str, commit: str
+) -> None:
+    """If the stored state were unreadable, ``show`` would get the same result from the blocks."""
+    monkeypatch.delattr(Ledger, "execute_block")
+    shown = json_output(chainsim, "show", run, "programme")
+    assert_keeps_fields_and_values(shown, commit, "programme-shown.json")
 
 
 @pytest.mark.parametrize(
-    "edit",
+    ("commit", "edit"),
     [
-        "UPDATE origin SET tip = tip - 1",
-        "DELETE FROM batches WHERE height = 13",
-        "DELETE FROM checkpoints WHERE height = 16",
+        ("54e9525", "UPDATE origin SET tip = tip - 1"),
+        ("54e9525", "DELETE FROM batches WHERE height = 13"),
+        ("54e9525", "DELETE FROM checkpoints WHERE height = 16"),
+        ("696ca9d", "DELETE FROM state WHERE kind = 'balance'"),
+        ("696ca9d", "DELETE FROM checkpoints WHERE height = 60"),
     ],
 )
 def test_verify_finds_an_edit_of_the_tables_that_it_relies_on(
-    chainsim: Chainsim, tmp_path: Path, edit: str
+    chainsim: Chainsim, tmp_path: Path, run: str, edit: str
 ) -> None:
-    execute(tmp_path / VERBS, edit)
-    assert json.loads(chainsim("verify", VERBS, "--json").stdout)["intact"] is False
+    execute(tmp_path / run, edit)
+    assert json.loads(chainsim("verify", run, "--json").stdout)["intact"] is False

@@ -12,7 +12,9 @@ intraday credit under rules version 7, and the fork of a ``chainsim.Node``. ``e9
 nodes and standby sites. ``d26e56b/`` has forks with their branches, one with a chain that mixes
 them, and the faults ``diverge`` and ``sites``. ``c971011/`` has the attacks of coalitions, and a
 user's checks. ``54e9525/`` has schema 5 with verbs, rules version 8, an outsider, and the tables
-that verification needs. Stored samples never change; each release adds a folder.
+that verification needs. ``696ca9d/`` has schema 6 with verbs of governance and ``trades``, rules
+version 9, the signed final state, and a fork under too small a quorum. Stored samples never change;
+each release adds a folder.
 """
 
 from __future__ import annotations
@@ -45,6 +47,7 @@ from tests.stored.runs import (
     EXTERNALS,
     FORK,
     FRIDAY,
+    GOVERNED,
     INVESTIGATED_BESU,
     LATE,
     LATER_BESU,
@@ -61,6 +64,7 @@ from tests.stored.runs import (
     REAL,
     RETAIL,
     RUNS,
+    SMALL_QUORUM,
     SPENT_TWICE,
     STANDBY,
     TENDERMINT,
@@ -84,6 +88,7 @@ FORKED = (
     BOND_FORK,
     MIXED,
     SPENT_TWICE,
+    SMALL_QUORUM,
 )
 
 LONG = sized((COUPON, OVERSEAS, LATER_OVERSEAS, RETAIL, FRIDAY), ())
@@ -100,7 +105,9 @@ def run(request: pytest.FixtureRequest, tmp_path: Path) -> str:
 REPORTED = (FORK, REAL, RETAIL, EXTERNAL, RAFT, OVERSEAS, ABSENCE, NAMED, EXTENDED, CREDIT, STANDBY)
 
 
-@pytest.mark.parametrize("run", sized([*REPORTED, MIXED, OWN_CHECK, VERBS], RUNS), indirect=True)
+@pytest.mark.parametrize(
+    "run", sized([*REPORTED, MIXED, OWN_CHECK, VERBS, GOVERNED], RUNS), indirect=True
+)
 def test_the_report_of_a_stored_run_shows_its_recorded_summary(
     chainsim: Chainsim, run: str
 ) -> None:
@@ -304,6 +311,7 @@ def test_a_stored_run_is_loaded_with_its_recorded_chain_id(chainsim: Chainsim, r
     scenario = load_recorded(Path("runs", run))
     genesis = make_genesis(scenario, Keys(scenario.seed, scenario.consensus.signatures))
     earlier_rules = {TENDERMINT: 4, LATE: 5, NODE: 4, STANDBY: 5}  # their schemas' defaults
+    earlier_rules[SMALL_QUORUM] = 8
     earlier_rules |= dict.fromkeys((BOND_FORK, MIXED, DIVERGED, BOTH_SITES), 5)
     earlier_rules |= dict.fromkeys((SPENT_TWICE, ESCAPED, OWN_CHECK, LICENSOR), 5)
     recorded = earlier_rules.get(run, RULES_VERSIONS[RUNS[run].parent.name])

@@ -30,6 +30,7 @@ ARGUMENTS = {
     "d26e56b": "standby-day.toml --targets city:islamabad,bank-a",
     "c971011": "standby-day.toml --targets city:islamabad,bank-a",
     "54e9525": "standby-day.toml --targets city:islamabad,bank-a",
+    "696ca9d": "standby-day.toml --targets city:islamabad,bank-a",
 }
 """The scenario and the targets of each release's test."""
 RELEASES = releases_with(INTERRUPTED)

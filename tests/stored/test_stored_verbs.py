@@ -1,4 +1,4 @@
-"""Scenario files of schema 5 that release 0.12.0 ran or saved keep their results."""
+"""Scenario files of schemas 5 and 6 that a release ran or saved keep their results."""
 
 from __future__ import annotations
 
@@ -9,9 +9,10 @@ import pytest
 
 import chainsim as api
 from tests.stored.releases import STORED
-from tests.stored.runs import OUTSIDER, RUNS, VERBS
+from tests.stored.runs import GOVERNED, OUTSIDER, RUNS, TRADING, VERBS
 
 SAMPLES = STORED / "54e9525"
+LATER_SAMPLES = STORED / "696ca9d"
 
 
 def holdings(run: api.Run) -> dict[tuple[str, str, str], int]:
@@ -28,6 +29,31 @@ def test_released_verbs_end_with_their_recorded_balances(tmp_path: Path, file: s
     repeated = api.run(SAMPLES / file, out=tmp_path)
     assert (repeated.exit_code, repeated.summary.rules_version) == (0, 8)
     assert holdings(repeated) == holdings(api.open_run(RUNS[VERBS]))
+
+
+@pytest.mark.parametrize(
+    ("file", "name"),
+    [
+        ("governed.toml", GOVERNED),
+        (f"{GOVERNED}/scenario.toml", GOVERNED),
+        (f"{TRADING}/scenario.toml", TRADING),
+    ],
+    ids=["governed", "governed-resolved", "trading-resolved"],
+)
+def test_released_governance_and_trades_end_with_their_recorded_balances(
+    tmp_path: Path, file: str, name: str
+) -> None:
+    repeated = api.run(LATER_SAMPLES / file, out=tmp_path)
+    assert (repeated.exit_code, repeated.summary.rules_version) == (0, 9)
+    assert holdings(repeated) == holdings(api.open_run(RUNS[name]))
+
+
+def test_released_governance_admits_one_validator_and_then_expels_another() -> None:
+    for run in (api.open_run(RUNS[GOVERNED]), api.run(RUNS[GOVERNED] / "scenario.toml")):
+        changes = [
+            (change.joined, change.left) for change in run.summary.highlights.reconfigurations
+        ]
+        assert changes == [(("exchange-c",), ()), ((), ("exchange-b",))]
 
 
 def test_the_scenario_that_a_failed_test_saved_runs_to_its_end_and_pays_a_reference_once(

@@ -19,8 +19,9 @@ MIXED = (
     runs.NODE,
     runs.MIXED,
 )
-COMPLETE = (runs.VERBS, runs.OUTSIDER, runs.LICENSOR)
+COMPLETE = (runs.VERBS, runs.OUTSIDER, runs.LICENSOR, runs.GOVERNED, runs.TRADING)
 """The runs since 0.12.0, which store their origin, signed requests and checkpoints."""
+INCOMPLETE = [name for name in runs.RUNS if name not in (*COMPLETE, runs.SMALL_QUORUM)]
 
 
 @pytest.mark.parametrize("name", COMPLETE)
@@ -29,7 +30,13 @@ def test_a_stored_run_with_its_signed_requests_passes_completely(name):
     assert (result.intact, result.complete) == (True, True)
 
 
-@pytest.mark.parametrize("name", [name for name in runs.RUNS if name not in COMPLETE])
+def test_a_stored_run_with_too_small_a_quorum_fails_at_its_first_certificate():
+    result = verify_folder(runs.RUNS[runs.SMALL_QUORUM])
+    assert (result.intact, result.problem.height) == (False, 1)
+    assert "consensus.quorum = 2" in result.problem.message
+
+
+@pytest.mark.parametrize("name", INCOMPLETE)
 def test_a_stored_run_passes_incompletely_unless_it_mixes_branches(name):
     result = verify_folder(runs.RUNS[name])
     assert (result.intact, result.complete) == (name not in MIXED, False)
