@@ -66,7 +66,4 @@ def test_old_paths_hold_if_a_program_uses_chainsim_before_it_starts_pytest(tmp_p
         "import sys, chainsim.trace, pytest\n"
         "sys.exit(pytest.main(['-q', '-p', 'chainsim.pytest_plugin', 'test_paths.py']))"
     )
-    done = subprocess.run(
-        [sys.executable, "-c", program], cwd=tmp_path, env=environment(), capture_output=True
-    )
-    assert done.returncode == 0, done.stdout
+    subprocess.run([sys.executable, "-c", program], cwd=tmp_path, env=environment(), check=True)

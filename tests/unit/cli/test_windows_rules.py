@@ -13,7 +13,6 @@ import pytest
 from chainsim import system
 from chainsim.chain import database
 from chainsim.exit_codes import Interrupted
-from chainsim.results import run_folder
 from chainsim.runs import new_folder
 from chainsim.system import files
 
@@ -23,7 +22,7 @@ LOCKED = PermissionError(errno.EACCES, "Access is denied")
 @pytest.fixture
 def windows(monkeypatch):
     """Applies the rules of Windows to files alone, without waiting."""
-    for module in (files, run_folder):
+    for module in (files, new_folder):
         monkeypatch.setattr(module, "system", Mock(system, IS_WINDOWS=True))
     monkeypatch.setattr(files, "sleep", Mock())
 
