@@ -52,14 +52,14 @@ if TYPE_CHECKING:
     from chainsim.api.capacity import Capacity
     from chainsim.api.costs import Costs
     from chainsim.api.functions import attack, load, open_run, run, stress, sweep, vary
+    from chainsim.api.node import Node
     from chainsim.api.party import AsyncParty, Party
     from chainsim.api.planning import capacity, costs, seats
     from chainsim.api.results import Run, Sweep, Variation
     from chainsim.api.seats import Seats
     from chainsim.api.stress import StressTest
     from chainsim.api.table import Table
-    from chainsim.exit_codes import Refused
-    from chainsim.external.node import Node
+    from chainsim.support.exit_codes import Refused
     from nodes.byzantine.users import Attack
     from scenarios.schema import Scenario
     from scenarios.users_checks import Block, Check, ViewChange, Vote
@@ -78,11 +78,11 @@ else:
         "Costs": "chainsim.api.costs",
         "Seats": "chainsim.api.seats",
         "StressTest": "chainsim.api.stress",
-        "Node": "chainsim.external.node",
+        "Node": "chainsim.protocols.external.node",
         "AsyncParty": "chainsim.api.party",
         "Party": "chainsim.api.party",
         "Table": "chainsim.api.table",
-        "Refused": "chainsim.exit_codes",
+        "Refused": "chainsim.support.exit_codes",
         "Scenario": "scenarios.schema",
     }
 

@@ -16,10 +16,11 @@ from typing import Final
 PACKAGES: Final = ("consensus", "nodes", "scenarios", "chainsim")
 SELF_CONTAINED: Final = frozenset(
     {
-        *("pytest_plugin", "__main__", "exit_codes", "output_files", "text", "text.foreign"),
-        *("cli", "cli.entry", "cli.installation", "cli.output", "cli.own_protocol"),
-        *("standard_streams", "wall_clock", "system", "system.descriptors", "system.files"),
-        *("system.kernel32", "system.signals", "system.terminal"),
+        *("pytest_plugin", "__main__", "cli", "cli.entry", "cli.installation", "cli.output"),
+        *("cli.own_protocol", "support", "support.exit_codes", "support.output_files"),
+        *("support.standard_streams", "support.text", "support.text.foreign", "support.wall_clock"),
+        *("support.system", "support.system.descriptors", "support.system.files"),
+        *("support.system.kernel32", "support.system.signals", "support.system.terminal"),
     }
 )
 """The modules that load without the other packages: the plugin, and what the command line needs to

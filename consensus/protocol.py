@@ -384,7 +384,7 @@ def known(name: str) -> Declaration:
 
 
 def is_external(name: str) -> bool:
-    """Whether ``chainsim/external`` hosts the protocol: a command, or a ``chainsim.Node``."""
+    """Whether chainsim hosts the protocol as an external one: a command, or a ``chainsim.Node``."""
     if name in PROTOCOLS:
         return False
     return command_of(name) is not None or known(name).log_record is DiskRecord

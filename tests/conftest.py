@@ -112,7 +112,7 @@ def _session_settings(tmp_path_factory: pytest.TempPathFactory) -> Generator[Non
         patch.setenv("TMPDIR", root)
         patch.setattr(tempfile, "tempdir", root)
         # Results are saved after a time limit, however slow the machine is.
-        patch.setattr("chainsim.stopping.GRACE_S", 600.0)
+        patch.setattr("chainsim.support.stopping.GRACE_S", 600.0)
         yield
 
 

@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Final
 
-from chainsim.selftest import ROOT
-from chainsim.selftest.bench import runner
-from chainsim.selftest.bench.measure import Row
+from chainsim.cli.selftest import ROOT
+from chainsim.cli.selftest.bench import runner
+from chainsim.cli.selftest.bench.measure import Row
 
 SAVED: Final = ROOT / "tests/measured/bench.json"
 ROUNDS: Final = 3

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import subprocess
 
-from chainsim.selftest import ROOT
+from chainsim.cli.selftest import ROOT
 
 
 def commit() -> str:

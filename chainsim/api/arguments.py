@@ -11,7 +11,7 @@ from typing import Final
 from chainsim.api import loading
 from chainsim.api.loading import Source
 from chainsim.api.values import plain
-from chainsim.exit_codes import Refused
+from chainsim.support.exit_codes import Refused
 from scenarios.files.summary import FileSummary
 from scenarios.schema import Scenario
 from scenarios.units import UnitError, parse_duration

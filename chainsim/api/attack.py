@@ -10,19 +10,20 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim import __version__, stopping
-from chainsim.attack_testing.demonstration import Conditions, demonstrate
-from chainsim.attack_testing.findings import findings_of
-from chainsim.attack_testing.market import AttackedMarket
-from chainsim.attack_testing.plans import AttackPlan, Planner, untried
-from chainsim.attack_testing.values import Aim, GoalResult, Untried
-from chainsim.attack_testing.wording import AttackWording
-from chainsim.exit_codes import ExitCode, Refused, writing
+from chainsim import __version__
 from chainsim.explore.sweep.workers import workers
-from chainsim.output_files import write_or_refuse
 from chainsim.report.templates import environment
 from chainsim.runs.idle_cost import long_test_warning
-from chainsim.stress_testing.runs import Progress
+from chainsim.studies.attack.demonstration import Conditions, demonstrate
+from chainsim.studies.attack.findings import findings_of
+from chainsim.studies.attack.market import AttackedMarket
+from chainsim.studies.attack.plans import AttackPlan, Planner, untried
+from chainsim.studies.attack.values import Aim, GoalResult, Untried
+from chainsim.studies.attack.wording import AttackWording
+from chainsim.studies.stress.runs import Progress
+from chainsim.support import stopping
+from chainsim.support.exit_codes import ExitCode, Refused, writing
+from chainsim.support.output_files import write_or_refuse
 from consensus.protocol import PROTOCOLS
 from scenarios.loader import brief_toml
 from scenarios.market.genesis import has_assets
@@ -104,7 +105,7 @@ class AttackJob:
         """Write the sheet on the results so far, and return its findings and sentences."""
         findings = findings_of(self.market, list(self.rows.values()))
         wording = AttackWording(findings, self.market.scenario)
-        templates = environment("chainsim.attack_testing", "chainsim.stress_testing.page")
+        templates = environment("chainsim.studies.attack", "chainsim.studies.stress.page")
         named = AttackWording(findings, self.market.scenario, self.market.names)
         sheet = templates.get_template(PAGE).render(wording=named, version=__version__)
         if self._is_complete:

@@ -10,8 +10,8 @@ from pathlib import Path
 from typing import Final
 
 from chainsim.api.chains import read_genesis, stored_summary, validator_chain, verify_folder
-from chainsim.browse.reader import Chain
-from chainsim.browse.source import Source
+from chainsim.chain.browse.reader import Chain
+from chainsim.chain.browse.source import Source
 from chainsim.chain.verdict import Verification
 from chainsim.results import run_folder
 from chainsim.results.summary import RunSummary

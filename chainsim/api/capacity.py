@@ -9,15 +9,15 @@ from functools import partial
 from typing import Final
 
 from chainsim.api.results import Variation
-from chainsim.exit_codes import ExitCode, Refused
 from chainsim.explore.sweep.workers import require_importable, workers
-from chainsim.planning.capacity import Capacity as OneSeed
-from chainsim.planning.capacity import CapacitySearch, Steps, Trial
-from chainsim.planning.steady_load import LENGTHENING, MAX_REQUESTS
-from chainsim.planning.variation import Limit, Point, Row, Search, measure, parse_limit
-from chainsim.stopping import POLL_S, Abandoned, checkpoint, is_interrupted, time_limit
-from chainsim.stress_testing.runs import seeded
-from chainsim.text.quantities import long_duration, per_second, seconds
+from chainsim.studies.planning.capacity import Capacity as OneSeed
+from chainsim.studies.planning.capacity import CapacitySearch, Steps, Trial
+from chainsim.studies.planning.steady_load import LENGTHENING, MAX_REQUESTS
+from chainsim.studies.planning.variation import Limit, Point, Row, Search, measure, parse_limit
+from chainsim.studies.stress.runs import seeded
+from chainsim.support.exit_codes import ExitCode, Refused
+from chainsim.support.stopping import POLL_S, Abandoned, checkpoint, is_interrupted, time_limit
+from chainsim.support.text.quantities import long_duration, per_second, seconds
 from scenarios import shell
 from scenarios.metrics import DURATION, METRICS, shown
 from scenarios.schema import Scenario

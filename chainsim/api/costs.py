@@ -12,14 +12,14 @@ from msgspec.structs import astuple, replace
 from chainsim.api.arguments import whole_number
 from chainsim.api.results import Outcome
 from chainsim.api.table import Table
-from chainsim.exit_codes import ExitCode, Refused
-from chainsim.planning.cost_figures import Costs as Figures
-from chainsim.planning.cost_figures import YearCosts
-from chainsim.planning.costs import measure, measure_trades
-from chainsim.planning.horizon import DAY_US, MAX_YEARS, YEAR_DAYS, Period, horizon_of
-from chainsim.planning.trades import Kind, Trades
 from chainsim.runs.forecast import Watch
-from chainsim.text.quantities import byte_count, long_duration, percent, plural
+from chainsim.studies.planning.cost_figures import Costs as Figures
+from chainsim.studies.planning.cost_figures import YearCosts
+from chainsim.studies.planning.costs import measure, measure_trades
+from chainsim.studies.planning.horizon import DAY_US, MAX_YEARS, YEAR_DAYS, Period, horizon_of
+from chainsim.studies.planning.trades import Kind, Trades
+from chainsim.support.exit_codes import ExitCode, Refused
+from chainsim.support.text.quantities import byte_count, long_duration, percent, plural
 from scenarios.schema import Scenario, declared
 from scenarios.workload.base import HOUR_US
 from scenarios.workload.days import Days

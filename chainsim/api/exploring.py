@@ -15,7 +15,6 @@ from chainsim.api.findings import Observer, Saver, keep_regression
 from chainsim.api.loading import for_full_runs, load
 from chainsim.api.sweep_plan import Plan, job_for
 from chainsim.api.worst_attacks import worst_of
-from chainsim.exit_codes import ExitCode, decisive
 from chainsim.explore.generate.budget import explorable
 from chainsim.explore.sweep.failures import Group
 from chainsim.explore.sweep.job import Job
@@ -25,11 +24,12 @@ from chainsim.explore.sweep.runner import Sweep, sweep
 from chainsim.explore.sweep.search import Search
 from chainsim.explore.sweep.strategies import scenario_of
 from chainsim.explore.sweep.workers import require_importable, workers
-from chainsim.external.protocol_code import UNKNOWN
+from chainsim.protocols.external.protocol_code import UNKNOWN
 from chainsim.runs.baseline import SHARED
 from chainsim.runs.new_folder import require_room
-from chainsim.stopping import Abandoned, is_interrupted, left_s, shorten_limit, time_limit
-from chainsim.text.quantities import plural
+from chainsim.support.exit_codes import ExitCode, decisive
+from chainsim.support.stopping import Abandoned, is_interrupted, left_s, shorten_limit, time_limit
+from chainsim.support.text.quantities import plural
 from scenarios.schema import Scenario, is_long
 from scenarios.users_code import users_code
 

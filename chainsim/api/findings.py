@@ -9,9 +9,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim import wall_clock
 from chainsim.checks.suite import SPECIFICATION
-from chainsim.exit_codes import writing
 from chainsim.explore.generate.market.ledger import LEDGER, as_script
 from chainsim.explore.shrink.listing import as_told, remaining_lines
 from chainsim.explore.shrink.shrinker import Shrunk, Step, shrink
@@ -23,16 +21,18 @@ from chainsim.explore.sweep.outcome import Found, NothingFails, run_scenario
 from chainsim.explore.sweep.runner import Sweep
 from chainsim.explore.sweep.strategies import scenario_of
 from chainsim.explore.sweep.watchdog import watchdog
-from chainsim.external import hash_seed
-from chainsim.external.commands import flag
-from chainsim.output_files import write_or_refuse
+from chainsim.protocols.external import hash_seed
+from chainsim.protocols.external.commands import flag
 from chainsim.results.run_folder import as_argument
 from chainsim.runs import regressions
 from chainsim.runs.build import Simulation
 from chainsim.runs.patience import impatient
 from chainsim.runs.recorded import RunFailed, run_recorded
 from chainsim.simulation.status import Progress
-from chainsim.stopping import Abandoned, checkpoint, grace
+from chainsim.support import wall_clock
+from chainsim.support.exit_codes import writing
+from chainsim.support.output_files import write_or_refuse
+from chainsim.support.stopping import Abandoned, checkpoint, grace
 from consensus.protocol import is_external
 from scenarios import shell
 from scenarios.loader import brief_toml

@@ -37,18 +37,18 @@ from chainsim.api.results import Run, Sweep, Variation, VariationInterrupted
 from chainsim.api.stress import Options, StressJob, StressTest
 from chainsim.api.sweep_plan import MAX_VALIDATORS, Plan
 from chainsim.api.values import Settings, as_text, overrides, plain
-from chainsim.exit_codes import Refused
 from chainsim.explore.sweep.workers import require_importable
-from chainsim.external import commands
-from chainsim.planning.variation import Point
+from chainsim.protocols.external import commands
 from chainsim.report.observed import read_summary
 from chainsim.results import run_folder
 from chainsim.runs.recorded import RunFailed, record, record_steps
-from chainsim.stress_testing.confirmation import ScreenedRuns
-from chainsim.stress_testing.findings.notes import unchecked_runs
-from chainsim.stress_testing.outages.ranges import is_range
-from chainsim.stress_testing.outages.variants import Variants
-from chainsim.stress_testing.runs import MAX_SEED, Runs
+from chainsim.studies.planning.variation import Point
+from chainsim.studies.stress.confirmation import ScreenedRuns
+from chainsim.studies.stress.findings.notes import unchecked_runs
+from chainsim.studies.stress.outages.ranges import is_range
+from chainsim.studies.stress.outages.variants import Variants
+from chainsim.studies.stress.runs import MAX_SEED, Runs
+from chainsim.support.exit_codes import Refused
 from chainsim.trace.recorder import Level
 from consensus.protocol import without_users_code
 from scenarios import shell

@@ -16,13 +16,13 @@ from chainsim.results.money.summary import wording
 from chainsim.results.money.summary.values import Settlements
 from chainsim.results.summary import CheckLine, ExpectationLine, RunSummary
 from chainsim.results.verdict import full_verdict
-from chainsim.text.foreign import harmless
+from chainsim.support.text.foreign import harmless
 from scenarios.expect_spec import Expect
 
 if TYPE_CHECKING:
     from chainsim.explore.sweep.failures import Group
     from chainsim.explore.sweep.report import SweepReport
-    from chainsim.planning.variation import Row
+    from chainsim.studies.planning.variation import Row
 
 Status = Literal["passed", "failure", "error", "skipped"]
 _COUNTS: Final[dict[Status, str]] = {"failure": "failures", "error": "errors", "skipped": "skipped"}

@@ -19,8 +19,8 @@ from chainsim.api.table import Table
 from chainsim.chain import queries
 from chainsim.chain.database import Database, opened
 from chainsim.chain.schema import Row
-from chainsim.exit_codes import Refused
 from chainsim.results.log_table import LogLine
+from chainsim.support.exit_codes import Refused
 from consensus.protocol import without_users_code
 from nodes.ledger.currencies import COMMODITY_UNITS, PKR
 from scenarios.keys import Keys

@@ -10,13 +10,13 @@ from typing import Final, TypeAlias
 import msgspec
 
 from chainsim.api.values import plain
-from chainsim.exit_codes import Refused
-from chainsim.external import commands
+from chainsim.protocols.external import commands
 from chainsim.results import run_folder
 from chainsim.results.run_folder import as_argument
 from chainsim.runs import new_folder
 from chainsim.runs.idle_cost import long_run_warning
 from chainsim.runs.vote_times import timeout_warning
+from chainsim.support.exit_codes import Refused
 from scenarios import loader
 from scenarios.errors import ScenarioErrors
 from scenarios.files.summary import Report

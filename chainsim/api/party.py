@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING, Any, Final, NoReturn, Self, TypeVar
 import trio
 
 from chainsim.api.attributes import PARTY_GROUPS, refuse_unknown
-from chainsim.exit_codes import Refused, require_real_nodes
 from chainsim.processes.deployed import outcomes, reading
 from chainsim.processes.deployed.folder import Folder
 from chainsim.processes.deployed.intents import Result
@@ -21,6 +20,7 @@ from chainsim.processes.deployed.orders import Order, order_of, orders_of, read_
 from chainsim.processes.deployed.shared_client import SharedClient, connected
 from chainsim.processes.deployed.submit import OperatorClient, submit
 from chainsim.processes.deployed.turns import NoTurn, turns_of
+from chainsim.support.exit_codes import Refused, require_real_nodes
 from scenarios.syntax.minor_units import LATER_CODES
 from scenarios.units import UnitError, parse_duration
 from scenarios.verbs.names import Names

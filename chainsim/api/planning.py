@@ -20,9 +20,9 @@ from chainsim.api.costs import Costs, price
 from chainsim.api.loading import Source
 from chainsim.api.seats import Seats
 from chainsim.api.values import Settings, as_text, overrides
-from chainsim.external import commands
-from chainsim.planning.trades import Kind
-from chainsim.planning.variation import Point
+from chainsim.protocols.external import commands
+from chainsim.studies.planning.trades import Kind
+from chainsim.studies.planning.variation import Point
 from scenarios.schema import Scenario
 
 

@@ -12,11 +12,9 @@ from chainsim.api.ledger_tables import Ledger, not_recorded
 from chainsim.api.table import Table, as_html, without_math
 from chainsim.api.varying import csv_lines, rank_cells
 from chainsim.chain.schema import NO_LEDGER
-from chainsim.exit_codes import ExitCode, decisive
 from chainsim.explore.sweep.report import SweepReport, caveats, headline
-from chainsim.planning.medians import by_point, median_figure, seeds_down
-from chainsim.planning.money import PHRASES
-from chainsim.planning.variation import Point, Row
+from chainsim.report.terminal.fork import fork_text
+from chainsim.report.terminal.layout import UNICODE
 from chainsim.results import run_folder
 from chainsim.results.complaints import complaints
 from chainsim.results.money.summary import wording
@@ -25,10 +23,12 @@ from chainsim.results.run_result import RunResult
 from chainsim.results.story.facts import story_of
 from chainsim.results.summary import RunSummary
 from chainsim.results.verdict import counted, full_verdict
-from chainsim.stress_testing.ranking import Ranking
-from chainsim.terminal.fork import fork_text
-from chainsim.terminal.layout import UNICODE
-from chainsim.text.foreign import harmless
+from chainsim.studies.planning.medians import by_point, median_figure, seeds_down
+from chainsim.studies.planning.money import PHRASES
+from chainsim.studies.planning.variation import Point, Row
+from chainsim.studies.stress.ranking import Ranking
+from chainsim.support.exit_codes import ExitCode, decisive
+from chainsim.support.text.foreign import harmless
 from scenarios.files.summary import FileSummary
 from scenarios.metrics import METRICS
 from scenarios.schema import Scenario

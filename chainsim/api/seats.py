@@ -10,7 +10,6 @@ import msgspec
 from msgspec.structs import replace
 
 from chainsim.api.table import Table
-from chainsim.exit_codes import Refused
 from chainsim.results.downtime.wording import cause
 from chainsim.results.validators.coalitions import (
     cities_needed,
@@ -22,6 +21,7 @@ from chainsim.results.validators.coalitions import (
     to_hold_lead,
 )
 from chainsim.runs.failover import yearly_downtime
+from chainsim.support.exit_codes import Refused
 from consensus.types import max_byzantine, max_faulty, quorum_size
 from scenarios.errors import did_you_mean, join
 from scenarios.places.cities import city_matrix, matrix_names

@@ -13,23 +13,23 @@ import msgspec
 from chainsim.api.results import Variation
 from chainsim.api.variation_export import as_csv
 from chainsim.api.varying import rank_cells
-from chainsim.exit_codes import Refused
-from chainsim.output_files import valid_unicode, write_or_refuse
-from chainsim.planning.variation import Point, Row
-from chainsim.stress_testing.confirmation import CONFIRMING, ScreenedRuns
-from chainsim.stress_testing.findings import opening
-from chainsim.stress_testing.findings.analysis import Analysis
-from chainsim.stress_testing.findings.notes import unchecked_runs
-from chainsim.stress_testing.findings.wording import wordings
-from chainsim.stress_testing.journal import Journal
-from chainsim.stress_testing.outages.grid import Load, OutageGrid
-from chainsim.stress_testing.outages.planned import path_of
-from chainsim.stress_testing.outages.variants import Variants, Varied
-from chainsim.stress_testing.page.sheets import stress_page
-from chainsim.stress_testing.ranking import Ranking
-from chainsim.stress_testing.runs import Progress, Runs
-from chainsim.stress_testing.selection import quoted_rows
-from chainsim.text.quantities import long_duration, plural
+from chainsim.studies.planning.variation import Point, Row
+from chainsim.studies.stress.confirmation import CONFIRMING, ScreenedRuns
+from chainsim.studies.stress.findings import opening
+from chainsim.studies.stress.findings.analysis import Analysis
+from chainsim.studies.stress.findings.notes import unchecked_runs
+from chainsim.studies.stress.findings.wording import wordings
+from chainsim.studies.stress.journal import Journal
+from chainsim.studies.stress.outages.grid import Load, OutageGrid
+from chainsim.studies.stress.outages.planned import path_of
+from chainsim.studies.stress.outages.variants import Variants, Varied
+from chainsim.studies.stress.page.sheets import stress_page
+from chainsim.studies.stress.ranking import Ranking
+from chainsim.studies.stress.runs import Progress, Runs
+from chainsim.studies.stress.selection import quoted_rows
+from chainsim.support.exit_codes import Refused
+from chainsim.support.output_files import valid_unicode, write_or_refuse
+from chainsim.support.text.quantities import long_duration, plural
 from scenarios import shell
 
 PAGE: Final = "stress.html"

@@ -7,7 +7,6 @@ from typing import Final
 
 import msgspec
 
-from chainsim.exit_codes import Refused
 from chainsim.explore.generate.budget import CantDraw
 from chainsim.explore.generate.declared import excluded_in, excluded_kinds, named_anyway
 from chainsim.explore.generate.environment import size_problem
@@ -25,7 +24,8 @@ from chainsim.explore.sweep.strategies import DEFAULT, OFFERED, STRATEGIES, WORS
 from chainsim.results.money.valuation import Valuation
 from chainsim.runs.baseline import is_comparison
 from chainsim.runs.variants import lost_checks_note
-from chainsim.stress_testing.outages.variants import require_figure
+from chainsim.studies.stress.outages.variants import require_figure
+from chainsim.support.exit_codes import Refused
 from consensus.errors import ConfigurationError
 from nodes.byzantine import is_users
 from scenarios.errors import did_you_mean

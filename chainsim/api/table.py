@@ -9,8 +9,8 @@ from importlib import import_module
 from itertools import islice
 from typing import Any, Final
 
-from chainsim.exit_codes import Refused
-from chainsim.text.foreign import harmless
+from chainsim.support.exit_codes import Refused
+from chainsim.support.text.foreign import harmless
 
 SHOWN_ROWS: Final = 20
 SHOWN_CHARACTERS: Final = 120

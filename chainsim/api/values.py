@@ -14,7 +14,7 @@ from typing import Any, TypeAlias
 import msgspec
 
 from chainsim.api.frames import as_csv, is_frame
-from chainsim.exit_codes import Refused
+from chainsim.support.exit_codes import Refused
 from scenarios.errors import join
 from scenarios.files.references import FRAME
 from scenarios.syntax.toml_writer import inline, to_document

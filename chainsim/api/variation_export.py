@@ -13,10 +13,10 @@ from msgspec.structs import replace
 
 from chainsim.api.capacity import Capacity
 from chainsim.api.varying import csv_lines
-from chainsim.planning.capacity import Capacity as OneSeed
-from chainsim.planning.money import Money
-from chainsim.planning.variation import Row
-from chainsim.text.foreign import as_cell
+from chainsim.studies.planning.capacity import Capacity as OneSeed
+from chainsim.studies.planning.money import Money
+from chainsim.studies.planning.variation import Row
+from chainsim.support.text.foreign import as_cell
 
 Further = Sequence[dict[str, object]]
 """The cells that a ranking adds to each run; empty if the runs are not ranked."""

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final
 
-from chainsim.planning.money import HARM
-from chainsim.planning.variation import Row
 from chainsim.results.money.summary.values import COLUMNS
-from chainsim.stress_testing.ranking import Ranking
+from chainsim.studies.planning.money import HARM
+from chainsim.studies.planning.variation import Row
+from chainsim.studies.stress.ranking import Ranking
 from scenarios.metrics import METRICS, MONEY_FIGURES, URGENT_FIGURES
 
 FIGURES: Final = (

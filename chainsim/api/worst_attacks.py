@@ -11,7 +11,6 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim import wall_clock
 from chainsim.api.findings import Observer
 from chainsim.explore.generate.strategies.attacks import Attack
 from chainsim.explore.shrink.listing import fault_lines
@@ -21,9 +20,10 @@ from chainsim.explore.sweep.outcome import Outcome
 from chainsim.explore.sweep.runner import Sweep
 from chainsim.explore.sweep.search import Search, Trial
 from chainsim.explore.sweep.worst import SHOWN, Worst, WorstAttack
-from chainsim.output_files import write_or_refuse
 from chainsim.results.run_folder import as_argument
-from chainsim.text.quantities import seconds
+from chainsim.support import wall_clock
+from chainsim.support.output_files import write_or_refuse
+from chainsim.support.text.quantities import seconds
 from nodes.byzantine import is_users
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ByzantineFault

@@ -10,8 +10,8 @@ from typing import Final, Literal
 from weakref import WeakSet
 
 from chainsim.chain.schema import EMPTY_SCHEMA, Row
-from chainsim.exit_codes import Refused
-from chainsim.output_files import ended_in_error
+from chainsim.support.exit_codes import Refused
+from chainsim.support.output_files import ended_in_error
 
 FileCheck = Literal["quick_check", "integrity_check"] | None
 """SQLite's test of a whole file: of its pages, or also of its indexes. None tests only its size."""

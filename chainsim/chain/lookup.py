@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 import msgspec
 
 from chainsim.chain.database import Database
-from chainsim.text.transactions import stored_transaction
+from chainsim.support.text.transactions import stored_transaction
 from consensus.lazy import lazy
 from nodes.ledger.receipts import DVP_EXPIRE
 from nodes.ledger.transactions import Body, Transaction

@@ -9,10 +9,10 @@ from typing import Final
 
 import msgspec
 
-from chainsim.exit_codes import ExitCode
-from chainsim.text.foreign import one_line
-from chainsim.text.prose import listed
-from chainsim.text.quantities import plural
+from chainsim.support.exit_codes import ExitCode
+from chainsim.support.text.foreign import one_line
+from chainsim.support.text.prose import listed
+from chainsim.support.text.quantities import plural
 
 _WIDTH: Final = 80
 

@@ -9,7 +9,7 @@ from typing import Any
 import msgspec
 
 from chainsim.checks.roster import Roster
-from chainsim.text.moments import Clock
+from chainsim.support.text.moments import Clock
 from chainsim.trace.availability import Availability
 from consensus.conduct import Conduct
 from consensus.crypto import Verifier

@@ -12,8 +12,8 @@ from chainsim.checks.base import AtHeight, CheckResult, Text
 from chainsim.checks.context import CheckContext
 from chainsim.checks.money.audit import Audit
 from chainsim.checks.results import ChainProperty, all_receipts
-from chainsim.guard import Guard
-from chainsim.text.quantities import plural
+from chainsim.support.guard import Guard
+from chainsim.support.text.quantities import plural
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Reached, Signed
 from consensus.errors import ReturnedValue

@@ -10,12 +10,12 @@ import rich_click as click
 
 from chainsim.cli import options, output
 from chainsim.cli.scenario_argument import complete, load
-from chainsim.cores import available_cores
-from chainsim.exit_codes import ExitCode, Refused
+from chainsim.support.cores import available_cores
+from chainsim.support.exit_codes import ExitCode, Refused
 from scenarios import shell
 
 if TYPE_CHECKING:
-    from chainsim.attack_testing.wording import AttackWording
+    from chainsim.studies.attack.wording import AttackWording
     from scenarios.schema import Scenario
 
 
@@ -75,7 +75,7 @@ def command(
 
 
 def _list_groups(scenario: Scenario, argument: str, *, as_json: bool) -> None:
-    from chainsim.attack_testing.members import groups_of
+    from chainsim.studies.attack.members import groups_of
 
     validators = [seat.id for seat in scenario.validators]
     groups = {}

@@ -10,15 +10,15 @@ from rich.text import Text
 from chainsim.api import junit
 from chainsim.cli import entry, options, output, own_protocol
 from chainsim.cli.run_output import next_steps, show
-from chainsim.exit_codes import ExitCode, Refused, decisive
+from chainsim.report.terminal.layout import ASCII, COLOURS, UNICODE
 from chainsim.results.complaints import complaints
 from chainsim.results.outcome import outcome_of
 from chainsim.results.run_folder import as_argument
 from chainsim.results.summary import RunSummary
 from chainsim.results.verdict import notes, verdict
 from chainsim.runs.recorded import RunFailed
-from chainsim.terminal.layout import ASCII, COLOURS, UNICODE
-from chainsim.text.quantities import plural
+from chainsim.support.exit_codes import ExitCode, Refused, decisive
+from chainsim.support.text.quantities import plural
 from scenarios.loader import shipped
 from scenarios.schema import Scenario
 
@@ -52,7 +52,7 @@ def command(
     as_json: bool,
 ) -> ExitCode:
     """Validates all scenarios, then runs each with every seed; a failure doesn't stop the rest."""
-    from chainsim.stress_testing.runs import seeded  # a single run needs no worker processes
+    from chainsim.studies.stress.runs import seeded  # a single run needs no worker processes
 
     planned = [
         (source, it) for source, first in _loaded(sources, load) for it in seeded(first, seeds)

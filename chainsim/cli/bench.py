@@ -8,8 +8,8 @@ import rich_click as click
 
 from chainsim.cli import options, output
 from chainsim.cli.installation import run_from_checkout
-from chainsim.exit_codes import ExitCode
-from chainsim.output_files import write_or_refuse
+from chainsim.support.exit_codes import ExitCode
+from chainsim.support.output_files import write_or_refuse
 from scenarios.errors import did_you_mean
 
 
@@ -57,9 +57,9 @@ def command(
         given = {"rows": rows, "save": save, "listing": listing, "as_json": as_json}
         return run_from_checkout("bench --growth", "tools.growth.command", given)
 
-    from chainsim.selftest.bench import runner, table
-    from chainsim.selftest.bench.catalogue import ENTRIES, default_rows
-    from chainsim.selftest.bench.measure import BenchmarkFailed
+    from chainsim.cli.selftest.bench import runner, table
+    from chainsim.cli.selftest.bench.catalogue import ENTRIES, default_rows
+    from chainsim.cli.selftest.bench.measure import BenchmarkFailed
 
     if listing:
         for name, entry in ENTRIES.items():

@@ -9,7 +9,7 @@ from typing import Final
 
 from chainsim.cli import output
 from chainsim.cli.scenario_argument import load
-from chainsim.exit_codes import Refused
+from chainsim.support.exit_codes import Refused
 from nodes.byzantine import BEHAVIOURS
 from scenarios import shell
 from scenarios.by_hand import DEFAULT_AT, FAULT, LIVE, VALIDATORS, example

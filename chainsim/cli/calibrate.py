@@ -11,8 +11,8 @@ from click.exceptions import Exit
 from chainsim.cli import options, output
 from chainsim.cli.options import refusing
 from chainsim.cli.scenario_argument import complete, load
-from chainsim.exit_codes import ExitCode, Refused
-from chainsim.external.commands import require_internal
+from chainsim.protocols.external.commands import require_internal
+from chainsim.support.exit_codes import ExitCode, Refused
 
 TABLES = """\
 [cpu]

@@ -9,8 +9,8 @@ import rich_click as click
 from chainsim.cli import options, output
 from chainsim.cli.options import FOLDER, duration, refusing
 from chainsim.cli.run_output import show
-from chainsim.output_files import write_file
 from chainsim.results.run_folder import GENESIS
+from chainsim.support.output_files import write_file
 
 
 @click.command("collect")

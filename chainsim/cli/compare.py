@@ -11,9 +11,9 @@ import rich_click as click
 
 from chainsim.cli import options, output
 from chainsim.cli.report import needs_extra
-from chainsim.exit_codes import ExitCode, Refused
-from chainsim.output_files import write_or_refuse
 from chainsim.results import run_folder
+from chainsim.support.exit_codes import ExitCode, Refused
+from chainsim.support.output_files import write_or_refuse
 
 if TYPE_CHECKING:
     from rich.console import RenderableType

@@ -9,11 +9,11 @@ import rich_click as click
 
 from chainsim.cli import options, output
 from chainsim.cli.scenario_argument import load
-from chainsim.exit_codes import Refused
 from chainsim.results import run_folder
+from chainsim.support.exit_codes import Refused
 
 if TYPE_CHECKING:
-    from chainsim.planning.trades import Kind
+    from chainsim.studies.planning.trades import Kind
 
 
 @click.command("costs")

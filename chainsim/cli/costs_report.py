@@ -9,10 +9,10 @@ from rich.table import Table
 
 from chainsim.api.costs import Costs as Priced
 from chainsim.cli import output
-from chainsim.planning.cost_figures import Costs, is_between_cities
-from chainsim.planning.horizon import ALWAYS_OPEN
-from chainsim.terminal.layout import grid, section
-from chainsim.text.quantities import byte_count, long_duration, percent, plural
+from chainsim.report.terminal.layout import grid, section
+from chainsim.studies.planning.cost_figures import Costs, is_between_cities
+from chainsim.studies.planning.horizon import ALWAYS_OPEN
+from chainsim.support.text.quantities import byte_count, long_duration, percent, plural
 
 MAX_LINKS: Final = 12
 DISK_PARTS: Final = {

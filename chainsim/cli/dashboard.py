@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from chainsim.cli import output
-from chainsim.exit_codes import Refused
+from chainsim.support.exit_codes import Refused
 from scenarios.units import UnitError
 
 if TYPE_CHECKING:
@@ -34,7 +34,7 @@ def speed_of(text: str | None, *, live: bool) -> int | None:
 
 def time_of(text: str | None, scenario: Scenario, *, live: bool) -> int | None:
     """Parses ``--at`` into microseconds; bare numbers are seconds. Raises ``Refused``."""
-    from chainsim.text.moments import parse_time
+    from chainsim.support.text.moments import parse_time
 
     if text is None:
         return None

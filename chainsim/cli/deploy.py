@@ -9,8 +9,8 @@ import rich_click as click
 from chainsim.cli import options, output
 from chainsim.cli.options import FOLDER, refusing
 from chainsim.cli.scenario_argument import complete, load
-from chainsim.exit_codes import Refused
-from chainsim.external.commands import require_internal
+from chainsim.protocols.external.commands import require_internal
+from chainsim.support.exit_codes import Refused
 from scenarios import shell
 
 

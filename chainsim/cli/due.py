@@ -13,10 +13,10 @@ import rich_click as click
 
 from chainsim.cli import output
 from chainsim.cli.options import refusing
-from chainsim.exit_codes import ExitCode
-from chainsim.output_files import write_or_refuse
-from chainsim.text.amounts import amount
-from chainsim.text.quantities import plural
+from chainsim.support.exit_codes import ExitCode
+from chainsim.support.output_files import write_or_refuse
+from chainsim.support.text.amounts import amount
+from chainsim.support.text.quantities import plural
 
 if TYPE_CHECKING:
     from chainsim.processes.deployed.routine import Due

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Final
 
 from chainsim.cli import output
 from chainsim.cli.scenario_argument import load_recorded
-from chainsim.exit_codes import ExitCode, Refused
 from chainsim.results import run_folder
+from chainsim.support.exit_codes import ExitCode, Refused
 
 if TYPE_CHECKING:
     from chainsim.results.misbehaviour.evidence import EvidenceFile

@@ -12,14 +12,14 @@ import rich_click as click
 
 from chainsim.cli import options, output
 from chainsim.cli.scenario_argument import load
-from chainsim.exit_codes import ExitCode, Refused
-from chainsim.external.commands import require_internal
+from chainsim.protocols.external.commands import require_internal
+from chainsim.support.exit_codes import ExitCode, Refused
 from scenarios import shell
 
 if TYPE_CHECKING:
-    from chainsim.exhaust.bound import Bound
-    from chainsim.exhaust.schedule import Schedule
-    from chainsim.exhaust.search import Coverage
+    from chainsim.explore.exhaust.bound import Bound
+    from chainsim.explore.exhaust.schedule import Schedule
+    from chainsim.explore.exhaust.search import Coverage
 
 UNITS: Final = {"MB": 10**6, "GB": 10**9}
 
@@ -74,9 +74,9 @@ def command(
     """
     if file.endswith(".json"):
         return _replay(Path(file))
-    from chainsim.exhaust.bound import NotExplorable, bound_of, setting_of
-    from chainsim.exhaust.schedule import schedule_of, write
-    from chainsim.exhaust.search import Search, Stop
+    from chainsim.explore.exhaust.bound import NotExplorable, bound_of, setting_of
+    from chainsim.explore.exhaust.schedule import schedule_of, write
+    from chainsim.explore.exhaust.search import Search, Stop
 
     scenario = load(file, overrides)
     require_internal(scenario.consensus.protocol, "exhaust")
@@ -148,7 +148,7 @@ def _show(
     *,
     as_json: bool,
 ) -> None:
-    from chainsim.exhaust.search import Stop
+    from chainsim.explore.exhaust.search import Stop
 
     complete = coverage.stop is Stop.COMPLETE
     if as_json:
@@ -195,7 +195,7 @@ def _show(
 
 
 def _replay(path: Path) -> ExitCode:
-    from chainsim.exhaust.schedule import play, read
+    from chainsim.explore.exhaust.schedule import play, read
 
     schedule = read(path)
     output.write(f"Bound: {schedule.bound.words()}\n")

@@ -12,9 +12,9 @@ import rich_click as click
 
 from chainsim.cli import options, output
 from chainsim.cli.scenario_argument import load
-from chainsim.cores import available_cores
-from chainsim.exit_codes import ExitCode, Refused, decisive
-from chainsim.external.commands import flag
+from chainsim.protocols.external.commands import flag
+from chainsim.support.cores import available_cores
+from chainsim.support.exit_codes import ExitCode, Refused, decisive
 from scenarios import shell
 from scenarios.syntax.overrides import split_values
 
@@ -218,7 +218,7 @@ def seed_range(text: str) -> tuple[int, int]:
 
 def combinations(vary: tuple[str, ...]) -> list[dict[str, str]]:
     """Expand ``--vary`` options into every combination of values, the last changing fastest."""
-    from chainsim.planning.variation import require_small_grid
+    from chainsim.studies.planning.variation import require_small_grid
 
     choices: dict[str, list[str]] = {}
     for option in vary:

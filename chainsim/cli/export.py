@@ -11,10 +11,10 @@ import rich_click as click
 
 from chainsim.cli import options, output
 from chainsim.cli.scenario_argument import load_recorded
-from chainsim.exit_codes import ExitCode, Refused
-from chainsim.output_files import write_file
 from chainsim.results import run_folder
-from chainsim.system.files import require_valid_name
+from chainsim.support.exit_codes import ExitCode, Refused
+from chainsim.support.output_files import write_file
+from chainsim.support.system.files import require_valid_name
 
 if TYPE_CHECKING:
     from chainsim.chain.entries import Chain
@@ -87,8 +87,8 @@ def _export_genesis(run: str, target: Path | None) -> int:
     import msgspec
 
     from chainsim.api.chains import block_source, is_validator, read_genesis
+    from chainsim.chain.proofs.wording import DISCLOSURE
     from chainsim.chain.source import Damage
-    from chainsim.proofs.wording import DISCLOSURE
 
     folder = Path(run)
     if is_validator(folder):  # it has a genesis before it has any block
@@ -190,7 +190,7 @@ def _of_validator(path: Path, format_: str) -> Iterator[_Source]:
 
 def _write(format_: str, origin: _Source, target: Path | None, settings: Path | None) -> list[Path]:
     from chainsim.chain.entries import read_chain
-    from chainsim.export import beancount, goaml, tables, workbook
+    from chainsim.chain.export import beancount, goaml, tables, workbook
 
     folder, source, exports = origin.folder, origin.database, origin.folder / "export"
     if format_ == "csv":
@@ -214,8 +214,8 @@ def _write(format_: str, origin: _Source, target: Path | None, settings: Path | 
 
 def _write_goaml(chain: Chain, genesis: Genesis, place: Path, file: Path | None) -> list[Path]:
     """Writes the reports that are due, and says which defaults applied and what was left out."""
-    from chainsim.export import goaml, goaml_xml
-    from chainsim.export.goaml_settings import Settings, read_settings
+    from chainsim.chain.export import goaml, goaml_xml
+    from chainsim.chain.export.goaml_settings import Settings, read_settings
 
     settings = Settings() if file is None else read_settings(file)
     found = goaml.reports(chain, genesis, settings)

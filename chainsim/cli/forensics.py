@@ -9,9 +9,9 @@ import rich_click as click
 
 from chainsim.cli import options, output
 from chainsim.cli.scenario_argument import reading_recorded
-from chainsim.exit_codes import ExitCode, Refused
-from chainsim.external.commands import require_internal
+from chainsim.protocols.external.commands import require_internal
 from chainsim.results import run_folder
+from chainsim.support.exit_codes import ExitCode, Refused
 from scenarios import shell
 
 if TYPE_CHECKING:
@@ -44,8 +44,8 @@ def command(run: str, as_json: bool) -> int:
 
 def _investigate(folder: Path, scenario: Scenario, lost_code: str, *, as_json: bool) -> int:
     from chainsim.cli.progress import watching
-    from chainsim.forensics import NotReproducible, investigate_run
     from chainsim.results.misbehaviour.evidence import write_found
+    from chainsim.runs.forensics import NotReproducible, investigate_run
     from consensus.protocol import known
 
     require_internal(scenario.consensus.protocol, "forensics")
@@ -119,7 +119,7 @@ def _show(
     *,
     as_json: bool,
 ) -> None:
-    from chainsim.text.prose import sentences
+    from chainsim.support.text.prose import sentences
     from chainsim.trace.unsafe_quorum import NOT_GUILTY, unsafe_quorum
 
     forks, committees = found.findings.forks, found.origin.committees

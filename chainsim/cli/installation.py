@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from chainsim import _packages
-from chainsim.exit_codes import Refused
+from chainsim.support.exit_codes import Refused
 
 
 def problem() -> str:

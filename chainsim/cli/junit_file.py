@@ -8,8 +8,8 @@ from pathlib import Path
 
 from chainsim.api import junit
 from chainsim.cli import options, output
-from chainsim.exit_codes import Refused
-from chainsim.output_files import write_file, write_or_refuse
+from chainsim.support.exit_codes import Refused
+from chainsim.support.output_files import write_file, write_or_refuse
 
 
 @contextmanager

@@ -9,8 +9,8 @@ import rich_click as click
 
 from chainsim.cli import output
 from chainsim.cli.scenario_argument import as_argument
-from chainsim.exit_codes import Refused
-from chainsim.output_files import write_new
+from chainsim.support.exit_codes import Refused
+from chainsim.support.output_files import write_new
 from scenarios import shell
 
 

@@ -10,7 +10,7 @@ from click.exceptions import Exit
 
 from chainsim.cli import output
 from chainsim.cli.options import FOLDER, refusing
-from chainsim.exit_codes import DISK_FULL, ExitCode
+from chainsim.support.exit_codes import DISK_FULL, ExitCode
 
 
 @click.command("node")
@@ -33,12 +33,12 @@ def command(folder: Path, log_level: str, log_json: bool, new_key: bool) -> None
     Logs one line per event to standard error. After a crash or power failure, run the command
     again: the validator recovers from its files and catches up.
     """
-    from chainsim import event_loop
     from chainsim.processes import log
     from chainsim.processes.deployed.diagnosis import WITHOUT_QUORUM, checked_records
     from chainsim.processes.deployed.folder import validator_folder
     from chainsim.processes.deployed.keys import renew
     from chainsim.processes.deployed.service import Service, role_of
+    from chainsim.support import event_loop
 
     with refusing(f"Free some space for {folder}, and run the command again"):
         found = validator_folder(folder)

@@ -13,10 +13,10 @@ import rich_click as click
 from chainsim.cli import output, own_protocol
 from chainsim.cli.entry import disk_full_message
 from chainsim.cli.scenario_argument import offered
-from chainsim.exit_codes import Refused
-from chainsim.output_files import require_writable_folder, valid_unicode
 from chainsim.results import run_folder
-from chainsim.system.files import require_unlocked, require_valid_name
+from chainsim.support.exit_codes import Refused
+from chainsim.support.output_files import require_writable_folder, valid_unicode
+from chainsim.support.system.files import require_unlocked, require_valid_name
 from scenarios.units import UnitError, parse_duration
 
 if TYPE_CHECKING:

@@ -14,9 +14,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from chainsim.cli import own_protocol
-from chainsim.exit_codes import writing as writing  # noqa: PLC0414
-from chainsim.output_files import valid_unicode
-from chainsim.text.foreign import harmless
+from chainsim.support.exit_codes import writing as writing  # noqa: PLC0414
+from chainsim.support.output_files import valid_unicode
+from chainsim.support.text.foreign import harmless
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
@@ -156,7 +156,7 @@ def _local_program(program: str) -> str | None:
 def plain_lines(interval_ns: int) -> Callable[[int, str], None]:
     """A progress callback that prints at most one line per interval, and none in the first."""
     # This module must load even if a user's file hides one of chainsim's packages.
-    from chainsim import wall_clock
+    from chainsim.support import wall_clock
 
     due_ns = wall_clock.now_ns() + interval_ns
 

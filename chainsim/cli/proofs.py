@@ -9,18 +9,18 @@ from typing import TYPE_CHECKING
 from msgspec.structs import asdict
 
 from chainsim.api.chains import read_genesis
+from chainsim.chain.proofs import wording
+from chainsim.chain.proofs.checking import SignedFact, check_proof
+from chainsim.chain.proofs.facts import Unproven
+from chainsim.chain.proofs.file import encoded, is_proof, read_proof
 from chainsim.cli import options, output
-from chainsim.exit_codes import ExitCode, Refused
-from chainsim.output_files import write_or_refuse
-from chainsim.proofs import wording
-from chainsim.proofs.checking import SignedFact, check_proof
-from chainsim.proofs.facts import Unproven
-from chainsim.proofs.file import encoded, is_proof, read_proof
-from chainsim.text.foreign import one_line
+from chainsim.support.exit_codes import ExitCode, Refused
+from chainsim.support.output_files import write_or_refuse
+from chainsim.support.text.foreign import one_line
 from scenarios import shell
 
 if TYPE_CHECKING:
-    from chainsim.browse.values import Shown
+    from chainsim.chain.browse.values import Shown
 
 
 def write_proof(folder: Path, argument: str, found: Shown, target: Path, *, as_json: bool) -> None:

@@ -9,11 +9,11 @@ from rich.console import RenderableType
 from rich.text import Text
 
 from chainsim.cli.variation_table import Column, fitting, shortened, table_of, width_of
-from chainsim.planning.variation import Row
-from chainsim.stress_testing.findings.labels import DATED
-from chainsim.stress_testing.findings.notes import notes
-from chainsim.stress_testing.findings.tables import Grid, StressTables
-from chainsim.stress_testing.ranking import MAX_ASSETS, Ranking
+from chainsim.studies.planning.variation import Row
+from chainsim.studies.stress.findings.labels import DATED
+from chainsim.studies.stress.findings.notes import notes
+from chainsim.studies.stress.findings.tables import Grid, StressTables
+from chainsim.studies.stress.ranking import MAX_ASSETS, Ranking
 
 STYLES: Final = {"good": "dim", "warning": "yellow", "bad": "red"}
 

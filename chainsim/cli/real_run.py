@@ -14,7 +14,6 @@ from chainsim.api import loading
 from chainsim.cli import dashboard, output
 from chainsim.cli.entry import keep_traceback
 from chainsim.cli.progress import watching
-from chainsim.exit_codes import ExitCode, Refused, require_real_nodes
 from chainsim.processes.local.child import ProcessFailed
 from chainsim.processes.local.feasibility import ignored_hardware, simulated_only
 from chainsim.processes.local.feasibility import possible as playable
@@ -22,8 +21,9 @@ from chainsim.processes.local.run import started
 from chainsim.results.summary import RunSummary
 from chainsim.runs.build import Simulation
 from chainsim.runs.recorded import Played, RunFailed, run_recorded
-from chainsim.text.moments import clock_of
-from chainsim.text.quantities import long_duration, plural, seconds
+from chainsim.support.exit_codes import ExitCode, Refused, require_real_nodes
+from chainsim.support.text.moments import clock_of
+from chainsim.support.text.quantities import long_duration, plural, seconds
 from chainsim.trace.recorder import Level, Recorder
 from scenarios.schema import Scenario
 

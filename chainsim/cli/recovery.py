@@ -8,13 +8,13 @@ from typing import Final
 
 from chainsim.cli import output
 from chainsim.cli.scenario_argument import load_recorded
-from chainsim.exit_codes import Refused
-from chainsim.external.commands import require_internal
 from chainsim.processes.deployed.folder import address
 from chainsim.processes.recovery import definition, move
 from chainsim.processes.recovery.definition import MEMBER, SUCCESSOR, Definition
 from chainsim.processes.recovery.rehearsal import rehearse
+from chainsim.protocols.external.commands import require_internal
 from chainsim.results import run_folder
+from chainsim.support.exit_codes import Refused
 from nodes.ledger.kinds import RULES_VERSION
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.succession import first_state

@@ -9,7 +9,7 @@ import rich_click as click
 
 from chainsim.cli import output
 from chainsim.cli.options import FILE, Decorator
-from chainsim.exit_codes import ExitCode, Refused
+from chainsim.support.exit_codes import ExitCode, Refused
 from nodes.ledger.rules import RuleSet
 from scenarios import shell
 

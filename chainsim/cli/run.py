@@ -13,9 +13,9 @@ import rich_click as click
 from chainsim.cli import dashboard, options, output
 from chainsim.cli.run_output import show
 from chainsim.cli.scenario_argument import complete, load
-from chainsim.exit_codes import Refused
-from chainsim.external.commands import require_internal
+from chainsim.protocols.external.commands import require_internal
 from chainsim.runs.new_folder import removed_if_cut
+from chainsim.support.exit_codes import Refused
 
 if TYPE_CHECKING:
     from chainsim.results.summary import RunSummary

@@ -7,8 +7,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from chainsim.cli import options, output
-from chainsim.exit_codes import ExitCode
-from chainsim.external.commands import flag
+from chainsim.protocols.external.commands import flag
+from chainsim.support.exit_codes import ExitCode
 from scenarios import shell
 
 if TYPE_CHECKING:
@@ -26,8 +26,8 @@ def show(summary: RunSummary, scenario: Scenario | None = None, *, as_json: bool
 
         output.write_json(fork_first(summary))
         return
+    from chainsim.report.terminal.summary import print_summary
     from chainsim.results.validators.quorum_wording import has_only_short_certificates
-    from chainsim.terminal.summary import print_summary
     from chainsim.trace.unsafe_quorum import FORKING_RUN
 
     brief = options.is_brief()

@@ -80,7 +80,7 @@ def _previews(scenario: Scenario, read: list[FileSummary | str]) -> dict[int, It
     last = {item.field: index for index, item in enumerate(read) if not isinstance(item, str)}
     if not last:
         return {}
-    from chainsim.terminal.data_files import Preview
+    from chainsim.report.terminal.data_files import Preview
 
     preview = Preview(scenario)
     return {index: preview.of(field) for field, index in last.items()}
@@ -128,14 +128,14 @@ def reading_recorded(folder: Path) -> Iterator[tuple[Scenario, str]]:
 def _adopt_hash_seed(file: Path, *, replaces_fixed: bool) -> None:
     """Starts the command again under a scenario's hash seed, which Python reads only at its start.
     If that is impossible, or the user's own seed is to stay, it only warns."""
-    from chainsim.external import hash_seed
+    from chainsim.protocols.external import hash_seed
 
     seed = hash_seed.recorded_in(file)
     if seed in (None, hash_seed.fixed()):
         return
     if own_protocol.MAY_RESTART.get() and (replaces_fixed or hash_seed.fixed() is None):
         output.note(f"Using PYTHONHASHSEED={seed}, as recorded in {file}.")
-        from chainsim.system.children import restart
+        from chainsim.support.system.children import restart
 
         restart(os.environ | {hash_seed.VARIABLE: str(seed)})
     _warn_once(f"warning: {file} was saved with PYTHONHASHSEED={seed}, so this run may differ")

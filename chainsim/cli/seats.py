@@ -50,8 +50,8 @@ def command(
 
 
 def _show(scenario: Scenario, found: Seats) -> None:
-    from chainsim.terminal.downtime import assumptions_view, downtime_view
-    from chainsim.terminal.seats import committee_view, placement_warning
+    from chainsim.report.terminal.downtime import assumptions_view, downtime_view
+    from chainsim.report.terminal.seats import committee_view, placement_warning
 
     console = output.console()
     for name, members in found.sets.items():

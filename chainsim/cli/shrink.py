@@ -10,10 +10,10 @@ import rich_click as click
 
 from chainsim.cli import options, output
 from chainsim.cli.scenario_argument import as_argument, load_run_or_file
-from chainsim.exit_codes import ExitCode, Refused
-from chainsim.external.commands import flag
+from chainsim.protocols.external.commands import flag
 from chainsim.results.run_folder import RUNS
-from chainsim.stopping import Abandoned, is_interrupted, time_limit
+from chainsim.support.exit_codes import ExitCode, Refused
+from chainsim.support.stopping import Abandoned, is_interrupted, time_limit
 from scenarios import shell
 
 if TYPE_CHECKING:

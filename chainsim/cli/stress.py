@@ -14,8 +14,8 @@ from click.exceptions import Exit
 
 from chainsim.cli import options, output
 from chainsim.cli.scenario_argument import complete, load
-from chainsim.cores import available_cores
-from chainsim.exit_codes import DISK_FULL, ExitCode, Refused
+from chainsim.support.cores import available_cores
+from chainsim.support.exit_codes import DISK_FULL, ExitCode, Refused
 
 if TYPE_CHECKING:
     from chainsim.api.stress import StressJob

@@ -13,16 +13,16 @@ from rich.text import Text
 from chainsim.cli import output
 from chainsim.cli.ranking_table import STYLES
 from chainsim.cli.variation_table import shortened, table_of, width_of
-from chainsim.planning.variation import Row
-from chainsim.stress_testing.findings import opening
-from chainsim.stress_testing.findings.analysis import Analysis
-from chainsim.stress_testing.findings.notes import notes
-from chainsim.stress_testing.findings.statements import statements
-from chainsim.stress_testing.findings.verdicts import losses_without_outage, verdict_on
-from chainsim.stress_testing.findings.wording import Wording, wordings
-from chainsim.stress_testing.page.grid import Grid
-from chainsim.stress_testing.page.method import limits
-from chainsim.text.prose import sentences
+from chainsim.studies.planning.variation import Row
+from chainsim.studies.stress.findings import opening
+from chainsim.studies.stress.findings.analysis import Analysis
+from chainsim.studies.stress.findings.notes import notes
+from chainsim.studies.stress.findings.statements import statements
+from chainsim.studies.stress.findings.verdicts import losses_without_outage, verdict_on
+from chainsim.studies.stress.findings.wording import Wording, wordings
+from chainsim.studies.stress.page.grid import Grid
+from chainsim.studies.stress.page.method import limits
+from chainsim.support.text.prose import sentences
 
 TARGETS: Final = 5
 

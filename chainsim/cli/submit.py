@@ -9,13 +9,13 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 import rich_click as click
 
-from chainsim import standard_streams
 from chainsim.cli import due, options, output, request_file
 from chainsim.cli.options import FOLDER, duration, refusing
-from chainsim.exit_codes import DISK_FULL, ExitCode, Refused
-from chainsim.text.amounts import genesis_units
-from chainsim.text.quantities import seconds
-from chainsim.text.receipts import readable
+from chainsim.support import standard_streams
+from chainsim.support.exit_codes import DISK_FULL, ExitCode, Refused
+from chainsim.support.text.amounts import genesis_units
+from chainsim.support.text.quantities import seconds
+from chainsim.support.text.receipts import readable
 from nodes.ledger.currencies import PKR, commodity_unit
 from nodes.ledger.later_rules import advice
 from nodes.ledger.transactions import decode

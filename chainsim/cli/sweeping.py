@@ -6,7 +6,6 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import partial
 
-from chainsim import wall_clock
 from chainsim.api.findings import Observer
 from chainsim.cli import output
 from chainsim.cli.progress import LINE_NS, display
@@ -14,7 +13,8 @@ from chainsim.explore.shrink.shrinker import Step
 from chainsim.explore.sweep.failures import Group
 from chainsim.explore.sweep.outcome import ALONE
 from chainsim.explore.sweep.runner import Sweep, rounded_rate
-from chainsim.text.quantities import plural
+from chainsim.support import wall_clock
+from chainsim.support.text.quantities import plural
 
 _display = partial(display, line_ns=LINE_NS, estimate=True)
 

@@ -7,25 +7,25 @@ from pathlib import Path
 from typing import Final
 
 from chainsim.api.browsing import chain_of_run
-from chainsim.browse.layout import Screen, Section, text_lines
-from chainsim.browse.values import ROWS
-from chainsim.browse.wording import entry_table
+from chainsim.chain.browse.layout import Screen, Section, text_lines
+from chainsim.chain.browse.values import ROWS
+from chainsim.chain.browse.wording import entry_table
 from chainsim.checks.base import seconds
 from chainsim.cli import output, own_protocol
 from chainsim.cli.scenario_argument import load_recorded
-from chainsim.exit_codes import ExitCode, Refused
-from chainsim.external import ChildFailure
+from chainsim.protocols.external import ChildFailure
+from chainsim.protocols.timeline import selection, stored, view
+from chainsim.protocols.timeline.collector import Collector
+from chainsim.protocols.timeline.steps import Step, Timeline
 from chainsim.report.observed import read_summary
+from chainsim.report.terminal.account import account_lines
 from chainsim.results import run_folder
 from chainsim.results.spans import NEVER_US
 from chainsim.results.summary import RunSummary, from_json
 from chainsim.runs.replay import UNREADABLE, replay
-from chainsim.terminal.account import account_lines
-from chainsim.text.foreign import harmless
-from chainsim.text.moments import parse_time
-from chainsim.timeline import selection, stored, view
-from chainsim.timeline.collector import Collector
-from chainsim.timeline.steps import Step, Timeline
+from chainsim.support.exit_codes import ExitCode, Refused
+from chainsim.support.text.foreign import harmless
+from chainsim.support.text.moments import parse_time
 from scenarios.units import UnitError
 
 LINES: Final = 56

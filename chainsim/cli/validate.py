@@ -6,7 +6,7 @@ import rich_click as click
 
 from chainsim.cli import options, output
 from chainsim.cli.scenario_argument import complete, load
-from chainsim.exit_codes import ExitCode, Refused
+from chainsim.support.exit_codes import ExitCode, Refused
 from scenarios.errors import printable
 
 

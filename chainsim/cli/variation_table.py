@@ -13,19 +13,19 @@ from typing import Final, Literal, get_args
 from rich.table import Table
 from rich.text import Text
 
-from chainsim.planning.capacity import Trial
-from chainsim.planning.medians import (
+from chainsim.studies.planning.capacity import Trial
+from chainsim.studies.planning.medians import (
     by_point,
     in_business_currency,
     median,
     median_figure,
     seeds_down,
 )
-from chainsim.planning.money import Harm
-from chainsim.planning.setting_labels import headings, labels
-from chainsim.planning.variation import Row
-from chainsim.stress_testing.ranking import DELAY, HELD_UP
-from chainsim.text.quantities import long_duration
+from chainsim.studies.planning.money import Harm
+from chainsim.studies.planning.setting_labels import headings, labels
+from chainsim.studies.planning.variation import Row
+from chainsim.studies.stress.ranking import DELAY, HELD_UP
+from chainsim.support.text.quantities import long_duration
 from scenarios.metrics import ESCAPED, METRICS, OVERNIGHT, URGENT_FIGURES
 
 HARMS: Final = {harm: f"money {harm}" for harm in reversed(get_args(Harm))}

@@ -31,20 +31,20 @@ from chainsim.cli.variation_table import (
     tables,
     verdict_of,
 )
-from chainsim.cores import available_cores
-from chainsim.exit_codes import ExitCode, Refused, decisive
-from chainsim.output_files import write_or_refuse
-from chainsim.planning.medians import by_point
-from chainsim.planning.money import PHRASES
-from chainsim.planning.variation import Point, Row
-from chainsim.stress_testing.confirmation import ScreenedRuns
-from chainsim.stress_testing.findings.analysis import Analysis
-from chainsim.stress_testing.outages.ranges import START_PATH, is_range
-from chainsim.stress_testing.outages.variants import Variants, Varied
-from chainsim.stress_testing.ranking import Ranking
-from chainsim.stress_testing.runs import Runs
-from chainsim.stress_testing.selection import leading_rows, quoted_rows
-from chainsim.terminal import layout
+from chainsim.report.terminal import layout
+from chainsim.studies.planning.medians import by_point
+from chainsim.studies.planning.money import PHRASES
+from chainsim.studies.planning.variation import Point, Row
+from chainsim.studies.stress.confirmation import ScreenedRuns
+from chainsim.studies.stress.findings.analysis import Analysis
+from chainsim.studies.stress.outages.ranges import START_PATH, is_range
+from chainsim.studies.stress.outages.variants import Variants, Varied
+from chainsim.studies.stress.ranking import Ranking
+from chainsim.studies.stress.runs import Runs
+from chainsim.studies.stress.selection import leading_rows, quoted_rows
+from chainsim.support.cores import available_cores
+from chainsim.support.exit_codes import ExitCode, Refused, decisive
+from chainsim.support.output_files import write_or_refuse
 from scenarios import shell
 from scenarios.schema import Scenario
 from scenarios.syntax.overrides import split_values
@@ -190,7 +190,7 @@ def _print_in_order(
     else:
         _show(rows, answer)
     if request.chart is not None:
-        from chainsim.report.variation_chart import draw
+        from chainsim.studies.planning.charts.variation_chart import draw
 
         with output.drawing():
             draw(rows, request.chart)
@@ -213,12 +213,12 @@ def _print_ranked(request: Request, variants: Variants, ranking: Ranking) -> Non
             console.print(part, soft_wrap=isinstance(part, Text) and bool(part.no_wrap))
     if request.chart is not None:
         if _is_page(request.chart):
-            from chainsim.stress_testing.page.sheets import stress_page
+            from chainsim.studies.stress.page.sheets import stress_page
 
             page = stress_page(Analysis(ranking, variants.scenarios), repeat)
             write_or_refuse(request.chart, page)
         else:
-            from chainsim.stress_testing.page.heat_map import draw
+            from chainsim.studies.stress.page.heat_map import draw
 
             with output.drawing():
                 draw(ranking, request.chart)

@@ -8,8 +8,8 @@ from pathlib import Path
 import rich_click as click
 
 from chainsim.cli import options, output
-from chainsim.exit_codes import Refused
 from chainsim.results import run_folder
+from chainsim.support.exit_codes import Refused
 
 
 @click.command("verify")
@@ -35,7 +35,7 @@ def command(evidence: str, genesis: Path | None, run: str | None, as_json: bool)
 
     Exits with 0 if it is valid, with 1 if it is readable but wrong, and with 2 if it can't be read.
     """
-    from chainsim.proofs.file import is_proof
+    from chainsim.chain.proofs.file import is_proof
 
     folder = _folder(evidence)
     has_proof = folder is None and is_proof(Path(evidence))

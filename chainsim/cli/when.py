@@ -9,7 +9,7 @@ import rich_click as click
 
 from chainsim.cli import options, output
 from chainsim.cli.scenario_argument import load_run_or_file
-from chainsim.exit_codes import ExitCode, Refused
+from chainsim.support.exit_codes import ExitCode, Refused
 
 if TYPE_CHECKING:
     from rich.console import RenderableType

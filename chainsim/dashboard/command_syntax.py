@@ -5,7 +5,7 @@ from __future__ import annotations
 from itertools import chain
 from typing import Any, Final
 
-from chainsim.exit_codes import Refused
+from chainsim.support.exit_codes import Refused
 from nodes.byzantine import BEHAVIOURS
 from scenarios.errors import by_group, quoted, typing_hint
 from scenarios.faults import FAULTS

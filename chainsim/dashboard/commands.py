@@ -14,11 +14,11 @@ from chainsim.dashboard.command_syntax import (
 from chainsim.dashboard.facts import BlockRow
 from chainsim.dashboard.live_faults import FaultSwitch, kind_of
 from chainsim.dashboard.live_run import LiveRun
-from chainsim.exit_codes import Refused
 from chainsim.runs.live_verbs import SentVerb
 from chainsim.runs.recording import ended
-from chainsim.text.transactions import refusal_line
-from chainsim.text.verbs import remark, stop_reason, unfinished_change, with_unit
+from chainsim.support.exit_codes import Refused
+from chainsim.support.text.transactions import refusal_line
+from chainsim.support.text.verbs import remark, stop_reason, unfinished_change, with_unit
 from nodes.byzantine import BEHAVIOURS
 from nodes.ledger.codes import E_DUP
 from nodes.ledger.transactions import decode

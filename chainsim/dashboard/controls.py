@@ -11,7 +11,7 @@ from chainsim.dashboard.display import Display
 from chainsim.dashboard.live_faults import LIVE_FAULTS, FaultSwitch, LiveFault
 from chainsim.dashboard.live_run import LiveRun
 from chainsim.dashboard.scene import Statement
-from chainsim.exit_codes import Refused
+from chainsim.support.exit_codes import Refused
 
 
 class Controls(Display):

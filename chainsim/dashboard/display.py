@@ -7,7 +7,6 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim import wall_clock
 from chainsim.dashboard import commands, layout, panels
 from chainsim.dashboard.collector import Collector
 from chainsim.dashboard.facts import BlockRow
@@ -27,7 +26,8 @@ from chainsim.dashboard.prompt import Prompt
 from chainsim.dashboard.rows import Row, cells, row, span
 from chainsim.dashboard.scene import Scene, Statement, properties, statements
 from chainsim.dashboard.screen import Cell, FrameHistory
-from chainsim.text.names import shown_node
+from chainsim.support import wall_clock
+from chainsim.support.text.names import shown_node
 from chainsim.trace.quorums import groups
 from consensus.types import Sequence, View
 

@@ -10,9 +10,9 @@ from rich.cells import cell_len
 
 from chainsim.results.story.names import unique_roles
 from chainsim.runs.build import Simulation
-from chainsim.text.amounts import scenario_units
-from chainsim.text.moments import Clock, clock_of
-from chainsim.text.names import shown_node
+from chainsim.support.text.amounts import scenario_units
+from chainsim.support.text.moments import Clock, clock_of
+from chainsim.support.text.names import shown_node
 from consensus.declaration import Declaration
 from consensus.types import Committee, Digest, NodeId, Sequence, View
 from nodes.block import Block

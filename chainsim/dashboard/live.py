@@ -13,7 +13,6 @@ from typing import Final
 
 import trio
 
-from chainsim import event_loop, wall_clock
 from chainsim.dashboard.app import App
 from chainsim.dashboard.rows import Painter
 from chainsim.dashboard.screen import Screen
@@ -25,7 +24,15 @@ from chainsim.dashboard.terminal import (
     shows_unicode,
 )
 from chainsim.simulation.scheduler import gc_disabled
-from chainsim.system.signals import HANG_UP, RESIZE, RESUME, SUSPEND, TERMINATE, suspend_group
+from chainsim.support import event_loop, wall_clock
+from chainsim.support.system.signals import (
+    HANG_UP,
+    RESIZE,
+    RESUME,
+    SUSPEND,
+    TERMINATE,
+    suspend_group,
+)
 
 FRAME_NS: Final = 66_000_000
 """Minimum interval between frames."""

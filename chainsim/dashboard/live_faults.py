@@ -13,9 +13,9 @@ from typing import Final
 import msgspec
 
 from chainsim.dashboard.live_run import LiveRun
-from chainsim.exit_codes import Refused
 from chainsim.results.story.names import city_name
-from chainsim.text.names import shown_node
+from chainsim.support.exit_codes import Refused
+from chainsim.support.text.names import shown_node
 from consensus.declaration import Declaration
 from consensus.external import Packet
 from consensus.types import NodeId, max_faulty

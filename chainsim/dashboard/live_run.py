@@ -13,7 +13,6 @@ from typing import ClassVar, Final
 
 import msgspec
 
-from chainsim import wall_clock
 from chainsim.dashboard.facts import BlockRow, planned, run_info
 from chainsim.dashboard.view_model import ViewModel
 from chainsim.results.run_result import RunResult
@@ -22,6 +21,7 @@ from chainsim.runs.build import Simulation
 from chainsim.runs.legacy import CURRENT, Legacy
 from chainsim.runs.live_plan import extend_plan
 from chainsim.runs.recording import Recording
+from chainsim.support import wall_clock
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Record, Sent
 from chainsim.trace.voting import Voting

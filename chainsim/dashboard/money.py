@@ -16,8 +16,8 @@ import msgspec
 from chainsim.checks.results import all_receipts
 from chainsim.results.money.summary.market import DVP_STEPS, cancelled_by
 from chainsim.results.transactions.request_log import Position, refusals_in
-from chainsim.text.amounts import unit_of
-from chainsim.text.scales import scale_of, spoken
+from chainsim.support.text.amounts import unit_of
+from chainsim.support.text.scales import scale_of, spoken
 from nodes.block import Block
 from nodes.ledger.closed_days import ClosedDays
 from nodes.ledger.execution import Ledger

@@ -5,7 +5,7 @@ from __future__ import annotations
 from chainsim.dashboard.facts import RunInfo
 from chainsim.results.story.permissions import licence_template, seats_clause
 from chainsim.results.summary_parts.highlight_values import LicenceChange, Reconfiguration
-from chainsim.text.prose import listed
+from chainsim.support.text.prose import listed
 from chainsim.trace.records import Record
 
 

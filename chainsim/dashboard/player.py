@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
-from chainsim import wall_clock
 from chainsim.dashboard import breakpoints
 from chainsim.dashboard.auto_pace import AutoPace
 from chainsim.dashboard.breakpoints import BadBreakpoint
@@ -13,7 +12,8 @@ from chainsim.dashboard.live_run import Condition, Goal, LiveRun
 from chainsim.dashboard.pacing import AUTOMATIC, NORMAL, Pace, show_speed
 from chainsim.dashboard.scene import properties
 from chainsim.dashboard.wording import sentence
-from chainsim.text.moments import parse_time
+from chainsim.support import wall_clock
+from chainsim.support.text.moments import parse_time
 from chainsim.trace.records import Executed, Record, Violation
 from scenarios.schema import is_long
 from scenarios.units import UnitError

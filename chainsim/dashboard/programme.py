@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from typing import Final
 
-from chainsim.browse.programme import Token, class_of, programme_of
+from chainsim.chain.browse.programme import Token, class_of, programme_of
 from chainsim.chain.state import LedgerState
 from chainsim.dashboard.live_run import LiveRun
 from chainsim.results.fork.values import Fork

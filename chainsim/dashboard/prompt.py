@@ -8,7 +8,7 @@ from collections.abc import Callable, Sequence
 from os.path import commonprefix
 from typing import Final
 
-from chainsim.exit_codes import Refused
+from chainsim.support.exit_codes import Refused
 
 PASTE: Final = "paste:"
 """The prefix of a key that stands for pasted text."""

@@ -7,13 +7,13 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim import wall_clock
 from chainsim.dashboard.live_run import LiveRun
 from chainsim.results.figures import measure
 from chainsim.results.measured import Measured, worth_showing
 from chainsim.results.money.summary.totals import condense
 from chainsim.results.service.periods import Service
 from chainsim.results.tables import Tables
+from chainsim.support import wall_clock
 from scenarios.metrics import METRICS
 
 ROWS_PER_FRAME: Final = 1_000

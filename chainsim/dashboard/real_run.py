@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import Final, Protocol
 
 from chainsim.dashboard.live_run import LiveRun
-from chainsim.exit_codes import Refused
 from chainsim.results.run_result import RunResult
 from chainsim.runs.build import Simulation
+from chainsim.support.exit_codes import Refused
 from chainsim.trace.records import Executed
 from nodes.ledger.execution import Ledger
 from scenarios.faults import Fault

@@ -7,8 +7,8 @@ from typing import Final
 
 from chainsim.dashboard.live_run import LiveRun
 from chainsim.dashboard.scene import Statement
-from chainsim.exit_codes import ExitCode
 from chainsim.runs.replay import Comparison, comparison_with, legacy_of, recorded_of
+from chainsim.support.exit_codes import ExitCode
 from chainsim.trace.recorder import Recorder
 
 

@@ -16,7 +16,7 @@ from rich.console import Console
 from rich.text import Text
 from rich.theme import Theme
 
-from chainsim.text.foreign import harmless
+from chainsim.support.text.foreign import harmless
 
 Span = tuple[str, str]
 Row = tuple[Span, ...]

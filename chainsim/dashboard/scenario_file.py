@@ -7,7 +7,7 @@ from pathlib import Path
 
 from chainsim.dashboard.facts import planned
 from chainsim.dashboard.live_run import LiveRun
-from chainsim.output_files import write_new
+from chainsim.support.output_files import write_new
 from scenarios.by_hand import changed_by_hand
 from scenarios.loader import resolved_toml
 

@@ -14,9 +14,9 @@ from chainsim.dashboard.scene import Scene, most_common_view
 from chainsim.dashboard.view_causes import fault_words, why
 from chainsim.results.service.periods import OUTAGE_STATES
 from chainsim.results.validators.coalitions import Coalition
-from chainsim.text.names import NODES_NAMED, fit_names
-from chainsim.text.prose import listed, spelled
-from chainsim.text.quantities import plural, seconds
+from chainsim.support.text.names import NODES_NAMED, fit_names
+from chainsim.support.text.prose import listed, spelled
+from chainsim.support.text.quantities import plural, seconds
 from chainsim.trace.inability import Inability
 from consensus.types import NodeId
 from nodes.byzantine import traits_of

@@ -15,8 +15,8 @@ from prompt_toolkit.keys import Keys
 
 from chainsim.dashboard.prompt import PASTE
 from chainsim.dashboard.screen import ENTER, LEAVE
-from chainsim.system import IS_WINDOWS
-from chainsim.system.terminal import RawTerminal, is_terminal
+from chainsim.support.system import IS_WINDOWS
+from chainsim.support.system.terminal import RawTerminal, is_terminal
 
 COLORS: Final = ("truecolor", "24bit")
 

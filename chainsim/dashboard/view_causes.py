@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final, NamedTuple
 
 from chainsim.results.history import History, ViewChange
-from chainsim.text.moments import Clock
+from chainsim.support.text.moments import Clock
 from scenarios.faults import traits_of
 
 RECENT_US: Final = 10_000_000

@@ -19,8 +19,8 @@ from chainsim.dashboard.money import Money
 from chainsim.results.history import ViewChange
 from chainsim.results.permissions import LicenceChanges, licence_steps, reconfigurations
 from chainsim.results.transactions.request_log import RequestLog, refusals_in
-from chainsim.text.amounts import Units
-from chainsim.text.subjects import Subjects
+from chainsim.support.text.amounts import Units
+from chainsim.support.text.subjects import Subjects
 from chainsim.trace import records as trace
 from chainsim.trace.records import (
     Accused,

@@ -8,11 +8,11 @@ from typing import Any, Final
 
 from chainsim.dashboard.facts import RunInfo
 from chainsim.dashboard.notices import Notice
-from chainsim.text.amounts import OUNCES, Units
-from chainsim.text.moments import Clock
-from chainsim.text.names import shown_node
-from chainsim.text.quantities import plural
-from chainsim.text.scales import scale_of
+from chainsim.support.text.amounts import OUNCES, Units
+from chainsim.support.text.moments import Clock
+from chainsim.support.text.names import shown_node
+from chainsim.support.text.quantities import plural
+from chainsim.support.text.scales import scale_of
 from chainsim.trace import records
 from chainsim.trace.records import (
     Accused,

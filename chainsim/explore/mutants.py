@@ -14,7 +14,7 @@ from typing import Final
 
 import msgspec
 
-from chainsim.exit_codes import Refused
+from chainsim.support.exit_codes import Refused
 
 MODULE: Final = "tests.mutants"
 TABLE: Final = "MUTANTS"

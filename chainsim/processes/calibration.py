@@ -19,7 +19,6 @@ import msgspec
 import trio
 from msgspec.structs import replace
 
-from chainsim import event_loop, wall_clock
 from chainsim.processes.certificates import Identity
 from chainsim.processes.endpoint import LOOPBACK, Endpoint
 from chainsim.processes.files import Files
@@ -28,6 +27,7 @@ from chainsim.processes.local.child import ProcessFailed
 from chainsim.processes.local.run import started
 from chainsim.runs.build import build
 from chainsim.runs.setup import Setup
+from chainsim.support import event_loop, wall_clock
 from chainsim.trace.recorder import Recorder
 from consensus.effects import Persist
 from consensus.encoding import encode

@@ -16,11 +16,11 @@ from typing import Any, Final
 import msgspec
 import trio
 
-from chainsim import event_loop
 from chainsim.processes import log
 from chainsim.processes.certificates import Identity, Peer, PeerRejected, peer_of
 from chainsim.processes.frames import Frames, InvalidFrame, frame, receive_one
 from chainsim.processes.gate import Gate, Greeting, OtherNetwork
+from chainsim.support import event_loop
 from consensus.encoding import encode
 from consensus.limits import MAX_MESSAGE_BYTES
 from consensus.messages import Reply, Request

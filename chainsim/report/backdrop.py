@@ -8,7 +8,7 @@ from chainsim.report import style
 from chainsim.report.observed import Observed
 from chainsim.report.style import seconds
 from chainsim.results.history import Lead
-from chainsim.text.names import shown_node
+from chainsim.support.text.names import shown_node
 from consensus.declaration import Declaration
 
 Box = tuple[str, float, float, float, float]

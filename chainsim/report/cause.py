@@ -26,9 +26,9 @@ from chainsim.results.summary import FaultLine, NodeLine
 from chainsim.results.validators.tolerance import shielding, voters_of, worst_coalition
 from chainsim.results.verdict import RESOURCES
 from chainsim.runs.settings import parameters
-from chainsim.text.prose import first_few, listed, sentences, spelled
-from chainsim.text.quantities import long_duration
-from chainsim.text.refusals import refusal
+from chainsim.support.text.prose import first_few, listed, sentences, spelled
+from chainsim.support.text.quantities import long_duration
+from chainsim.support.text.refusals import refusal
 from chainsim.trace.inability import Inability
 from scenarios.schema import conduct
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import Any, Final
 
-from chainsim.text.amounts import Units
-from chainsim.text.quantities import grouped
+from chainsim.support.text.amounts import Units
+from chainsim.support.text.quantities import grouped
 from scenarios.units import UnitError, parse_amount, parse_face, show_amount
 
 _CASH: Final = frozenset({"amount", "tax", "net", "unsold", "settled", "used"})

@@ -8,9 +8,9 @@ import msgspec
 
 from chainsim.results.money.remedy import DELAY_TOLERANCE_US, TOLERANCE
 from chainsim.results.service.periods import Outage
-from chainsim.text.moments import Clock
-from chainsim.text.prose import first_few, listed
-from chainsim.text.quantities import long_duration
+from chainsim.support.text.moments import Clock
+from chainsim.support.text.prose import first_few, listed
+from chainsim.support.text.quantities import long_duration
 
 
 class Halt(msgspec.Struct, frozen=True, kw_only=True):

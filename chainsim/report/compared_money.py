@@ -17,7 +17,7 @@ from chainsim.results.money.summary.values import Column, Settlements, TotalHarm
 from chainsim.results.outcome import outcome_of
 from chainsim.results.story.recovery import interruptions
 from chainsim.results.summary import RunSummary
-from chainsim.text.prose import listed, sentences
+from chainsim.support.text.prose import listed, sentences
 from nodes.ledger.codes import E_FROZEN
 from scenarios.metrics import ESCAPED
 

@@ -13,7 +13,7 @@ from itertools import product
 from typing import Final, NamedTuple
 
 from chainsim.results.story.settings import Settings, targets_of
-from chainsim.text.prose import first_few, listed
+from chainsim.support.text.prose import first_few, listed
 from scenarios.market.raw_genesis import Raw
 from scenarios.units import UnitError, parse_duration
 

@@ -23,7 +23,7 @@ from chainsim.results.story.settings import Settings
 from chainsim.results.story.wording import sentences_of
 from chainsim.results.summary import RunSummary
 from chainsim.results.verdict import verdict
-from chainsim.text.prose import sentences
+from chainsim.support.text.prose import sentences
 from scenarios.metrics import METRICS
 from scenarios.syntax.overrides import parse_path
 

@@ -14,8 +14,8 @@ from markupsafe import Markup
 from chainsim.report.templates import environment
 from chainsim.results.money.summary import wording
 from chainsim.results.money.summary.values import Curve, Settlements
-from chainsim.text.foreign import harmless
-from chainsim.text.moments import Clock
+from chainsim.support.text.foreign import harmless
+from chainsim.support.text.moments import Clock
 
 _TOP_PX: Final = 16
 _BOTTOM_PX: Final = 130

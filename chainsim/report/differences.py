@@ -31,8 +31,8 @@ from chainsim.results.money.summary.values import Line, TotalHarm
 from chainsim.results.story.settings import Settings
 from chainsim.results.summary import RunSummary
 from chainsim.runs.replay import Difference, milestones, record_text
-from chainsim.text.amounts import Units
-from chainsim.text.quantities import long_duration, seconds
+from chainsim.support.text.amounts import Units
+from chainsim.support.text.quantities import long_duration, seconds
 from scenarios.metrics import METRICS
 
 ITEM_KEYS: Final = ("kind", "series", "reference", "debtor", "creditor", "bid")

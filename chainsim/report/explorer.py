@@ -15,16 +15,16 @@ from typing import Final, NamedTuple, TypeVar
 
 import msgspec
 
-from chainsim.browse import values
-from chainsim.browse.entries import UNSETTLED
-from chainsim.browse.layout import Link, Screen
-from chainsim.browse.reader import Chain
-from chainsim.browse.source import Source
-from chainsim.browse.wording import entry_link, link
+from chainsim.chain.browse import values
+from chainsim.chain.browse.entries import UNSETTLED
+from chainsim.chain.browse.layout import Link, Screen
+from chainsim.chain.browse.reader import Chain
+from chainsim.chain.browse.source import Source
+from chainsim.chain.browse.wording import entry_link, link
 from chainsim.results import run_folder
 from chainsim.results.summary import RunSummary
-from chainsim.text.json_input import decode_json
-from chainsim.text.prose import listed
+from chainsim.support.text.json_input import decode_json
+from chainsim.support.text.prose import listed
 from nodes.ledger.genesis import Genesis
 from scenarios.keys import Keys
 from scenarios.market.genesis import make_genesis

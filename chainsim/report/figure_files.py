@@ -12,9 +12,9 @@ import matplotlib
 from matplotlib.backends.backend_pdf import PdfPages
 from matplotlib.figure import Figure
 
-from chainsim.output_files import write_file
 from chainsim.report.chart_fonts import add_fallbacks
-from chainsim.text.foreign import harmless
+from chainsim.support.output_files import write_file
+from chainsim.support.text.foreign import harmless
 
 DPI: Final = 150
 

@@ -7,16 +7,16 @@ from pathlib import Path
 
 import msgspec
 
-from chainsim.browse.layout import Section
-from chainsim.browse.programme import programme_of
-from chainsim.browse.programme_screen import programme_screen
 from chainsim.chain import queries
+from chainsim.chain.browse.layout import Section
+from chainsim.chain.browse.programme import programme_of
+from chainsim.chain.browse.programme_screen import programme_screen
 from chainsim.chain.database import Database, Unreadable, opened
 from chainsim.chain.origin import read_origin
 from chainsim.chain.state import LedgerState, NoState, read_state
 from chainsim.results import run_folder
-from chainsim.text.accounts import account_label
-from chainsim.text.amounts import Units, scenario_units
+from chainsim.support.text.accounts import account_label
+from chainsim.support.text.amounts import Units, scenario_units
 from nodes.ledger.currencies import commodity_unit
 from nodes.ledger.kinds import ACCOUNT
 from scenarios.plan.probe import PROBE_EXPIRY

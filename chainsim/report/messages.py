@@ -16,7 +16,7 @@ from typing import Any, Final
 
 import msgspec
 
-from chainsim.text.foreign import harmless
+from chainsim.support.text.foreign import harmless
 from chainsim.trace.records import Handled, MessageMoved, Skipped
 from consensus.effects import Broadcast, Send
 from consensus.events import Receive

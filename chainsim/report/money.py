@@ -15,8 +15,8 @@ from chainsim.results.money.summary.values import COLUMNS, Column, Line, Settlem
 from chainsim.results.story.names import Names
 from chainsim.results.story.parties import shared_scale
 from chainsim.results.summary import RunSummary
-from chainsim.text.prose import sentences
-from chainsim.text.quantities import long_duration
+from chainsim.support.text.prose import sentences
+from chainsim.support.text.quantities import long_duration
 
 ANYWAY: Final = "also without the faults"
 

@@ -14,8 +14,8 @@ from chainsim.results.story.alarms import holdings
 from chainsim.results.story.names import Names, city_name
 from chainsim.results.summary import RunSummary
 from chainsim.results.transactions.requests import Requests
-from chainsim.text.prose import first_few, listed, sentences
-from chainsim.text.quantities import plural, seconds
+from chainsim.support.text.prose import first_few, listed, sentences
+from chainsim.support.text.quantities import plural, seconds
 
 MAX_SEATS: Final = 12
 """The number of validators that the first screen names."""

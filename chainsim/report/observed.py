@@ -15,9 +15,7 @@ from typing import Final
 
 import msgspec
 
-from chainsim.exit_codes import Interrupted, Refused
-from chainsim.external.commands import flag, may_run
-from chainsim.output_files import ended_in_error
+from chainsim.protocols.external.commands import flag, may_run
 from chainsim.report.messages import MessageLog
 from chainsim.report.recording import Recording, recording_of
 from chainsim.report.timeline import Timeline
@@ -32,6 +30,8 @@ from chainsim.results.transactions.requests import Requests, read_requests
 from chainsim.runs.replay import REAL, UNREADABLE, replay
 from chainsim.runs.settings import world_settings
 from chainsim.simulation.status import Progress
+from chainsim.support.exit_codes import Interrupted, Refused
+from chainsim.support.output_files import ended_in_error
 from chainsim.trace.recorder import Recorder, read_trace
 from chainsim.trace.records import (
     FaultChanged,

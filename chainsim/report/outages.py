@@ -11,8 +11,8 @@ from chainsim.results.service.periods import OUTAGE_STATES, Absence, Service, sp
 from chainsim.results.story.names import Names
 from chainsim.results.story.recovery import interruptions
 from chainsim.results.summary import RunSummary
-from chainsim.text.prose import MAX_NAMED
-from chainsim.text.quantities import long_duration
+from chainsim.support.text.prose import MAX_NAMED
+from chainsim.support.text.quantities import long_duration
 from scenarios.rng import PPM
 
 

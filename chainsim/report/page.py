@@ -21,9 +21,8 @@ from bokeh.resources import Resources
 from markupsafe import Markup
 
 from chainsim import __version__
-from chainsim.exit_codes import Refused
-from chainsim.external import hash_seed
-from chainsim.external.commands import flag
+from chainsim.protocols.external import hash_seed
+from chainsim.protocols.external.commands import flag
 from chainsim.report import charts, differences, ledger, load_charts, spacetime, tables
 from chainsim.report.backdrop import lanes_of
 from chainsim.report.cause import cause, money_cause
@@ -50,10 +49,11 @@ from chainsim.results.story.facts import story_of
 from chainsim.results.story.wording import sentences_of
 from chainsim.results.summary import RunSummary
 from chainsim.results.verdict import counted, notes, verdict
-from chainsim.text.foreign import harmless_json
-from chainsim.text.names import shown_node
-from chainsim.text.prose import sentences
-from chainsim.text.quantities import grouped, seconds
+from chainsim.support.exit_codes import Refused
+from chainsim.support.text.foreign import harmless_json
+from chainsim.support.text.names import shown_node
+from chainsim.support.text.prose import sentences
+from chainsim.support.text.quantities import grouped, seconds
 from scenarios import loader
 
 COMPONENTS: Final = ("bokeh", "bokeh-gl")

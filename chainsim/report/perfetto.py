@@ -18,7 +18,7 @@ import msgspec
 
 from chainsim.report.messages import Flight
 from chainsim.report.observed import Observed
-from chainsim.text.foreign import harmless_json
+from chainsim.support.text.foreign import harmless_json
 
 CPU, SENDS, ARRIVALS, VIEW, STATE, PROTOCOL = range(1, 7)
 TRACKS: Final = {

@@ -13,7 +13,7 @@ from typing import Final
 from chainsim.report.workload import Workload
 from chainsim.runs.replay import CHANGED, UNREADABLE, Replayed
 from chainsim.simulation.scheduler import gc_disabled
-from chainsim.text.moments import Clock
+from chainsim.support.text.moments import Clock
 from chainsim.trace.recorder import Recorder, read_trace
 from chainsim.trace.records import FaultChanged, MessageMoved, Signed
 

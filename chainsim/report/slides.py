@@ -22,7 +22,7 @@ from chainsim.report.style import SERIES, time_unit
 from chainsim.results.story.names import Names
 from chainsim.results.summary import RunSummary
 from chainsim.results.transactions.requests import Requests
-from chainsim.text.moments import Clock
+from chainsim.support.text.moments import Clock
 
 SIZE: Final = (10, 5.6)
 """Figure size in inches, 16:9."""

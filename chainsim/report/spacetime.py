@@ -32,7 +32,7 @@ from chainsim.report.messages import Flight
 from chainsim.report.observed import Observed
 from chainsim.report.recording import Recording
 from chainsim.report.style import Stroke, Strokes, seconds
-from chainsim.text.names import shown_node
+from chainsim.support.text.names import shown_node
 from consensus.declaration import Declaration
 
 LANE: Final = 17

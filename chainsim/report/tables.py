@@ -14,16 +14,16 @@ from chainsim.report.observed import Observed
 from chainsim.report.outages import Day, days_with_outages
 from chainsim.report.plain_words import plain
 from chainsim.report.style import Strokes
+from chainsim.report.terminal.log_delays import delay_lines
+from chainsim.report.terminal.queues import queue_rows
 from chainsim.results.measured import Measured
 from chainsim.results.money.summary.market_values import Auction
 from chainsim.results.money.summary.wording import urgent
 from chainsim.results.story.recovery import interruptions
 from chainsim.results.summary import RunSummary
-from chainsim.terminal.log_delays import delay_lines
-from chainsim.terminal.queues import queue_rows
-from chainsim.text.names import shown_node
-from chainsim.text.parties import with_labels
-from chainsim.text.quantities import per_second, percent, ppm_percent, seconds
+from chainsim.support.text.names import shown_node
+from chainsim.support.text.parties import with_labels
+from chainsim.support.text.quantities import per_second, percent, ppm_percent, seconds
 from consensus.protocol import known
 
 KEY_FIGURES: Final = ("uptime_ppm", "time_down", "time_slow", "longest_wait", "finality_p50")

@@ -6,8 +6,8 @@ from functools import cache
 
 from jinja2 import ChoiceLoader, Environment, PackageLoader, StrictUndefined
 
-from chainsim.text.foreign import harmless
-from chainsim.text.prose import listed
+from chainsim.support.text.foreign import harmless
+from chainsim.support.text.prose import listed
 
 
 @cache

@@ -8,7 +8,7 @@ from typing import Final
 import msgspec
 
 from chainsim.results.history import History
-from chainsim.text.names import shown_node
+from chainsim.support.text.names import shown_node
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import (
     STILL_DIVERGED,

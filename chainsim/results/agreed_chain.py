@@ -12,7 +12,7 @@ from typing import IO, Final, overload
 
 import msgspec
 
-from chainsim.system.descriptors import read_at
+from chainsim.support.system.descriptors import read_at
 from nodes.block import Block
 
 KEPT: Final = 5_000

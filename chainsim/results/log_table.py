@@ -13,7 +13,7 @@ from chainsim.results.money.movement import Movement
 from chainsim.results.money.summary.market_values import LogDelay, LogDelays
 from chainsim.results.tables import Tables
 from chainsim.results.transactions.request_log import RequestRow
-from chainsim.text.receipts import Refusals
+from chainsim.support.text.receipts import Refusals
 from nodes.block import Block
 from nodes.ledger.codes import OK
 from nodes.ledger.transactions import DvpPropose, PaymentQueue, Transfer, decode

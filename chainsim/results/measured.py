@@ -6,7 +6,7 @@ import operator
 from collections.abc import Callable, Mapping
 from typing import Final, NamedTuple
 
-from chainsim.text.quantities import per_second, ppm_percent, seconds
+from chainsim.support.text.quantities import per_second, ppm_percent, seconds
 from nodes.ledger.currencies import Units
 from scenarios.metrics import ESCAPED, METRICS, Metric, Unit
 

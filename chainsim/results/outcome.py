@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final, get_args
 
-from chainsim.exit_codes import ExitCode
 from chainsim.results.service.periods import OUTAGE_STATES
 from chainsim.results.summary_parts.node_values import Censored
 from chainsim.results.summary_parts.outcome_values import Concern, Failure, Outcome, Tone
+from chainsim.support.exit_codes import ExitCode
 
 if TYPE_CHECKING:
     from chainsim.checks.base import CheckResult

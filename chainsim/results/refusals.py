@@ -15,8 +15,8 @@ from typing import Final
 
 from chainsim.results.summary import IGNORED, ExpectationLine
 from chainsim.results.transactions.requests import Requests
-from chainsim.text.receipts import Refusals
-from chainsim.text.refusals import refusal
+from chainsim.support.text.receipts import Refusals
+from chainsim.support.text.refusals import refusal
 from nodes.ledger.codes import E_DUP, E_UNVERIFIED, OK
 from nodes.ledger.receipts import Receipt
 from scenarios.expect_spec import Expect

@@ -10,7 +10,6 @@ import msgspec
 from chainsim.checks.base import CheckResult
 from chainsim.checks.context import RunEnd
 from chainsim.checks.results import all_receipts
-from chainsim.exit_codes import ExitCode
 from chainsim.results.changes.held_back import is_expected, waits_for_orders
 from chainsim.results.changes.values import Changes
 from chainsim.results.fork.values import Fork
@@ -36,7 +35,8 @@ from chainsim.results.summary_parts.schedule_values import ScheduleRun
 from chainsim.results.transactions.unserved import unserved_parties
 from chainsim.simulation.meter import ResourceUse
 from chainsim.simulation.status import MessageCounts, WorldKind
-from chainsim.text.moments import Clock, clock_of
+from chainsim.support.exit_codes import ExitCode
+from chainsim.support.text.moments import Clock, clock_of
 from consensus.lazy import lazy
 from consensus.rejections import Rejection
 from consensus.types import Committee

@@ -11,7 +11,7 @@ from chainsim.results.summary_parts.schedule_values import (
     ScheduleRun,
     UnknownName,
 )
-from chainsim.text.quantities import plural
+from chainsim.support.text.quantities import plural
 from scenarios.schedule_spec import TWIN
 
 MAX_TRUNK: Final = 3

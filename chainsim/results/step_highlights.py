@@ -9,7 +9,7 @@ from chainsim.results.run_result import RunResult
 from chainsim.results.summary_parts.highlight_values import StepTally, VerbBusiness
 from chainsim.results.transactions.request_log import RequestRow
 from chainsim.results.transactions.requests import Requests
-from chainsim.text.refusals import limit_in
+from chainsim.support.text.refusals import limit_in
 from scenarios.verbs.outcome import is_harmless
 
 

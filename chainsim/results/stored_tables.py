@@ -20,7 +20,7 @@ from chainsim.results.money.summary.value_date import cut_off_outcome
 from chainsim.results.money.table import SettlementTable
 from chainsim.results.service.periods import Service
 from chainsim.results.tables import Tables
-from chainsim.text.moments import Clock
+from chainsim.support.text.moments import Clock
 from nodes.ledger.transactions import Money
 from scenarios.plan.order import body_of
 from scenarios.workload import Submission

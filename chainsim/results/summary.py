@@ -52,9 +52,9 @@ from chainsim.results.summary_parts.work_values import (
 )
 from chainsim.simulation.meter import ResourceUse
 from chainsim.simulation.status import WorldKind
-from chainsim.text.json_input import decode_json
-from chainsim.text.moments import Clock
-from chainsim.text.quantities import percent, seconds
+from chainsim.support.text.json_input import decode_json
+from chainsim.support.text.moments import Clock
+from chainsim.support.text.quantities import percent, seconds
 from chainsim.trace.unsafe_quorum import UnsafeQuorum
 from consensus.protocol import DEFAULT
 from consensus.rejections import Rejection

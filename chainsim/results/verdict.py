@@ -7,7 +7,6 @@ from collections.abc import Iterable, Iterator, Sequence
 from textwrap import shorten, wrap
 from typing import Final, Literal, NamedTuple
 
-from chainsim.exit_codes import ExitCode
 from chainsim.results.changes.wording import outage_of
 from chainsim.results.fork import wording as fork_wording
 from chainsim.results.money.summary import credit_wording, wording
@@ -21,9 +20,10 @@ from chainsim.results.summary_parts.highlight_values import Unserved
 from chainsim.results.summary_parts.outcome_values import Concern, Failure, Outcome
 from chainsim.results.validators.quorum_wording import quorum_verdict
 from chainsim.simulation.meter import ResourceUse
-from chainsim.text.prose import first_few, listed
-from chainsim.text.quantities import long_duration, plural
-from chainsim.text.scales import spoken
+from chainsim.support.exit_codes import ExitCode
+from chainsim.support.text.prose import first_few, listed
+from chainsim.support.text.quantities import long_duration, plural
+from chainsim.support.text.scales import spoken
 
 VERDICTS: Final[dict[int, str]] = {
     0: "everything holds",

@@ -14,7 +14,7 @@ from datetime import date
 from chainsim.results.measured import Measured
 from chainsim.results.money.clock import starts_of
 from chainsim.results.service.periods import Service
-from chainsim.text.quantities import seconds
+from chainsim.support.text.quantities import seconds
 from scenarios.calendar.business_days import CLOCK_DAY_US
 from scenarios.calendar.opening_hours import OpeningHours
 from scenarios.plan.openings import hours_of, planned_days

@@ -10,8 +10,7 @@ from msgspec import UNSET
 from msgspec.structs import force_setattr, replace
 
 from chainsim.checks.suite import CheckSuite, checks_of
-from chainsim.exit_codes import ExitCode
-from chainsim.external.session import SEEMS_DISKLESS
+from chainsim.protocols.external.session import SEEMS_DISKLESS
 from chainsim.results.downtime.yearly import Downtime
 from chainsim.results.measurement import Measurement, Reading
 from chainsim.results.reference import Reference, reference_of
@@ -35,6 +34,7 @@ from chainsim.simulation.scheduler import gc_disabled
 from chainsim.simulation.status import BaselineProgress, Progress, awaits_election, holds_requests
 from chainsim.simulation.swaps import code_is_unpatched
 from chainsim.simulation.world import World
+from chainsim.support.exit_codes import ExitCode
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import FaultChanged, Offered
 from consensus.crypto import Ed25519Scheme

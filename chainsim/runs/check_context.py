@@ -13,7 +13,7 @@ from chainsim.results.spans import NEVER_US
 from chainsim.results.validators.final_state import standings
 from chainsim.runs.setup import Setup
 from chainsim.runs.vote_times import quorum_round_trip_us
-from chainsim.text.moments import Clock, clock_of
+from chainsim.support.text.moments import Clock, clock_of
 from consensus.messages import CoSignature, Request
 from consensus.protocol import declaration_of
 from consensus.types import NodeId

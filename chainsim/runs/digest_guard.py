@@ -11,7 +11,7 @@ from typing import Final
 import msgspec
 
 from chainsim.checks.context import CheckContext
-from chainsim.exit_codes import Refused
+from chainsim.support.exit_codes import Refused
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Reached, Sent
 from consensus.messages import NULL_DIGEST, Batch

@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final, NamedTuple
 
-from chainsim import wall_clock
 from chainsim.runs.build import Simulation
 from chainsim.runs.idle_cost import FEWER_BLOCKS, LONG_US, skipping_obstacle
 from chainsim.simulation.empty_sample import SAMPLES_BEFORE
 from chainsim.simulation.faults.windows import Window
 from chainsim.simulation.scheduler import FAULT
 from chainsim.simulation.status import BaselineProgress, Progress
-from chainsim.text.quantities import long_duration, plural, seconds
+from chainsim.support import wall_clock
+from chainsim.support.text.quantities import long_duration, plural, seconds
 from scenarios.faults.byzantine import ByzantineFault
 
 WINDOW_NS: Final = 3 * 10**9

@@ -23,9 +23,9 @@ from typing import IO, Any, Final, Generic, NoReturn, Self, TypeVar
 
 from msgspec import UnsetType
 
-from chainsim import system
-from chainsim.guard import outgoing
-from chainsim.stopping import POLL_S, signals_postponed
+from chainsim.support import system
+from chainsim.support.guard import outgoing
+from chainsim.support.stopping import POLL_S, signals_postponed
 
 T = TypeVar("T")
 

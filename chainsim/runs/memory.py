@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
-from chainsim.exit_codes import Refused
-from chainsim.system.memory import memory_limit
+from chainsim.support.exit_codes import Refused
+from chainsim.support.system.memory import memory_limit
 from scenarios.plan.openings import hours_of, real_weeks_of
 from scenarios.schema import Scenario
 

@@ -13,13 +13,13 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Final
 
-from chainsim import system
 from chainsim.chain.database import locking_problem
-from chainsim.exit_codes import Refused
-from chainsim.output_files import write_file
 from chainsim.results.run_folder import CHAIN, INPUTS
-from chainsim.stopping import Abandoned
-from chainsim.system.files import rename_patiently, require_valid_name
+from chainsim.support import system
+from chainsim.support.exit_codes import Refused
+from chainsim.support.output_files import write_file
+from chainsim.support.stopping import Abandoned
+from chainsim.support.system.files import rename_patiently, require_valid_name
 
 CUTS: Final = (Abandoned, KeyboardInterrupt, SystemExit)
 """The exceptions by which the deadline or a signal cuts a run off."""

@@ -10,14 +10,14 @@ from weakref import WeakSet
 
 from msgspec.structs import replace
 
-from chainsim.exit_codes import Refused
-from chainsim.guard import Guard
 from chainsim.runs.settings import world_settings
 from chainsim.simulation.devices.key_ring import KeyRing
 from chainsim.simulation.faults.miscalculations import Miscalculations
 from chainsim.simulation.latency import QUANTILES
 from chainsim.simulation.place import NodeSpec
 from chainsim.simulation.world import World
+from chainsim.support.exit_codes import Refused
+from chainsim.support.guard import Guard
 from consensus.crypto import Signer
 from consensus.cycles import break_cycles
 from consensus.effects import Effect

@@ -24,8 +24,6 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim import system
-from chainsim.cores import available_cores
 from chainsim.results.reference import Reference
 from chainsim.results.run_result import RunResult
 from chainsim.runs.baseline import undisturbed
@@ -41,7 +39,9 @@ from chainsim.runs.build import Simulation, build
 from chainsim.runs.forks import Children, await_readable, exit_if_orphaned
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.simulation.status import BaselineProgress, BaselineTurn, Progress
-from chainsim.stopping import POLL_S
+from chainsim.support import system
+from chainsim.support.cores import available_cores
+from chainsim.support.stopping import POLL_S
 from consensus.external import command_of
 
 _COUNTERS: Final = Struct("4q")

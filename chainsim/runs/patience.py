@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
-from chainsim.exit_codes import Interrupted
 from chainsim.runs.build import Simulation
 from chainsim.simulation.status import Progress
+from chainsim.support.exit_codes import Interrupted
 
 MAX_MESSAGES: Final = 40_000
 """The messages that may pass without a request becoming final. The slowest verdict on a stall of

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final, Literal, NamedTuple
 
-from chainsim.exit_codes import Refused
-from chainsim.external.protocol_code import UNKNOWN, running_digest
+from chainsim.protocols.external.protocol_code import UNKNOWN, running_digest
+from chainsim.support.exit_codes import Refused
 from consensus.errors import ConfigurationError
 from consensus.external import command_of
 from scenarios.schema import Scenario

@@ -19,7 +19,6 @@ from chainsim import __version__
 from chainsim.chain.comparison import database_difference
 from chainsim.chain.database import Unreadable
 from chainsim.checks.suite import ON_REQUEST, RANKS
-from chainsim.exit_codes import ExitCode, writing
 from chainsim.results import run_folder
 from chainsim.results.run_result import RunResult
 from chainsim.results.summary import RunSummary
@@ -33,7 +32,8 @@ from chainsim.runs.schedule_run import ScheduledRun
 from chainsim.runs.summary_comparison import summary_difference
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.simulation.status import Progress, WorldKind
-from chainsim.text.json_input import decode_json
+from chainsim.support.exit_codes import ExitCode, writing
+from chainsim.support.text.json_input import decode_json
 from chainsim.trace.recorder import Recorder, read_trace, without_shared
 from chainsim.trace.records import MILESTONES, NOTES, MessageMoved, Reached, Record
 from consensus.external import NOTE, command_of

@@ -6,14 +6,12 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim import wall_clock
 from chainsim.checks.context import NodeStatus, RunEnd
-from chainsim.exit_codes import ExitCode
-from chainsim.external.session import SEEMS_DISKLESS
-from chainsim.protocol_run.account import Teller
-from chainsim.protocol_run.run import run_steps
-from chainsim.protocol_run.tracing import trace
-from chainsim.protocol_run.verdict import restated
+from chainsim.protocols.external.session import SEEMS_DISKLESS
+from chainsim.protocols.protocol_run.account import Teller
+from chainsim.protocols.protocol_run.run import run_steps
+from chainsim.protocols.protocol_run.tracing import trace
+from chainsim.protocols.protocol_run.verdict import restated
 from chainsim.results.expectations import Facts, exit_code, properties
 from chainsim.results.history import History
 from chainsim.results.measured import Measured
@@ -24,6 +22,8 @@ from chainsim.results.schedule_wording import warning
 from chainsim.results.summary_parts.schedule_values import ScheduleRun
 from chainsim.results.tables import Tables
 from chainsim.results.transactions.requests import Requests
+from chainsim.support import wall_clock
+from chainsim.support.exit_codes import ExitCode
 from chainsim.trace.recorder import Recorder
 from scenarios.schema import Scenario, declared
 

@@ -6,7 +6,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from chainsim.external.node_class import allows_skipping
+from chainsim.protocols.external.node_class import allows_skipping
 from chainsim.simulation.settings import WorldSettings
 from consensus.crypto import Verifier
 from consensus.protocol import Parameters, declaration_of

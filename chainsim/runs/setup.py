@@ -8,10 +8,8 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.exit_codes import Refused
-from chainsim.external.replica import ExternalReplica
-from chainsim.external.session import Session
-from chainsim.guard import Guard
+from chainsim.protocols.external.replica import ExternalReplica
+from chainsim.protocols.external.session import Session
 from chainsim.runs.legacy import CURRENT, Legacy
 from chainsim.runs.memory import require_memory
 from chainsim.runs.nodes import NodeFactories
@@ -19,6 +17,8 @@ from chainsim.runs.settings import chain_spec, world_settings
 from chainsim.simulation.settings import WorldSettings
 from chainsim.simulation.status import unhandled
 from chainsim.simulation.world import World
+from chainsim.support.exit_codes import Refused
+from chainsim.support.guard import Guard
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Handled, InvariantTested, Reached
 from consensus.crypto import Signer, Verifier

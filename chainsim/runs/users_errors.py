@@ -9,7 +9,7 @@ from types import FrameType
 from typing import Final, NamedTuple
 
 from chainsim._packages import PACKAGES
-from chainsim.guard import make_portable
+from chainsim.support.guard import make_portable
 from scenarios.schema import Scenario
 from scenarios.users_code import UsersCode, users_code
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from chainsim.simulation.latency import QUANTILES, model_of
-from chainsim.text.quantities import seconds
+from chainsim.support.text.quantities import seconds
 from consensus.leader_timeout import leader_timeout
 from consensus.parameters import Parameters
 from consensus.types import quorum_size

@@ -9,8 +9,8 @@ from typing import Final, SupportsIndex
 
 from chainsim.api.loading import Source, for_full_runs, load
 from chainsim.api.values import Settings, importable_name, overrides
-from chainsim.external import commands
-from chainsim.external.node import Node
+from chainsim.protocols.external import commands
+from chainsim.protocols.external.node import Node
 from chainsim.testing.errors import WrongUse, as_wrong_use, explains_unknown_arguments
 from consensus.protocol import ConsensusProtocol, Environment
 from consensus.types import Quorum

@@ -21,9 +21,9 @@ from typing import Any, Final, NamedTuple
 from msgspec.msgpack import encode
 from msgspec.structs import astuple, replace
 
-from chainsim import system
 from chainsim.results import run_folder
 from chainsim.runs.recording import Recording
+from chainsim.support import system
 from chainsim.testing import kept_runs
 from scenarios.faults import Fault
 from scenarios.schema import Scenario

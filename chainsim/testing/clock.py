@@ -12,7 +12,7 @@ from typing import Any, Final
 import trio
 import trio.testing
 
-from chainsim import wall_clock
+from chainsim.support import wall_clock
 from chainsim.testing.errors import WrongUse, ungrouped
 from chainsim.testing.network import Network
 from chainsim.testing.task_driver import TaskDriver

@@ -18,13 +18,13 @@ from msgspec.structs import replace
 from chainsim.api.attributes import refuse_unknown
 from chainsim.checks.base import moment
 from chainsim.checks.suite import CHECKS, ELECTIONS
-from chainsim.external.replica import ExternalReplica
-from chainsim.output_files import write_file
+from chainsim.protocols.external.replica import ExternalReplica
 from chainsim.results.complaints import complaints
 from chainsim.results.run_result import RunResult
 from chainsim.results.transactions.request_log import Ticket
 from chainsim.runs.recording import Recording, ended
 from chainsim.runs.settings import world_settings
+from chainsim.support.output_files import write_file
 from chainsim.testing import black_box, verdict
 from chainsim.testing.errors import WrongUse, as_wrong_use
 from chainsim.testing.events import EVENTS, Watch

@@ -6,7 +6,7 @@ from contextlib import contextmanager
 from functools import wraps
 from typing import ParamSpec, TypeVar
 
-from chainsim.exit_codes import Refused
+from chainsim.support.exit_codes import Refused
 from scenarios.errors import did_you_mean
 from scenarios.verbs.spec import VerbError
 

@@ -6,14 +6,14 @@ import sys
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, Protocol
 
-from chainsim import wall_clock
-from chainsim.exit_codes import Interrupted
-from chainsim.external import hash_seed
-from chainsim.external.child import ChildFailure
-from chainsim.external.commands import flag
-from chainsim.output_files import write_file
+from chainsim.protocols.external import hash_seed
+from chainsim.protocols.external.child import ChildFailure
+from chainsim.protocols.external.commands import flag
 from chainsim.results import run_folder
 from chainsim.runs import new_folder
+from chainsim.support import wall_clock
+from chainsim.support.exit_codes import Interrupted
+from chainsim.support.output_files import write_file
 from scenarios import shell
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario

@@ -11,9 +11,9 @@ from chainsim.processes.deployed import outcomes
 from chainsim.processes.deployed.intents import Intent, Result, is_conflict
 from chainsim.results.transactions.request_log import Ticket
 from chainsim.runs.live_verbs import SentVerb
+from chainsim.support.text.receipts import Refusals
+from chainsim.support.text.verbs import remark, stop_reason
 from chainsim.testing.stepper import Stepper
-from chainsim.text.receipts import Refusals
-from chainsim.text.verbs import remark, stop_reason
 from chainsim.trace import records
 from nodes.ledger.kinds import REFERENCE
 from nodes.ledger.receipts import Receipt

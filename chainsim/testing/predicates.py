@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from pathlib import Path
 
-from chainsim.stopping import is_from_signal_handler
+from chainsim.support.stopping import is_from_signal_handler
 from chainsim.testing.errors import WrongUse
 
 

@@ -11,11 +11,11 @@ import re
 from collections import Counter, defaultdict
 from typing import Final, NamedTuple
 
-from chainsim.browse.deal_book import DealBook
-from chainsim.browse.statement_values import DealLine
+from chainsim.chain.browse.deal_book import DealBook
+from chainsim.chain.browse.statement_values import DealLine
+from chainsim.support.text.subjects import Subjects
 from chainsim.testing.errors import WrongUse
 from chainsim.testing.stepper import Stepper
-from chainsim.text.subjects import Subjects
 from nodes.block import Block
 from nodes.ledger.succession import opening_balances
 

@@ -24,7 +24,7 @@ from chainsim.explore.generate.faults.byzantine import draw_hostile
 from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.faults.drawing import draw_faults, drawn_kinds
 from chainsim.explore.generate.model import BYZANTINE, Cast, FaultModel
-from chainsim.external.commands import resolved_name
+from chainsim.protocols.external.commands import resolved_name
 from chainsim.testing.base import ProtocolFactory, protocol_name
 from chainsim.testing.generator import PROTOCOLS, draw_scenario, validated, with_transport
 from chainsim.testing.orders import ASSET, Order

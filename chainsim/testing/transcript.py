@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from chainsim.text.amounts import Units
+from chainsim.support.text.amounts import Units
 from chainsim.trace.records import (
     Accused,
     Executed,

@@ -8,7 +8,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
-from chainsim.text.quantities import seconds
+from chainsim.support.text.quantities import seconds
 from tests.docs.pages import ROOT, Session, blocks, listed
 
 PAGE = ROOT / "docs/reference/protocols.md"

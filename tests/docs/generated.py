@@ -10,8 +10,8 @@ from pathlib import Path
 
 from chainsim.checks import CHECKS, ELECTIONS
 from chainsim.cli.list import _grouped
-from chainsim.selftest.bench import runner
-from chainsim.selftest.bench.measure import Row
+from chainsim.cli.selftest.bench import runner
+from chainsim.cli.selftest.bench.measure import Row
 from consensus.encoding import encode
 from consensus.pbft.evidence import KINDS
 from consensus.records import HaltedRecord

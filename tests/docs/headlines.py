@@ -15,7 +15,7 @@ SENTENCES = """\
   (version {bugs_version}, [method](docs/internals/testing.md#the-default-search)).
 - `chainsim stress` seeks an outage's worst start. In {searches} searches in small generated
   markets, its choice delayed at least {percent} % as much money as the worst found by trying every
-  minute (version {starts_version}, [method](chainsim/stress_testing/README.md#the-search)).
+  minute (version {starts_version}, [method](chainsim/studies/stress/README.md#the-search)).
 - Simulated median confirmation times were {latency} of those of etcd and BFT-SMaRt on a lightly
   loaded testbed (version {testbed_version}, [method]({testbed})).
 """

@@ -11,9 +11,9 @@ import pytest
 from msgspec.structs import replace
 
 import chainsim
-from chainsim.external import commands, setting
+from chainsim.protocols.external import commands, setting
 from chainsim.runs.build import build
-from chainsim.text.quantities import seconds
+from chainsim.support.text.quantities import seconds
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Reached
 from consensus.declaration import LEADER_ELECTED

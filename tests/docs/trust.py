@@ -2,8 +2,8 @@
 
 from itertools import combinations
 
-from chainsim.attack_testing.powers import Powers
-from chainsim.attack_testing.wording import POWERS
+from chainsim.studies.attack.powers import Powers
+from chainsim.studies.attack.wording import POWERS
 from nodes.ledger.versions import LATEST_RULES
 from tests.properties.random_powers import ROLES, market, short_queue
 

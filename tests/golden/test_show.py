@@ -8,7 +8,7 @@ from collections.abc import Callable
 import pytest
 from rich.console import Console
 
-from chainsim.terminal.scenario import ScenarioView
+from chainsim.report.terminal.scenario import ScenarioView
 from scenarios.loader import load
 
 

@@ -9,6 +9,7 @@ import msgspec
 import pytest
 from rich.console import Console
 
+from chainsim.report.terminal.summary import print_summary
 from chainsim.results.money.summary.market_values import Settlement
 from chainsim.results.summary import (
     Baseline,
@@ -24,7 +25,6 @@ from chainsim.results.summary import (
     from_json,
     to_json,
 )
-from chainsim.terminal.summary import print_summary
 from tests.golden.sample_summary import GOOD, auction
 
 BAD = msgspec.structs.replace(

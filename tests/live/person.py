@@ -16,7 +16,7 @@ from pathlib import Path
 
 import pyte
 
-from chainsim import wall_clock
+from chainsim.support import wall_clock
 
 ROOT = Path(__file__).parents[2]
 TIMEOUT_NS = 30 * 10**9

@@ -15,11 +15,11 @@ from unittest.mock import Mock
 import pytest
 import trio
 
-from chainsim import wall_clock
 from chainsim.dashboard.app import App
 from chainsim.dashboard.live import Watcher
 from chainsim.dashboard.live_faults import LIVE_BEHAVIOURS
 from chainsim.dashboard.terminal import Terminal
+from chainsim.support import wall_clock
 from tests.cases import sized
 from tests.live.person import Person
 from tests.live.pictures import PAY_ACROSS_A_SPLIT

@@ -17,8 +17,8 @@ from pathlib import Path
 import psutil
 import pytest
 
-from chainsim import wall_clock
 from chainsim.cli.entry import main
+from chainsim.support import wall_clock
 from chainsim.trace.recorder import read_trace
 from chainsim.trace.records import NodeChanged
 from tests.live.leftovers import left

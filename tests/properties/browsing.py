@@ -16,7 +16,7 @@ from rich.cells import cell_len
 
 from chainsim.api.chains import block_source
 from chainsim.api.results import Run
-from chainsim.browse.layout import Link
+from chainsim.chain.browse.layout import Link
 from chainsim.cli.show import command
 from consensus.protocol import declaration_of
 from nodes.ledger.execution import Ledger

@@ -26,7 +26,7 @@ from typing import NamedTuple
 
 import chainsim
 from chainsim.cli import entry
-from chainsim.text.quantities import per_second, ppm_percent, seconds
+from chainsim.support.text.quantities import per_second, ppm_percent, seconds
 from tests.properties.recount import (
     DOWN,
     RANKS,

@@ -10,9 +10,9 @@ from collections import Counter
 from collections.abc import Iterator
 from itertools import combinations
 
-from chainsim.forensics import investigate_scenario
 from chainsim.results.fork.values import Fork
 from chainsim.results.run_result import RunResult
+from chainsim.runs.forensics import investigate_scenario
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Installed, NodeChanged
 

@@ -6,10 +6,10 @@ from collections.abc import Mapping
 from typing import NamedTuple
 
 from chainsim.checks import SPECIFICATION, CheckResult
-from chainsim.exit_codes import ExitCode
 from chainsim.results.money.summary.values import Settlements
 from chainsim.runs.build import build
 from chainsim.simulation.swaps import code_is_unpatched
+from chainsim.support.exit_codes import ExitCode
 from chainsim.testing.generator import ends_without_quorum
 from consensus.protocol import declaration_of
 from scenarios.schema import Scenario

@@ -12,10 +12,10 @@ import msgspec
 from chainsim.api.chains import block_source
 from chainsim.api.proofs import prove
 from chainsim.api.results import Run
-from chainsim.exit_codes import Refused
-from chainsim.proofs.checking import check_proof
-from chainsim.proofs.file import Proof, encoded
-from chainsim.proofs.wording import sentence
+from chainsim.chain.proofs.checking import check_proof
+from chainsim.chain.proofs.file import Proof, encoded
+from chainsim.chain.proofs.wording import sentence
+from chainsim.support.exit_codes import Refused
 from nodes.ledger.deals import ENDED
 
 EXAMPLE = Path(__file__).parents[2] / "docs/examples/verify_proof.py"

@@ -14,7 +14,7 @@ from itertools import groupby
 from pathlib import Path
 from typing import Any
 
-from chainsim.export.tables import write_tables
+from chainsim.chain.export.tables import write_tables
 from nodes.ledger import transactions as tx
 from scenarios.keys import Keys
 from scenarios.market.genesis import make_genesis

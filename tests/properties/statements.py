@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Iterator
 
 from chainsim.api.results import Run
-from chainsim.browse.statement_values import DealLine
+from chainsim.chain.browse.statement_values import DealLine
 
 _INCOME = ("coupon", "redemption", "claim")
 _UNLISTED = ("credit", "repayment", "tax")

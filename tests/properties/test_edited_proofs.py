@@ -9,10 +9,10 @@ import msgspec
 import pytest
 
 import chainsim as api
-from chainsim.proofs import wording
-from chainsim.proofs.checking import check_proof
-from chainsim.proofs.facts import Executed, Unproven, read_fact
-from chainsim.proofs.file import Claim, Proof
+from chainsim.chain.proofs import wording
+from chainsim.chain.proofs.checking import check_proof
+from chainsim.chain.proofs.facts import Executed, Unproven, read_fact
+from chainsim.chain.proofs.file import Claim, Proof
 from consensus.messages import Request
 from nodes.ledger.codes import E_SIG
 from nodes.ledger.receipts import Receipt

@@ -4,10 +4,10 @@ from datetime import date
 
 import pytest
 
-from chainsim.attack_testing.powers import Powers
-from chainsim.attack_testing.sequences import WAYS
-from chainsim.attack_testing.treasury_sequences import fix_high_coupon, overpay
-from chainsim.attack_testing.values import Power
+from chainsim.studies.attack.powers import Powers
+from chainsim.studies.attack.sequences import WAYS
+from chainsim.studies.attack.treasury_sequences import fix_high_coupon, overpay
+from chainsim.studies.attack.values import Power
 from nodes.ledger.issuance import offers
 from tests.cases import sized
 from tests.properties.random_powers import ROLES, effects_of, market, short_queue

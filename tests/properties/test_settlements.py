@@ -12,8 +12,8 @@ from python_calamine import CalamineWorkbook
 
 import chainsim
 from chainsim.api import junit
+from chainsim.chain.export.workbook import write_workbook
 from chainsim.dashboard.app import App
-from chainsim.export.workbook import write_workbook
 from chainsim.report.differences import compare
 from chainsim.report.observed import observe
 from tests.cases import sized

@@ -11,10 +11,10 @@ from functools import cache
 
 from msgspec.structs import replace
 
-from chainsim.exit_codes import ExitCode
 from chainsim.explore.generate.model import MODELS
 from chainsim.explore.sweep.strategies import drawn
 from chainsim.runs.build import Simulation, build
+from chainsim.support.exit_codes import ExitCode
 from scenarios.faults import Fault
 from scenarios.faults.base import LineFault
 from scenarios.faults.network import Isolate, Partition

@@ -16,7 +16,7 @@ from chainsim.dashboard.situation import quorum
 from chainsim.report.cause import Causes
 from chainsim.report.observed import Observed, observe
 from chainsim.results import run_folder
-from chainsim.text.prose import spelled
+from chainsim.support.text.prose import spelled
 from chainsim.trace.inability import Inability
 from chainsim.trace.recorder import read_trace
 from chainsim.trace.records import Executed

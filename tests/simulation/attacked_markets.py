@@ -12,8 +12,8 @@ from typing import Any
 from msgspec.structs import replace
 
 import chainsim
-from chainsim.attack_testing.values import AttackFindings, GoalResult
 from chainsim.runs.build import build
+from chainsim.studies.attack.values import AttackFindings, GoalResult
 from chainsim.trace.records import Executed, Final
 from nodes.ledger.receipts import Receipt
 from scenarios.rng import Stream

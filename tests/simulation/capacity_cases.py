@@ -5,9 +5,9 @@ from __future__ import annotations
 from functools import partial
 from typing import NamedTuple
 
-from chainsim.planning.capacity import Capacity, CapacitySearch
-from chainsim.planning.variation import Point, Search, parse_limit
 from chainsim.runs.build import build
+from chainsim.studies.planning.capacity import Capacity, CapacitySearch
+from chainsim.studies.planning.variation import Point, Search, parse_limit
 from scenarios.loader import load_text
 from scenarios.schema import Scenario
 

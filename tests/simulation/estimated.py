@@ -2,9 +2,9 @@
 
 from chainsim.runs.baseline import undisturbed
 from chainsim.runs.build import build
-from chainsim.stress_testing.screening.estimates import Undisturbed
-from chainsim.stress_testing.screening.market import Market
-from chainsim.stress_testing.screening.probe import Probe
+from chainsim.studies.stress.screening.estimates import Undisturbed
+from chainsim.studies.stress.screening.market import Market
+from chainsim.studies.stress.screening.probe import Probe
 
 
 def estimate(scenario):

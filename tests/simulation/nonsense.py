@@ -21,7 +21,7 @@ import msgspec
 
 from tests.unit.prose_rules import PACKAGES, PARSERS, SOURCE
 
-SCRAMBLED = [SOURCE / package for package in (*PACKAGES, "text")]
+SCRAMBLED = [SOURCE / package for package in (*PACKAGES, "support/text")]
 NUMBERS = count()
 BETWEEN_FIELDS = re.compile(r"(\{[^{}]*\})|[^{}]+")
 STRFTIME = re.compile(r"%[a-zA-Z]")

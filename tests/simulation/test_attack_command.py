@@ -3,12 +3,12 @@
 import pytest
 
 import chainsim
-from chainsim.attack_testing.demonstration import Conditions, demonstrate
-from chainsim.attack_testing.findings import findings_of
-from chainsim.attack_testing.market import AttackedMarket
-from chainsim.attack_testing.plans import AttackPlan, Planner
-from chainsim.attack_testing.values import Aim, Answer, GoalResult
 from chainsim.results.validators.coalitions import Prospect
+from chainsim.studies.attack.demonstration import Conditions, demonstrate
+from chainsim.studies.attack.findings import findings_of
+from chainsim.studies.attack.market import AttackedMarket
+from chainsim.studies.attack.plans import AttackPlan, Planner
+from chainsim.studies.attack.values import Aim, Answer, GoalResult
 from nodes.byzantine.behaviours.veto import Veto
 from tests.properties.random_powers import short_queue
 from tests.simulation import weakened

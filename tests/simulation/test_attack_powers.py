@@ -5,9 +5,9 @@ from datetime import date
 import pytest
 
 import chainsim
-from chainsim.attack_testing.market import AttackedMarket
-from chainsim.attack_testing.plans import Planner
-from chainsim.attack_testing.values import Aim
+from chainsim.studies.attack.market import AttackedMarket
+from chainsim.studies.attack.plans import Planner
+from chainsim.studies.attack.values import Aim
 from tests.properties.random_powers import short_queue
 
 BOND = {"id": "BOND", "instrument": "bond", "coupon": "4%", "maturity_date": date(2030, 3, 1)}

@@ -3,9 +3,9 @@
 import pytest
 
 import chainsim
-from chainsim.planning.capacity import CapacitySearch
-from chainsim.planning.steady_load import steady_load
-from chainsim.planning.variation import Search, measure, parse_limit
+from chainsim.studies.planning.capacity import CapacitySearch
+from chainsim.studies.planning.steady_load import steady_load
+from chainsim.studies.planning.variation import Search, measure, parse_limit
 from scenarios.loader import load_text
 from scenarios.plan.submissions import plan_of
 

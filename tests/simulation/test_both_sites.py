@@ -6,8 +6,8 @@ import chainsim
 from chainsim.dashboard.app import App
 from chainsim.results.story.facts import story_of
 from chainsim.runs.build import build
-from chainsim.stress_testing.findings.verdicts import verdict_on
-from chainsim.stress_testing.outages.targets import selectors_of
+from chainsim.studies.stress.findings.verdicts import verdict_on
+from chainsim.studies.stress.outages.targets import selectors_of
 from scenarios.loader import ScenarioErrors, load_text, resolved_toml
 from tests.simulation.two_sites import SECOND, failed_checks, fault, run, scenario
 from tests.unit.dashboard.support import finish, live

@@ -7,7 +7,7 @@ from itertools import cycle
 
 import pytest
 
-from chainsim.exit_codes import ExitCode
+from chainsim.support.exit_codes import ExitCode
 from nodes.byzantine import BEHAVIOURS
 from scenarios.faults.byzantine import ALTER
 from tests.cases import sized

@@ -10,13 +10,13 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.chain.entries import Entry, read_chain
-from chainsim.forensics import investigate_scenario
 from chainsim.results import run_folder
 from chainsim.results.misbehaviour.evidence import evidence_file, judge
 from chainsim.results.run_result import RunResult
 from chainsim.results.summary import RunSummary
 from chainsim.runs.baseline import for_expectations
 from chainsim.runs.build import build
+from chainsim.runs.forensics import investigate_scenario
 from chainsim.runs.investigation import origin_of
 from scenarios.loader import load
 from tests.cases import sized

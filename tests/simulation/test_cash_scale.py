@@ -5,8 +5,8 @@ from matplotlib.figure import Figure
 
 import chainsim
 from chainsim.cli.variation_table import hold_up_note
-from chainsim.planning.variation import measure
-from chainsim.report.liquidity_chart import plot_liquidity
+from chainsim.studies.planning.charts.liquidity_chart import plot_liquidity
+from chainsim.studies.planning.variation import measure
 from scenarios.keys import Keys
 from scenarios.loader import load_text, resolved_toml
 from scenarios.market.genesis import make_genesis

@@ -13,10 +13,10 @@ from pathlib import Path
 import pytest
 
 from chainsim.api.loading import load
-from chainsim.external import commands
-from chainsim.planning.variation import Row
+from chainsim.protocols.external import commands
 from chainsim.runs.forks import Children, Forks
-from chainsim.stress_testing.shared_run import SharedRun
+from chainsim.studies.planning.variation import Row
+from chainsim.studies.stress.shared_run import SharedRun
 from tests.simulation.screened_day import DAY
 from tests.unit.cli.conftest import Chainsim, chainsim
 

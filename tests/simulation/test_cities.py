@@ -5,7 +5,7 @@ import pickle
 import pytest
 
 import chainsim
-from chainsim.stress_testing.outages.variants import Variants
+from chainsim.studies.stress.outages.variants import Variants
 from scenarios.loader import ScenarioErrors, brief_toml, load_text, resolved_toml
 from scenarios.moved_outages import with_moved_outages
 from scenarios.places.cities import client_cities, stated_cities

@@ -11,7 +11,7 @@ from hypothesis import settings as trying
 from hypothesis import strategies as st
 
 from chainsim.cli import main
-from chainsim.exit_codes import ExitCode
+from chainsim.support.exit_codes import ExitCode
 from tests.cases import sized
 from tests.simulation.runs import MALLORY, Run
 

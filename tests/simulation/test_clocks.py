@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 import chainsim
-from chainsim.exit_codes import ExitCode
 from chainsim.results.story.facts import story_of
 from chainsim.simulation.swaps import swapped
+from chainsim.support.exit_codes import ExitCode
 from consensus.elapsed import Elapsed
 from consensus.pbft.normal_case import NormalCase
 from consensus.protocol import CLOCK_DRIFT_US

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from chainsim.external import commands
+from chainsim.protocols.external import commands
 from tests.mutants.counterexamples import COUNTEREXAMPLES, FOLDER
 
 ROWS = {row.name: row for row in COUNTEREXAMPLES}

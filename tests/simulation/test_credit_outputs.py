@@ -19,8 +19,8 @@ from chainsim.results.money.summary import credit_wording
 from chainsim.results.money.summary.credit import CreditDay, credit_totals
 from chainsim.results.money.summary.values import Settlements
 from chainsim.results.story.facts import story_of
-from chainsim.stress_testing.findings.notes import notes
-from chainsim.stress_testing.ranking import Ranking
+from chainsim.studies.stress.findings.notes import notes
+from chainsim.studies.stress.ranking import Ranking
 
 pytestmark = pytest.mark.usefixtures("shared_runs")
 

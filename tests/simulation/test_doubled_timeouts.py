@@ -2,7 +2,7 @@
 
 import pytest
 
-from chainsim.exit_codes import Refused
+from chainsim.support.exit_codes import Refused
 from consensus.pbft.timeouts import Timeouts
 from tests.properties.repairs import Repair
 

@@ -9,8 +9,8 @@ from chainsim.results.money import remedy
 from chainsim.results.story.facts import story_of
 from chainsim.results.story.wording import sentences_of
 from chainsim.results.verdict import result_line, verdict
-from chainsim.stress_testing.findings.notes import notes
-from chainsim.stress_testing.ranking import Ranking
+from chainsim.studies.stress.findings.notes import notes
+from chainsim.studies.stress.ranking import Ranking
 
 MARKET = """
 schema = 4

@@ -6,8 +6,8 @@ from functools import cache
 
 import pytest
 
-from chainsim.exit_codes import ExitCode
 from chainsim.simulation.host import Host
+from chainsim.support.exit_codes import ExitCode
 from scenarios.faults import FAULTS
 from scenarios.faults.membership import LASTING
 from scenarios.rng import PPM

@@ -7,11 +7,11 @@ from pathlib import Path
 
 import pytest
 
-from chainsim.exit_codes import ExitCode
-from chainsim.forensics import investigate_run, investigate_scenario
 from chainsim.results.misbehaviour.evidence import evidence_file, judge
 from chainsim.results.misbehaviour.logs import Investigation
+from chainsim.runs.forensics import investigate_run, investigate_scenario
 from chainsim.runs.recorded import run_recorded
+from chainsim.support.exit_codes import ExitCode
 from consensus.types import max_faulty, quorum_size
 from scenarios.loader import load, load_text
 from tests.cases import sized

@@ -7,8 +7,8 @@ from contextlib import AbstractContextManager
 import pytest
 
 import consensus.limits
-from chainsim.exit_codes import ExitCode
 from chainsim.simulation.swaps import swapped
+from chainsim.support.exit_codes import ExitCode
 from consensus.common import requests
 from consensus.common.requests import Requests
 from consensus.messages import Request

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from chainsim.exit_codes import ExitCode
 from chainsim.results.outcome import outcome_of
 from chainsim.results.run_result import RunResult
 from chainsim.runs.build import build
+from chainsim.support.exit_codes import ExitCode
 from scenarios import loader
 
 SCENARIO = """

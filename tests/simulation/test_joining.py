@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import pytest
 
-from chainsim.attack_testing.members import Members
 from chainsim.dashboard.commands import execute
-from chainsim.exit_codes import Refused
 from chainsim.runs.build import build
-from chainsim.stress_testing.outages.targets import selectors_of
-from chainsim.stress_testing.screening.rows import Screening
+from chainsim.studies.attack.members import Members
+from chainsim.studies.stress.outages.targets import selectors_of
+from chainsim.studies.stress.screening.rows import Screening
+from chainsim.support.exit_codes import Refused
 from chainsim.testing import Cluster, WrongUse, cluster
 from chainsim.trace.records import NodeChanged
 from scenarios.faults.process import Crash

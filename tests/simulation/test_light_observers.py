@@ -9,12 +9,12 @@ import msgspec
 import pytest
 
 import chainsim
-from chainsim.exit_codes import ExitCode
 from chainsim.results.run_result import RunResult
 from chainsim.results.story.facts import story_of
 from chainsim.results.story.wording import sentences_of
 from chainsim.runs import recorded
 from chainsim.runs.build import Simulation, build
+from chainsim.support.exit_codes import ExitCode
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, MessageMoved, Proven, Reached, Record
 from consensus.messages import BalanceProof, Message, ReceiptProof

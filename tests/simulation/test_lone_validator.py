@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from chainsim.exit_codes import ExitCode
+from chainsim.support.exit_codes import ExitCode
 from tests.simulation.runs import Run
 
 AWAY = '\n[[faults]]\nkind = "isolate"\nnode = "rpc"\nat = "1200ms"\nfor = "2s"\n'

@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 from msgspec.structs import replace
 
-from chainsim.planning.bottleneck import identify
-from chainsim.planning.utilisation import Utilisation
 from chainsim.processes.local.feasibility import ignored_hardware
 from chainsim.runs.build import build
+from chainsim.studies.planning.bottleneck import identify
+from chainsim.studies.planning.utilisation import Utilisation
 from chainsim.trace import records
 from consensus.encoding import encode
 from consensus.limits import request_is_bounded

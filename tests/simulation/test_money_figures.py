@@ -3,10 +3,10 @@
 import pytest
 
 import chainsim
-from chainsim.exit_codes import Refused
 from chainsim.results.money.figures import money_figure
 from chainsim.results.money.summary.values import Impact, Settlements
 from chainsim.runs.baseline import BESIDE
+from chainsim.support.exit_codes import Refused
 from scenarios.metrics import MONEY_FIGURES
 from tests.unit.cli.stress_market import MARKET, RATE
 

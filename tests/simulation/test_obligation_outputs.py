@@ -12,14 +12,14 @@ from rich.console import Console
 
 from chainsim.api.ledger_tables import Ledger
 from chainsim.chain.entries import read_chain
-from chainsim.export.beancount import journal
-from chainsim.export.tables import write_tables
+from chainsim.chain.export.beancount import journal
+from chainsim.chain.export.tables import write_tables
 from chainsim.report.observed import observe
 from chainsim.report.page import page
+from chainsim.report.terminal.summary import print_summary
 from chainsim.results import run_folder
 from chainsim.results.summary import RunSummary, from_json, to_json
 from chainsim.runs.recorded import run_recorded
-from chainsim.terminal.summary import print_summary
 from scenarios.loader import load_text
 from scenarios.schema import Scenario
 from tests.simulation.money_stories import BOND, MARKET, offer, step, trade

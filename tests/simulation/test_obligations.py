@@ -9,9 +9,8 @@ from pathlib import Path
 
 import pytest
 
+from chainsim.chain.export.tables import write_tables
 from chainsim.dashboard.app import App
-from chainsim.exit_codes import ExitCode
-from chainsim.export.tables import write_tables
 from chainsim.report.narrative import narrative
 from chainsim.results import run_folder
 from chainsim.results.money.summary.wording import failed
@@ -20,6 +19,7 @@ from chainsim.results.summary import from_json, to_json
 from chainsim.results.verdict import verdict
 from chainsim.runs.build import build
 from chainsim.runs.recorded import run_recorded
+from chainsim.support.exit_codes import ExitCode
 from nodes.ledger.execution import Ledger
 from scenarios.loader import load
 from tests.simulation.obligations_market import OVERDRAWN, scenario, totals

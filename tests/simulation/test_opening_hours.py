@@ -10,17 +10,17 @@ import msgspec
 import pytest
 from msgspec.structs import replace
 
+from chainsim.chain.export.tables import write_tables
 from chainsim.dashboard.app import App
-from chainsim.export.tables import write_tables
-from chainsim.planning.cost_figures import Idle
-from chainsim.planning.costs import Costs, Work, measure
-from chainsim.planning.horizon import horizon_of
-from chainsim.planning.steady_load import steady_load
 from chainsim.results.summary import RunSummary
 from chainsim.results.verdict import verdict
 from chainsim.runs.build import build
 from chainsim.runs.failover import yearly_downtime
 from chainsim.runs.recorded import run_recorded, summarise
+from chainsim.studies.planning.cost_figures import Idle
+from chainsim.studies.planning.costs import Costs, Work, measure
+from chainsim.studies.planning.horizon import horizon_of
+from chainsim.studies.planning.steady_load import steady_load
 from scenarios.keys import Keys
 from scenarios.loader import ScenarioErrors, brief_toml, load, load_text, resolved_toml
 from scenarios.market.genesis import make_genesis

@@ -6,7 +6,7 @@ from chainsim.cli import main
 from chainsim.dashboard.app import App
 from chainsim.runs.baseline import undisturbed
 from chainsim.runs.build import build
-from chainsim.stress_testing.screening.probe import Probe
+from chainsim.studies.stress.screening.probe import Probe
 from scenarios.loader import load_text
 from tests.simulation.service_runs import SECOND, run
 from tests.unit.dashboard.support import label, live, screen, until

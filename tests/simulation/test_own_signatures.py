@@ -7,10 +7,10 @@ from typing import Any
 
 import pytest
 
+from chainsim.cli.selftest.bench.network import decisions
 from chainsim.processes.local.conditions import Conditions
 from chainsim.runs.build import build
 from chainsim.runs.setup import Setup
-from chainsim.selftest.bench.network import decisions
 from chainsim.trace.recorder import Recorder
 from consensus import crypto
 from scenarios.loader import load_text

@@ -17,8 +17,7 @@ import pytest
 
 from chainsim.api.loading import load
 from chainsim.examples import tendermint
-from chainsim.exit_codes import Interrupted
-from chainsim.external import commands
+from chainsim.protocols.external import commands
 from chainsim.results import run_folder
 from chainsim.runs import paired_run
 from chainsim.runs.baseline import BESIDE
@@ -26,6 +25,7 @@ from chainsim.runs.build import build
 from chainsim.runs.paired_run import run_paired, usable_cores
 from chainsim.runs.recorded import record
 from chainsim.simulation import scheduler
+from chainsim.support.exit_codes import Interrupted
 from tests.properties.sites import site_market
 from tests.simulation.disturbances import DISTURBANCES
 from tests.simulation.runs import MALLORY

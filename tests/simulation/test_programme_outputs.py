@@ -5,11 +5,11 @@ from rich.console import Console
 
 import chainsim
 from chainsim.report.tables import figure_names
+from chainsim.report.terminal.auction import auction_sections
+from chainsim.report.terminal.timeline import loads
+from chainsim.report.terminal.timeline_chart import timeline
 from chainsim.results.money.summary.row_wording import result
 from chainsim.runs.recorded import run_recorded
-from chainsim.terminal.auction import auction_sections
-from chainsim.terminal.timeline import loads
-from chainsim.terminal.timeline_chart import timeline
 from scenarios.loader import load_text
 from tests.unit.scenarios.bill_programme import TEXT
 

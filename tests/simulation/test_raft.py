@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 import chainsim
-from chainsim.exhaust.bound import NotExplorable, bound_of
+from chainsim.explore.exhaust.bound import NotExplorable, bound_of
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.strategies import drawn

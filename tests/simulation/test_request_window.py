@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from chainsim.planning.bottleneck import identify
-from chainsim.planning.utilisation import Utilisation
 from chainsim.results.summary import FaultLine, NodeLine, Term
 from chainsim.results.verdict import full_windows, lag
 from chainsim.runs.build import build
+from chainsim.studies.planning.bottleneck import identify
+from chainsim.studies.planning.utilisation import Utilisation
 from scenarios.loader import load_text
 
 SECOND = 1_000_000

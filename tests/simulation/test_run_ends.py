@@ -6,10 +6,10 @@ import gc
 
 import pytest
 
-from chainsim.exit_codes import ExitCode
 from chainsim.results.run_result import RunResult
 from chainsim.runs.build import build
 from chainsim.simulation.scheduler import gc_disabled
+from chainsim.support.exit_codes import ExitCode
 from consensus.common.core import Core
 from nodes.validator import Validator
 from scenarios.loader import load_text

@@ -13,13 +13,13 @@ from msgspec.structs import replace
 from chainsim import vary
 from chainsim.api.loading import load
 from chainsim.cli import main
-from chainsim.exit_codes import Refused
 from chainsim.runs.baseline import undisturbed
 from chainsim.runs.build import build
 from chainsim.runs.forks import Forks
-from chainsim.stress_testing.outages.variants import Variants
-from chainsim.stress_testing.screening import estimates, rows
-from chainsim.stress_testing.screening.probe import Probe
+from chainsim.studies.stress.outages.variants import Variants
+from chainsim.studies.stress.screening import estimates, rows
+from chainsim.studies.stress.screening.probe import Probe
+from chainsim.support.exit_codes import Refused
 from scenarios.moved_outages import with_moved_outages
 from tests.simulation.estimated import estimate
 from tests.simulation.screened_day import DAY
@@ -248,7 +248,7 @@ def test_a_killed_worker_or_a_signal_keeps_the_finished_rows(
         os.kill(main_pid if victim == "main" else os.getpid(), number)
         signal.pause()
 
-    monkeypatch.setattr("chainsim.planning.variation.MeteredRun.row", full_run_in_a_child)
+    monkeypatch.setattr("chainsim.studies.planning.variation.MeteredRun.row", full_run_in_a_child)
     before = signal.signal(signal.SIGHUP, signal.SIG_DFL)  # the suite may run under nohup
     code, rows, notes = run_screened(tmp_path, capsys)
     signal.signal(signal.SIGHUP, before)

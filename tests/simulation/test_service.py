@@ -9,7 +9,7 @@ from chainsim.results.service.periods import Period, Service, overlay
 from chainsim.results.service.reasons import Reason
 from chainsim.results.service.triggers import Trigger
 from chainsim.results.verdict import verdict
-from chainsim.text.quantities import seconds
+from chainsim.support.text.quantities import seconds
 from tests.simulation.service_runs import SECOND, impaired, run
 
 HOUR = 3600 * SECOND

@@ -9,10 +9,10 @@ from msgspec.structs import replace
 from chainsim import run
 from chainsim.api.chains import block_source
 from chainsim.api.proofs import prove
+from chainsim.chain.proofs.checking import Unproven, check_proof
 from chainsim.cli.evidence import judged
-from chainsim.exit_codes import Refused
-from chainsim.proofs.checking import Unproven, check_proof
 from chainsim.results.misbehaviour.evidence import read_evidence
+from chainsim.support.exit_codes import Refused
 from chainsim.testing import WrongUse, cluster
 from chainsim.trace.unsafe_quorum import UnsafeQuorum
 from consensus.pbft.replica import Replica
@@ -132,7 +132,7 @@ def test_no_proof_with_too_few_signers_verifies(protocol, tmp_path, monkeypatch)
         proof_of_cash(done)
     with monkeypatch.context() as trusting:  # a maker that believes the genesis
         trusting.setattr(Committee, "for_verifying", lambda committee, _: committee)
-        trusting.setattr("chainsim.proofs.making.unsafe_quorum", lambda _: None)
+        trusting.setattr("chainsim.chain.proofs.making.unsafe_quorum", lambda _: None)
         proof, genesis = proof_of_cash(done)
     with pytest.raises(Unproven, match="no quorum"):
         check_proof(proof, genesis)

@@ -11,13 +11,13 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.api.loading import load
-from chainsim.planning.variation import MeteredRun, measure
 from chainsim.results.agreed_chain import AgreedChain
 from chainsim.results.history import History
 from chainsim.runs.baseline import BESIDE, SHARED
 from chainsim.runs.forks import Children, Forks, await_readable
-from chainsim.stress_testing import shared_run
-from chainsim.stress_testing.shared_run import SharedRun, can_branch
+from chainsim.studies.planning.variation import MeteredRun, measure
+from chainsim.studies.stress import shared_run
+from chainsim.studies.stress.shared_run import SharedRun, can_branch
 from tests.simulation.screened_day import DAY
 
 

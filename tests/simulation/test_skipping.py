@@ -11,10 +11,10 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.dashboard.live_run import LiveRun
-from chainsim.planning import costs
 from chainsim.runs.build import build
 from chainsim.runs.replay import replay
 from chainsim.simulation.swaps import swapped
+from chainsim.studies.planning import costs
 from chainsim.testing import Cluster
 from chainsim.trace.recorder import Recorder, read_trace
 from chainsim.trace.records import Reached, Skipped

@@ -7,7 +7,7 @@ import pytest
 
 from chainsim.results.story.facts import story_of
 from chainsim.results.story.wording import sentences_of
-from chainsim.stress_testing.screening.rows import Screening, screened
+from chainsim.studies.stress.screening.rows import Screening, screened
 from tests.properties.attacks import load
 from tests.properties.order_days import (
     ORDERS,

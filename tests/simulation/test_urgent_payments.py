@@ -6,9 +6,9 @@ import pytest
 
 import chainsim
 from chainsim.cli import main
-from chainsim.exit_codes import Refused
 from chainsim.results.money.figures import money_figure
 from chainsim.results.money.summary import wording
+from chainsim.support.exit_codes import Refused
 from tests.unit.cli.stress_market import MARKET
 
 MINUTE_US = 60_000_000

@@ -10,10 +10,10 @@ from pathlib import Path
 import pytest
 
 import chainsim
-from chainsim.attack_testing.market import AttackedMarket
 from chainsim.explore.shrink.passes import drop_workload, spelt_out
-from chainsim.text.amounts import scenario_units
-from chainsim.text.receipts import readable
+from chainsim.studies.attack.market import AttackedMarket
+from chainsim.support.text.amounts import scenario_units
+from chainsim.support.text.receipts import readable
 from nodes.ledger.kinds import DVP
 from scenarios.plan.submissions import plan_of
 from tests.cases import sized

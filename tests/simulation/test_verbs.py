@@ -9,11 +9,11 @@ import pytest
 from msgspec.structs import replace
 from rich.console import Console
 
+from chainsim.report.terminal.summary import print_summary
 from chainsim.results.story.grounds import ledger_reason
 from chainsim.runs.build import build
 from chainsim.runs.live_verbs import LiveVerbs
 from chainsim.runs.recorded import summarise
-from chainsim.terminal.summary import print_summary
 from chainsim.trace.recorder import Recorder
 from scenarios.loader import ScenarioErrors, brief_toml, load_text, resolved_toml
 from scenarios.verbs.spec import Verb

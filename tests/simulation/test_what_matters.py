@@ -8,15 +8,15 @@ from rich.console import Console
 from chainsim.cli.variation_table import tables
 from chainsim.dashboard.app import App
 from chainsim.dashboard.scene import statements
-from chainsim.planning.variation import measure
+from chainsim.report.terminal.queues import queue_rows
+from chainsim.report.terminal.summary import print_summary
 from chainsim.results.money.summary import wording
 from chainsim.results.outcome import outcome_of
 from chainsim.results.summary import from_json, to_json
 from chainsim.results.verdict import result_line, verdict
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
-from chainsim.terminal.queues import queue_rows
-from chainsim.terminal.summary import print_summary
+from chainsim.studies.planning.variation import measure
 from tests.simulation.market_day import down, leg, outage, pay, scenario, script, step
 from tests.unit.dashboard.support import finish, live
 from tests.unit.report.summaries import banner

@@ -2,9 +2,9 @@
 
 import pytest
 
-from chainsim.planning.costs import measure
-from chainsim.planning.horizon import horizon_of
 from chainsim.runs.build import build
+from chainsim.studies.planning.costs import measure
+from chainsim.studies.planning.horizon import horizon_of
 from scenarios.loader import load_text
 
 HOUR = 3_600_000_000

@@ -43,7 +43,7 @@ def names() -> Iterator[str]:
         "summary", importlib.import_module("chainsim.results.summary").RunSummary, ()
     )
     yield from _fields("scenario", importlib.import_module("scenarios.schema").Scenario, ())
-    wire = importlib.import_module("chainsim.external.wire")
+    wire = importlib.import_module("chainsim.protocols.external.wire")
     for line in (wire.AnyEvent, wire.Greeting, wire.Effect):
         yield from _fields("json-lines", line, ())
     for module in MODULES:
@@ -76,7 +76,7 @@ def _commands() -> Iterator[str]:
 
 
 def _exit_codes() -> Iterator[str]:
-    for code in importlib.import_module("chainsim.exit_codes").ExitCode:
+    for code in importlib.import_module("chainsim.support.exit_codes").ExitCode:
         yield f"exit code {code.name} {code.value}"
 
 

@@ -13,7 +13,7 @@ from contextlib import chdir, suppress
 from pathlib import Path
 
 import chainsim as api
-from chainsim.exit_codes import Refused
+from chainsim.support.exit_codes import Refused
 from tests.stored.runs import FORK, RUNS, TRADES
 from tests.unit.cli.conftest import SMALL, environment
 

@@ -13,7 +13,7 @@ import msgspec
 import pytest
 
 import chainsim as api
-from chainsim.text.quantities import seconds
+from chainsim.support.text.quantities import seconds
 from tests.stored.runs import GRIDLOCK, RUNS, assert_recorded_figures, copied, flat, summary_of
 
 RECOUNTED, DIVERGING = "recounted", "diverging"

@@ -12,8 +12,8 @@ import msgspec
 import pytest
 
 from chainsim import __version__
+from chainsim.cli.selftest.bench import runner
 from chainsim.explore.sweep.journal import Header, Line
-from chainsim.selftest.bench import runner
 from scenarios.loader import load
 from tests.cases import sized
 from tests.stored.archives import unpack
@@ -105,7 +105,7 @@ def released_examples(monkeypatch) -> None:
 
     monkeypatch.setattr(Path, "read_bytes", as_released)
     # Otherwise this process would take the two versions for an edit since the import.
-    monkeypatch.setattr("chainsim.external.protocol_code._seen", {})
+    monkeypatch.setattr("chainsim.protocols.external.protocol_code._seen", {})
 
 
 @pytest.mark.usefixtures("released_examples")

@@ -15,7 +15,7 @@ import pytest
 
 import chainsim as api
 from chainsim.examples.paxos import Paxos
-from chainsim.exit_codes import ExitCode
+from chainsim.support.exit_codes import ExitCode
 from tests.stored.releases import STORED
 from tests.stored.runs import flat
 from tests.unit.cli.conftest import Chainsim

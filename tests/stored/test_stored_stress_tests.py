@@ -13,8 +13,8 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from chainsim.planning.variation import Row
-from chainsim.stress_testing.journal import Searched
+from chainsim.studies.planning.variation import Row
+from chainsim.studies.stress.journal import Searched
 from tests.cases import sized
 from tests.stored.outputs import json_keys
 from tests.stored.releases import STORED, releases_with
@@ -58,7 +58,7 @@ def resume(chainsim: Chainsim, commit: str, *options: str):
 
 def claim_the_version_of(folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     header = json.loads((folder / "journal.jsonl").read_bytes().splitlines()[0])
-    monkeypatch.setattr("chainsim.stress_testing.journal.__version__", header["version"])
+    monkeypatch.setattr("chainsim.studies.stress.journal.__version__", header["version"])
 
 
 def files_in(folder: Path) -> dict[str, bytes]:

@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from chainsim.wall_clock import now_ns
+from chainsim.support.wall_clock import now_ns
 
 
 def cpu_seconds() -> float:

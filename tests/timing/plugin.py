@@ -10,7 +10,7 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from chainsim.wall_clock import cpu_ns
+from chainsim.support.wall_clock import cpu_ns
 from tests.timing import slow_list
 from tests.timing.clocks import cpu_seconds, unqueued_seconds
 

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from chainsim.wall_clock import now_ns, seconds_since
+from chainsim.support.wall_clock import now_ns, seconds_since
 from tests.timing.clocks import cpu_seconds
 from tests.timing.slow_list import function_of
 

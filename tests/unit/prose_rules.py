@@ -5,7 +5,10 @@ from __future__ import annotations
 from tests.sources import ROOT
 
 SOURCE = ROOT / "chainsim"
-PACKAGES = ("results", "report", "checks", "planning", "stress_testing", "dashboard", "proofs")
+PACKAGES = (
+    *("results", "report", "checks", "dashboard"),
+    *("studies/planning", "studies/stress", "chain/proofs"),
+)
 PARSERS = {
     "checks/conformance/specification.py:_rule": "the rule that heads the specification's answer",
     "checks/liveness/facts/claims.py:last_claims": "the key of a protocol's claim",
@@ -18,10 +21,10 @@ PARSERS = {
     "dashboard/prompt.py:_complete": "a command that the user typed",
     "dashboard/panels/events.py:_matching": "a filter that the user typed",
     "dashboard/wording.py:with_names": "the node ids in a text of the trace, such as a cause",
-    "planning/cost_figures.py:is_between_cities": "a key of lines in the JSON of costs",
-    "proofs/file.py:is_proof": "the field format in the JSON of a proof",
-    "proofs/file.py:read_proof": "the field format in the JSON of a proof",
-    "stress_testing/page/heat_map.py:_label_starts": "a time in the notation of scenarios",
+    "studies/planning/cost_figures.py:is_between_cities": "a key of lines in the JSON of costs",
+    "chain/proofs/file.py:is_proof": "the field format in the JSON of a proof",
+    "chain/proofs/file.py:read_proof": "the field format in the JSON of a proof",
+    "studies/stress/page/heat_map.py:_label_starts": "a time in the notation of scenarios",
     "results/money/ending.py:stored_failure": "the reason of a failed settlement in a summary",
     "results/service/reasons.py:recorded_reason": "the cause of a period in a stored run",
     "results/summary.py:_with_subject": "the name of an expectation in a stored run",

@@ -2,7 +2,7 @@
 
 import os
 
-from chainsim.cores import available_cores
+from chainsim.support.cores import available_cores
 
 
 def test_affinity_limits_the_cores(monkeypatch) -> None:

@@ -5,7 +5,7 @@ import traceback
 import pytest
 import trio
 
-from chainsim import event_loop
+from chainsim.support import event_loop
 
 
 def test_first_task_error_keeps_its_cause_and_shows_its_siblings() -> None:

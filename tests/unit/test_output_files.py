@@ -9,7 +9,7 @@ from unittest.mock import Mock
 import pytest
 
 import chainsim
-from chainsim.output_files import replacing, write_file, write_new, write_private
+from chainsim.support.output_files import replacing, write_file, write_new, write_private
 from tests.unit.folders import contents, size_limit
 
 

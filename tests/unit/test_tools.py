@@ -14,7 +14,7 @@ import pytest
 
 from chainsim._packages import PACKAGES
 from chainsim.cli import installation
-from chainsim.exit_codes import Refused
+from chainsim.support.exit_codes import Refused
 from tests.sources import ROOT
 
 PROGRAMS = ("acceptance.generated", "acceptance.published", "acceptance.scenarios", "mutation")

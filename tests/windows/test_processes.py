@@ -7,8 +7,8 @@ import sys
 import psutil
 import pytest
 
-from chainsim.system.children import start_tied
-from chainsim.system.terminal import is_terminal
+from chainsim.support.system.children import start_tied
+from chainsim.support.system.terminal import is_terminal
 from tests.unit.cli.conftest import SMALL, environment
 
 WITH_A_CHILD = """
@@ -19,7 +19,7 @@ child.wait()
 """
 OWNER = f"""
 import sys
-from chainsim.system.children import start_tied
+from chainsim.support.system.children import start_tied
 process, end = start_tied([sys.executable, "-c", {WITH_A_CHILD!r}])
 print(int(process.stdout.readline()), flush=True)
 process.wait()
@@ -65,7 +65,7 @@ def test_a_programs_child_ends_when_chainsim_is_killed():
 
 def test_a_restart_passes_on_the_variables_and_the_exit_code():
     program = (
-        "import os, sys; from chainsim.system.children import restart; "
+        "import os, sys; from chainsim.support.system.children import restart; "
         "sys.exit(int(os.environ.get('CODE') or restart(os.environ | {'CODE': '7'})))"
     )
     with python("-c", program) as command:

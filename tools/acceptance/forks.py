@@ -15,8 +15,8 @@ import msgspec
 from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.faults.drawing import draw_faults
 from chainsim.explore.generate.model import FaultModel, cast_of, resized
-from chainsim.forensics import investigate_scenario
 from chainsim.results.misbehaviour.evidence import evidence_file, judge
+from chainsim.runs.forensics import investigate_scenario
 from consensus.types import max_faulty, quorum_size
 from scenarios.faults import FAULTS, Fault
 from scenarios.loader import load_text

@@ -21,7 +21,7 @@ from pathlib import Path
 from typing import Any
 
 from chainsim.explore.generate.faults.other_nodes import node_kinds_hit
-from chainsim.external import commands
+from chainsim.protocols.external import commands
 from chainsim.testing.generator import ends_without_quorum, generate, has_long_fault, is_overloaded
 from consensus.external import command_of
 from scenarios.faults.membership import LASTING

@@ -10,11 +10,11 @@ from __future__ import annotations
 from functools import partial
 from typing import Any
 
-from chainsim import wall_clock
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.sweep.outcome import judges, run_scenario
 from chainsim.explore.sweep.strategies import drawn
 from chainsim.runs.build import Simulation
+from chainsim.support import wall_clock
 from chainsim.trace.records import Executed
 from nodes.block import Block
 from nodes.ledger.codes import OK

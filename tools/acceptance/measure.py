@@ -14,8 +14,9 @@ from typing import Any, Final
 
 import msgspec
 
-from chainsim import wall_clock
 from chainsim.checks import CHECKS, ON_REQUEST
+from chainsim.cli.selftest import ROOT
+from chainsim.cli.selftest.bench.runner import measured
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.mutants import MODULE, Planted, planted
 from chainsim.explore.mutants import load as load_mutants
@@ -25,8 +26,7 @@ from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.pools import executor_for
 from chainsim.explore.sweep.runner import sweep
 from chainsim.explore.sweep.strategies import WITH_NETWORK
-from chainsim.selftest import ROOT
-from chainsim.selftest.bench.runner import measured
+from chainsim.support import wall_clock
 from scenarios.loader import load, load_text
 from tests.mutants.by_hand import BY_HAND
 from tools.acceptance.forks import judged

@@ -21,7 +21,7 @@ from typing import Any, Final
 
 import psutil
 
-from chainsim import wall_clock
+from chainsim.support import wall_clock
 from nodes.ledger.versions import LATEST_RULES
 from tests.live.pilot.commands import eventually
 from tests.live.pilot.machine import Operators, run_sequence

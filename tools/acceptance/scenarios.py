@@ -23,12 +23,12 @@ from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, T
 from rich.table import Table
 from rich.text import Text
 
-from chainsim import wall_clock
 from chainsim.explore.sweep.pools import executor_for
 from chainsim.results.figures import percentile
 from chainsim.results.run_result import RunResult
 from chainsim.runs.baseline import for_expectations
 from chainsim.runs.build import build
+from chainsim.support import wall_clock
 from scenarios import loader
 from tools.acceptance.command import CORES, ROOT, Scale, Verdict
 from tools.journal import Journal, Step, source_digest

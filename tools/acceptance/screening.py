@@ -17,16 +17,16 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 import chainsim
-from chainsim.planning.money import Money
 from chainsim.runs.baseline import undisturbed
 from chainsim.runs.build import build
 from chainsim.runs.forks import Forks
-from chainsim.stopping import checkpoint
-from chainsim.stress_testing.screening.estimates import Undisturbed
-from chainsim.stress_testing.screening.market import Market
-from chainsim.stress_testing.screening.probe import Probe
-from chainsim.stress_testing.screening.refusals import light_pace
-from chainsim.stress_testing.screening.rows import routes
+from chainsim.studies.planning.money import Money
+from chainsim.studies.stress.screening.estimates import Undisturbed
+from chainsim.studies.stress.screening.market import Market
+from chainsim.studies.stress.screening.probe import Probe
+from chainsim.studies.stress.screening.refusals import light_pace
+from chainsim.studies.stress.screening.rows import routes
+from chainsim.support.stopping import checkpoint
 from scenarios.rng import Stream
 from tools.acceptance.command import Scale, Verdict
 from tools.journal import Journal, Step

@@ -9,8 +9,8 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Any, Final
 
+from chainsim.cli.selftest.bench.catalogue import default_rows
 from chainsim.explore.sweep.pools import executor_for
-from chainsim.selftest.bench.catalogue import default_rows
 from tests.unit.explore.both_ways import compared
 from tools.acceptance.command import CORES, Scale, Verdict
 from tools.acceptance.measure import bench

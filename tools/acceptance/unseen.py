@@ -11,9 +11,9 @@ from itertools import count
 from pathlib import Path
 from typing import Any, Final
 
-from chainsim import wall_clock
 from chainsim.api.sweep_plan import Plan, job_for
 from chainsim.explore.sweep.chunks import run_chunk
+from chainsim.support import wall_clock
 from scenarios.loader import load
 from tests.known_bugs import name_of
 from tests.unseen import FLAWED

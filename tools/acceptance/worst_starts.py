@@ -19,12 +19,12 @@ from msgspec.structs import replace
 from chainsim.api import loading
 from chainsim.api.stress import Options, StressJob
 from chainsim.explore.sweep.executors import LOCAL
-from chainsim.planning.variation import Row
-from chainsim.stress_testing.findings.analysis import Analysis
-from chainsim.stress_testing.outages.ranges import starts_us
-from chainsim.stress_testing.ranking import HELD_UP
-from chainsim.stress_testing.screening.rows import screened
-from chainsim.stress_testing.selection import by_target
+from chainsim.studies.planning.variation import Row
+from chainsim.studies.stress.findings.analysis import Analysis
+from chainsim.studies.stress.outages.ranges import starts_us
+from chainsim.studies.stress.ranking import HELD_UP
+from chainsim.studies.stress.screening.rows import screened
+from chainsim.studies.stress.selection import by_target
 from scenarios.rng import Stream
 from tools.acceptance.command import Scale, Verdict
 from tools.journal import Journal, Step

@@ -16,17 +16,17 @@ from chainsim.cli.mutants import BEST
 from chainsim.cli.progress import interruptible
 from chainsim.cli.scenario_argument import load
 from chainsim.cli.sweeping import watching_sweep
-from chainsim.exit_codes import ExitCode, Refused
 from chainsim.explore import mutants as planting
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.mutants import Mutant
 from chainsim.explore.sweep.outcome import BROKEN
 from chainsim.explore.sweep.pools import executor_for
 from chainsim.explore.sweep.strategies import STRATEGIES
-from chainsim.external.commands import require_internal
-from chainsim.output_files import write_or_refuse
-from chainsim.stopping import terminable
-from chainsim.text.json_input import decode_json
+from chainsim.protocols.external.commands import require_internal
+from chainsim.support.exit_codes import ExitCode, Refused
+from chainsim.support.output_files import write_or_refuse
+from chainsim.support.stopping import terminable
+from chainsim.support.text.json_input import decode_json
 from tools.campaigns.campaign import (
     NAME,
     Base,

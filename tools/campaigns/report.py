@@ -9,7 +9,7 @@ from rich.console import RenderableType
 from rich.table import Table
 from rich.text import Text
 
-from chainsim.terminal.layout import grid
+from chainsim.report.terminal.layout import grid
 from tools.campaigns.table import BugTable, Cell, Row, Share, best_strategy, shares
 
 

@@ -11,7 +11,6 @@ from concurrent.futures import Executor
 import msgspec
 
 from chainsim.checks import SPECIFICATION
-from chainsim.exit_codes import Refused
 from chainsim.explore.generate.market.ledger import as_script
 from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.mutants import Planted, planted
@@ -22,6 +21,7 @@ from chainsim.explore.sweep.ledger_run import run_on_ledger
 from chainsim.explore.sweep.outcome import judges, run_scenario
 from chainsim.explore.sweep.runner import OnProgress, sweep
 from chainsim.explore.sweep.strategies import scenario_of
+from chainsim.support.exit_codes import Refused
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
 

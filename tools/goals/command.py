@@ -10,8 +10,8 @@ from typing import Any, Final
 import msgspec
 
 from chainsim.cli import output
-from chainsim.exit_codes import ExitCode, Refused
-from chainsim.selftest import ROOT
+from chainsim.cli.selftest import ROOT
+from chainsim.support.exit_codes import ExitCode, Refused
 from tools.commit import commit
 from tools.goals import rating
 

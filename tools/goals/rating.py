@@ -10,8 +10,8 @@ from typing import Any, Final
 
 import msgspec
 
-from chainsim.exit_codes import Refused
-from chainsim.text.json_input import decode_json
+from chainsim.support.exit_codes import Refused
+from chainsim.support.text.json_input import decode_json
 from tools import journal
 from tools.campaigns.table import BugTable, best_strategy
 

@@ -13,8 +13,8 @@ import msgspec
 
 from chainsim import __version__
 from chainsim.cli import output
-from chainsim.exit_codes import ExitCode, Refused
-from chainsim.output_files import write_or_refuse
+from chainsim.support.exit_codes import ExitCode, Refused
+from chainsim.support.output_files import write_or_refuse
 from scenarios.errors import did_you_mean
 from tools.growth.measure import Growth
 from tools.growth.rows import ROWS, SUPERLINEAR

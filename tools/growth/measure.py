@@ -18,7 +18,7 @@ from typing import Final, NamedTuple
 import msgspec
 
 from chainsim.cli import main
-from chainsim.selftest.bench.measure import BenchmarkFailed
+from chainsim.cli.selftest.bench.measure import BenchmarkFailed
 from tools.growth.parts import SCENARIO
 from tools.growth.rows import ROWS
 

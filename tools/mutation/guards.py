@@ -19,11 +19,11 @@ from types import FrameType
 from typing import Any, Final, TypeAlias
 from unittest.mock import patch
 
-from chainsim import wall_clock
 from chainsim.explore.sweep.ledger_run import MARKET_RUNS, run_on_ledger
 from chainsim.explore.sweep.outcome import Outcome, run_scenario
 from chainsim.explore.sweep.shares import parts_of
 from chainsim.explore.sweep.strategies import STRATEGIES
+from chainsim.support import wall_clock
 from consensus.encoding import encode
 from nodes.ledger.codes import OK
 from nodes.ledger.execution import Ledger

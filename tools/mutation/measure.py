@@ -11,12 +11,12 @@ from itertools import count
 from multiprocessing import get_context
 from typing import Any, Final, NamedTuple
 
-from chainsim import wall_clock
 from chainsim.api.sweep_plan import Plan, job_for
 from chainsim.explore.generate.budget import explorable
 from chainsim.explore.sweep.chunks import run_chunk
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.outcome import Found
+from chainsim.support import wall_clock
 from scenarios.loader import load
 from tools.mutation import patching
 from tools.mutation.sites import ROOT, Site, area_of

@@ -1,4 +1,4 @@
-"""Selects the messages that oblige a validator to act, for ``chainsim.specification.duties``."""
+"""Selects the messages that oblige a validator to act, for ``pbft_specification.duties``."""
 
 from __future__ import annotations
 
@@ -6,9 +6,9 @@ from collections import defaultdict
 from typing import Any, Final
 
 from chainsim.checks.conformance.translation import Translation
+from chainsim.checks.pbft_specification import duties
+from chainsim.checks.pbft_specification.facts import NEW_VIEW, VIEW_CHANGE, Facts, Moment, Validator
 from chainsim.checks.results import body_in
-from chainsim.specification import duties
-from chainsim.specification.facts import NEW_VIEW, VIEW_CHANGE, Facts, Moment, Validator
 from chainsim.trace.records import Arrived, Sent
 from consensus.messages import CertifiedBatch, Message, Reply, Request, Status, ViewChange
 from nodes.block import Block

@@ -1,4 +1,4 @@
-"""Checks every step of every honest validator against ``chainsim.specification``."""
+"""Checks every step of every honest validator against ``chainsim.checks.pbft_specification``."""
 
 from __future__ import annotations
 
@@ -19,8 +19,8 @@ from chainsim.checks.conformance.translation import (
     votes_of,
 )
 from chainsim.checks.context import CheckContext, RunEnd
-from chainsim.specification import Facts, Specification
-from chainsim.specification.facts import (
+from chainsim.checks.pbft_specification import Facts, Specification
+from chainsim.checks.pbft_specification.facts import (
     CHECKPOINT,
     COMMIT,
     NEW_VIEW,
@@ -29,9 +29,9 @@ from chainsim.specification.facts import (
     VIEW_CHANGE,
     Validator,
 )
-from chainsim.specification.signatures import Signatures
-from chainsim.specification.steps import GUARDED
-from chainsim.specification.votes import may_keep
+from chainsim.checks.pbft_specification.signatures import Signatures
+from chainsim.checks.pbft_specification.steps import GUARDED
+from chainsim.checks.pbft_specification.votes import may_keep
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import (
     Accused,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Set
 from typing import Any, Final
 
-from chainsim.specification import (
+from chainsim.checks.pbft_specification import (
     Block,
     Certificate,
     Facts,

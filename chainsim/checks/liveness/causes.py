@@ -13,8 +13,8 @@ from typing import Final, NamedTuple
 from chainsim.checks.context import NodeStatus
 from chainsim.checks.liveness.bounds import STEPS
 from chainsim.checks.liveness.cluster import ClusterState
-from chainsim.text.names import names, shown_node
-from chainsim.text.quantities import long_duration, percent, seconds
+from chainsim.support.text.names import names, shown_node
+from chainsim.support.text.quantities import long_duration, percent, seconds
 from chainsim.trace.inability import Inability
 from chainsim.trace.records import Queue
 from consensus.leader_timeout import LeaderTimeout, leader_timeout

@@ -21,7 +21,7 @@ from chainsim.checks.liveness.connectivity import Quorum
 from chainsim.checks.liveness.diagnosis import Failure
 from chainsim.checks.liveness.progress_bound import ProgressBound
 from chainsim.checks.liveness.rules import Rules
-from chainsim.text.names import names
+from chainsim.support.text.names import names
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, NodeChanged, Proven, Reached
 from consensus.types import NodeId, Sequence

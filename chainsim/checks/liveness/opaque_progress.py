@@ -18,8 +18,8 @@ from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.connectivity import Quorum
 from chainsim.checks.liveness.progress import Deadline, Liveness
 from chainsim.checks.liveness.stability import Stability
-from chainsim.text.names import names
-from chainsim.text.quantities import plural
+from chainsim.support.text.names import names
+from chainsim.support.text.quantities import plural
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import FaultChanged, Hindered, NodeChanged, Submitted
 from consensus.types import NodeId

@@ -22,7 +22,7 @@ from chainsim.checks.liveness.causes import Wait
 from chainsim.checks.liveness.cluster import ClusterCheck, ClusterState
 from chainsim.checks.liveness.diagnosis import TRANSFER, Failure, Observation
 from chainsim.checks.liveness.profiles import profile_of
-from chainsim.text.quantities import seconds
+from chainsim.support.text.quantities import seconds
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Agreed, Executed, Reached, Record, Signed
 from consensus.messages import NewView

@@ -20,8 +20,8 @@ from chainsim.checks.liveness.cluster import ClusterCheck, ClusterState
 from chainsim.checks.liveness.diagnosis import Failure, Observation
 from chainsim.checks.liveness.observers import ObserverProgress
 from chainsim.checks.liveness.profiles import profile_of
-from chainsim.text.names import names, shown_node
-from chainsim.text.quantities import long_duration, plural, seconds
+from chainsim.support.text.names import names, shown_node
+from chainsim.support.text.quantities import long_duration, plural, seconds
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import (
     Executed,

@@ -18,7 +18,7 @@ from typing import Final
 
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.connectivity import Quorum
-from chainsim.text.names import names, shown_node
+from chainsim.support.text.names import names, shown_node
 from chainsim.trace.records import FaultChanged, Hindered, NodeChanged
 from consensus.types import NodeId
 from scenarios.faults import traits_of

@@ -31,7 +31,7 @@ from chainsim.checks.money.entries import (
 )
 from chainsim.checks.money.versions import AuditRules, rules_of
 from chainsim.checks.money.wakeups import Alarms, Lines
-from chainsim.text import amounts
+from chainsim.support.text import amounts
 from nodes.ledger.closed_days import ClosedDays
 from nodes.ledger.currencies import CURRENCIES
 from nodes.ledger.genesis import OPENING_ORDER, Genesis

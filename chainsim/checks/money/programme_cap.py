@@ -23,7 +23,7 @@ from chainsim.checks.money.step import (
     Objections,
     Step,
 )
-from chainsim.text.amounts import amount
+from chainsim.support.text.amounts import amount
 
 
 class ProgrammeCap(MoneyProperty):

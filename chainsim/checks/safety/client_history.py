@@ -21,8 +21,8 @@ from msgspec.structs import replace
 from chainsim.checks.base import CheckResult, Text, Words
 from chainsim.checks.context import CheckContext, RunEnd
 from chainsim.checks.results import BlockProperty, Numbers, Outcome, miscalculated, outcome_of
-from chainsim.text.names import names
-from chainsim.text.quantities import plural
+from chainsim.support.text.names import names
+from chainsim.support.text.quantities import plural
 from chainsim.trace.records import (
     Diverged,
     Executed,

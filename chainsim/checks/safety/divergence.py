@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from chainsim.checks.base import AtHeight, Finding, Text, Words
 from chainsim.checks.context import RunEnd
 from chainsim.checks.results import label
-from chainsim.text.names import names
+from chainsim.support.text.names import names
 from chainsim.trace.records import Executed
 from consensus.types import NodeId
 from nodes.block import Block

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from chainsim.checks.base import Check
 from chainsim.checks.context import CheckContext
-from chainsim.text.quantities import plural
+from chainsim.support.text.quantities import plural
 from chainsim.trace.records import InvariantTested, Record
 
 

@@ -22,7 +22,7 @@ from chainsim.results.money.table import SettlementTable
 from chainsim.results.money.valuation import Valuation
 from chainsim.results.tables import Tables
 from chainsim.results.transactions.request_log import RequestRow
-from chainsim.text.subjects import DEFINING, Subjects
+from chainsim.support.text.subjects import DEFINING, Subjects
 from consensus.types import NodeId
 from scenarios.plan.order import body_of
 

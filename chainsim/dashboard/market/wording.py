@@ -12,11 +12,11 @@ from chainsim.results.money.summary import row_wording, wording
 from chainsim.results.money.summary.subjects import summarise
 from chainsim.results.story.names import party_of
 from chainsim.results.transactions.request_log import RequestRow
-from chainsim.text.prose import first_few, listed
-from chainsim.text.quantities import long_duration, plural
-from chainsim.text.refusals import REFUSALS
-from chainsim.text.scales import spoken
-from chainsim.text.transactions import transaction_line
+from chainsim.support.text.prose import first_few, listed
+from chainsim.support.text.quantities import long_duration, plural
+from chainsim.support.text.refusals import REFUSALS
+from chainsim.support.text.scales import spoken
+from chainsim.support.text.transactions import transaction_line
 from nodes.ledger.codes import OK
 from scenarios.plan.order import body_of
 from scenarios.verbs.spec import NEEDLESS

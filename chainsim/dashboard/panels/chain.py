@@ -10,8 +10,8 @@ from chainsim.dashboard.facts import BlockRow
 from chainsim.dashboard.panels.footer import item_rows, paged
 from chainsim.dashboard.rows import Row, cells, row, span
 from chainsim.dashboard.scene import Scene
-from chainsim.text.foreign import one_line
-from chainsim.text.transactions import Subjects, refusal_line, system_line, transaction_line
+from chainsim.support.text.foreign import one_line
+from chainsim.support.text.transactions import Subjects, refusal_line, system_line, transaction_line
 from nodes.block import Block
 from nodes.ledger.codes import OK
 from nodes.ledger.request_execution import MALFORMED

@@ -11,9 +11,9 @@ from chainsim.dashboard.panels.market import short_time
 from chainsim.dashboard.rows import Row, Span, row, span
 from chainsim.dashboard.scene import Scene
 from chainsim.dashboard.wording import short_amount
-from chainsim.text.deals import deal_line, price_of
-from chainsim.text.receipts import explained
-from chainsim.text.transactions import refusal_line, system_line, transaction_line
+from chainsim.support.text.deals import deal_line, price_of
+from chainsim.support.text.receipts import explained
+from chainsim.support.text.transactions import refusal_line, system_line, transaction_line
 from nodes.ledger import details
 from nodes.ledger import transactions as tx
 from nodes.ledger.codes import OK

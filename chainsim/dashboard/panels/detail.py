@@ -9,8 +9,8 @@ from chainsim.dashboard.rows import Row, cells, heading, row, span
 from chainsim.dashboard.wording import with_names
 from chainsim.simulation.host import Host
 from chainsim.simulation.world import World
-from chainsim.text.names import shown_node
-from chainsim.text.quantities import seconds
+from chainsim.support.text.names import shown_node
+from chainsim.support.text.quantities import seconds
 from nodes.validator import Validator
 
 

@@ -15,8 +15,8 @@ from chainsim.results.fault_lines import until_restarts
 from chainsim.results.figures import HOUR_US, percentile
 from chainsim.results.summary import FaultLine
 from chainsim.results.summary_parts.node_values import shown_deeds
-from chainsim.text.moments import SECOND_US
-from chainsim.text.quantities import per_second, seconds
+from chainsim.support.text.moments import SECOND_US
+from chainsim.support.text.quantities import per_second, seconds
 
 MANY_OPEN: Final = 50
 

@@ -18,9 +18,9 @@ from chainsim.results.money.summary import credit_wording, wording
 from chainsim.results.money.summary.values import Column
 from chainsim.results.service.periods import LABELS, OUTAGE_STATES, Service, State
 from chainsim.results.window import labelled
-from chainsim.text.prose import first_few, listed, sentences
-from chainsim.text.quantities import plural, seconds
-from chainsim.text.rejections import rejected
+from chainsim.support.text.prose import first_few, listed, sentences
+from chainsim.support.text.quantities import plural, seconds
+from chainsim.support.text.rejections import rejected
 
 LABEL: Final = 8
 """Width of the label of a status line."""

@@ -12,8 +12,8 @@ from chainsim.dashboard.rows import Row, cells, row, span
 from chainsim.dashboard.scene import Scene
 from chainsim.results.money.summary import row_wording as wording
 from chainsim.results.money.summary.obligations import BREACHES, FAILURES
-from chainsim.text.parties import labelled
-from chainsim.text.quantities import plural
+from chainsim.support.text.parties import labelled
+from chainsim.support.text.quantities import plural
 from nodes.ledger.currencies import COMMODITY_UNITS
 
 

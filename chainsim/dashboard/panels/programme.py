@@ -8,12 +8,12 @@ from typing import Final
 
 from rich.cells import cell_len
 
-from chainsim.browse.programme import Token, class_of, percent
-from chainsim.browse.programme_screen import abroad, share
+from chainsim.chain.browse.programme import Token, class_of, percent
+from chainsim.chain.browse.programme_screen import abroad, share
 from chainsim.dashboard.rows import Row, cells, heading, row, span, wrapped
 from chainsim.dashboard.scene import Scene
 from chainsim.dashboard.wording import bar, short_amount, short_number, short_unit
-from chainsim.text.prose import first_few
+from chainsim.support.text.prose import first_few
 from nodes.ledger.records import UNKNOWN_COUNTRY
 
 LICENCES: Final = {"NONE": "no licence", "NOC_GRANTED": "NOC only"}

@@ -12,7 +12,7 @@ from chainsim.dashboard.conditions import state_of
 from chainsim.dashboard.rows import Row, cells, heading, row, span, wrapped
 from chainsim.dashboard.scene import Scene
 from chainsim.dashboard.vote_table import Column
-from chainsim.text.names import fit_names
+from chainsim.support.text.names import fit_names
 from consensus.types import NodeId
 
 GAP: Final = 2

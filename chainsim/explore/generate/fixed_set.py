@@ -6,8 +6,8 @@ import gc
 from types import FunctionType, ModuleType
 from typing import Final
 
-from chainsim.guard import Guard
 from chainsim.runs.settings import chain_spec
+from chainsim.support.guard import Guard
 from consensus.protocol import PROTOCOLS, Environment
 from nodes.validator import Validator
 from scenarios.keys import Keys

@@ -26,9 +26,9 @@ from chainsim.explore.protocol.liar import Liar
 from chainsim.explore.protocol.machines import FaultyMachines
 from chainsim.explore.protocol.moves import PERCENT, Moves
 from chainsim.explore.protocol.rounds import Fate, Rounds, mask_of
-from chainsim.protocol_run.kernel import Kernel
-from chainsim.protocol_run.messages import Message
-from chainsim.protocol_run.process import Process
+from chainsim.protocols.protocol_run.kernel import Kernel
+from chainsim.protocols.protocol_run.messages import Message
+from chainsim.protocols.protocol_run.process import Process
 from scenarios.rng import Stream
 
 EVENTS: Final = 25

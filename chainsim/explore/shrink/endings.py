@@ -12,10 +12,10 @@ from typing import Final
 
 from chainsim.explore.shrink.step_order import StepOrder
 from chainsim.explore.shrink.steps import steps_of
-from chainsim.protocol_run.kernel import Kernel
-from chainsim.protocol_run.network import Network
-from chainsim.protocol_run.replay import Replay, scenario_of
-from chainsim.protocol_run.run import PROTOCOL_ERRORS, run_steps
+from chainsim.protocols.protocol_run.kernel import Kernel
+from chainsim.protocols.protocol_run.network import Network
+from chainsim.protocols.protocol_run.replay import Replay, scenario_of
+from chainsim.protocols.protocol_run.run import PROTOCOL_ERRORS, run_steps
 from scenarios.rng import Stream
 from scenarios.schedule_spec import Deliver, Step
 from scenarios.schema import Scenario

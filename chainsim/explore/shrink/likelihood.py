@@ -14,15 +14,15 @@ from typing import Final
 
 import msgspec
 
-from chainsim.exit_codes import Interrupted
 from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.shrink.redraw import Beginning
 from chainsim.explore.statistics import wilson
 from chainsim.explore.sweep.outcome import Found, Outcome, judges_of, outcome_of_steps, run_scenario
-from chainsim.protocol_run.run import run_steps
-from chainsim.protocol_run.tracing import trace
+from chainsim.protocols.protocol_run.run import run_steps
+from chainsim.protocols.protocol_run.tracing import trace
 from chainsim.runs.build import Simulation
-from chainsim.stopping import POLL_S, Abandoned, checkpoint
+from chainsim.support.exit_codes import Interrupted
+from chainsim.support.stopping import POLL_S, Abandoned, checkpoint
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import FaultChanged, NodeChanged, Reached, Record, Signed, Violation
 from scenarios.schema import Scenario

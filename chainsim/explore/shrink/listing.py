@@ -10,9 +10,9 @@ from msgspec import inspect
 from msgspec.structs import replace
 
 from chainsim.explore.sweep.outcome import Found
+from chainsim.report.terminal.account import account_lines, is_brief
 from chainsim.runs.schedule_run import ScheduledRun
-from chainsim.terminal.account import account_lines, is_brief
-from chainsim.text.amounts import Units, scenario_units
+from chainsim.support.text.amounts import Units, scenario_units
 from nodes.ledger.transactions import BODIES
 from scenarios.schema import Scenario
 from scenarios.syntax.toml_writer import inline, to_document

@@ -12,7 +12,6 @@ from typing import Final
 
 import msgspec
 
-from chainsim import wall_clock
 from chainsim.explore.generate.model import hostile_in
 from chainsim.explore.shrink.cuts import Cuts
 from chainsim.explore.shrink.passes import PASSES, Pass, size_of, spelt_out
@@ -20,7 +19,8 @@ from chainsim.explore.shrink.step_shrinker import StepShrinker
 from chainsim.explore.shrink.steps import steps_of
 from chainsim.explore.sweep.outcome import Found, Outcome, Runner, judges_of, run_scenario
 from chainsim.simulation.status import Progress
-from chainsim.stopping import Abandoned, checkpoint, grace, left_s, time_limit
+from chainsim.support import wall_clock
+from chainsim.support.stopping import Abandoned, checkpoint, grace, left_s, time_limit
 from consensus.types import max_byzantine
 from scenarios.schema import Scenario, declared
 from scenarios.validation.rules import problems

@@ -14,7 +14,7 @@ from chainsim.explore.sweep.outcome import Outcome, in_sweep, run_scenario
 from chainsim.runs.build import Simulation
 from chainsim.simulation.host import Host
 from chainsim.simulation.status import Progress
-from chainsim.stopping import checkpoint
+from chainsim.support.stopping import checkpoint
 from consensus.messages import Message, Reply, Request
 from scenarios.faults import Fault
 from scenarios.faults.base import SENT

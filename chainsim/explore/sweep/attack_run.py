@@ -20,7 +20,7 @@ from chainsim.runs.build import Simulation
 from chainsim.runs.patience import NoProgress
 from chainsim.simulation.scheduler import Scheduler
 from chainsim.simulation.status import Progress
-from chainsim.stopping import checkpoint
+from chainsim.support.stopping import checkpoint
 from scenarios.schema import Scenario
 
 

@@ -15,8 +15,6 @@ from typing import Final
 
 import msgspec
 
-from chainsim import wall_clock
-from chainsim.exit_codes import Interrupted
 from chainsim.explore.mutants import planted
 from chainsim.explore.sweep.effect import Effect
 from chainsim.explore.sweep.job import Job
@@ -24,9 +22,11 @@ from chainsim.explore.sweep.node_lines import NodeLines
 from chainsim.explore.sweep.outcome import Outcome
 from chainsim.explore.sweep.reach import Reach
 from chainsim.explore.sweep.strategies import STRATEGIES, scenario_of
-from chainsim.external import commands
+from chainsim.protocols.external import commands
 from chainsim.simulation.scheduler import gc_disabled
-from chainsim.stopping import Abandoned, abandonable, time_limit
+from chainsim.support import wall_clock
+from chainsim.support.exit_codes import Interrupted
+from chainsim.support.stopping import Abandoned, abandonable, time_limit
 from scenarios.schema import Scenario
 
 CHUNK: Final = 16

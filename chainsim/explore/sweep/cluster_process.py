@@ -13,7 +13,7 @@ from multiprocessing import current_process
 from typing import Any, Final
 
 from chainsim.explore.sweep.pools import WithoutMain, Workers
-from chainsim.stopping import POLL_S, checkpoint
+from chainsim.support.stopping import POLL_S, checkpoint
 
 NAME: Final = "chainsim"
 """The key of the process among a worker's executors, which dask shuts down with the worker."""

@@ -13,8 +13,8 @@ from typing import Any, Final
 
 import msgspec
 
-from chainsim import wall_clock
 from chainsim.explore.sweep.cluster_code import Code, admitted, call_verified
+from chainsim.support import wall_clock
 
 POLL_S: Final = 1.0
 """The interval between polls of the worker list."""

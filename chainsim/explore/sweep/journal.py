@@ -12,14 +12,14 @@ from typing import Final, Literal
 import msgspec
 
 from chainsim import __version__
-from chainsim.exit_codes import Refused
 from chainsim.explore.generate.model import FaultModel, former_sizes
 from chainsim.explore.sweep.chunks import CHUNK, Chunk
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.journal_file import NAME, JournalFile
 from chainsim.explore.sweep.strategies import STRATEGIES
-from chainsim.external import hash_seed
-from chainsim.external.protocol_code import UNKNOWN, joint_digest, program_digest
+from chainsim.protocols.external import hash_seed
+from chainsim.protocols.external.protocol_code import UNKNOWN, joint_digest, program_digest
+from chainsim.support.exit_codes import Refused
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario, is_long
 from scenarios.users_code import users_code

@@ -13,7 +13,7 @@ from typing import BinaryIO, Final, TypeVar
 
 import msgspec
 
-from chainsim.text.json_input import decode_json
+from chainsim.support.text.json_input import decode_json
 
 T = TypeVar("T")
 

@@ -9,9 +9,9 @@ from inspect import getmodule
 from typing import Any, Final
 
 from chainsim.explore.sweep.probes import FLAGS, ProbedFile, probing
-from chainsim.external.imports import EXAMPLES
-from chainsim.external.node import Node
-from chainsim.external.protocol_code import files_of_class
+from chainsim.protocols.external.imports import EXAMPLES
+from chainsim.protocols.external.node import Node
+from chainsim.protocols.external.protocol_code import files_of_class
 from consensus.external import command_of
 from consensus.protocol import find_protocol, is_external
 

@@ -21,11 +21,10 @@ from chainsim.explore.sweep.coverage import Coverage, own_verdicts
 from chainsim.explore.sweep.effect import Effect, effect_of
 from chainsim.explore.sweep.reach import Reach
 from chainsim.explore.sweep.watchdog import watchdog
-from chainsim.external import ChildFailure
-from chainsim.external.session import Session
-from chainsim.guard import EndlessLoop
-from chainsim.protocol_run.kernel import Kernel
-from chainsim.protocol_run.run import Finished, run_steps
+from chainsim.protocols.external import ChildFailure
+from chainsim.protocols.external.session import Session
+from chainsim.protocols.protocol_run.kernel import Kernel
+from chainsim.protocols.protocol_run.run import Finished, run_steps
 from chainsim.results.expectations import tolerated
 from chainsim.results.outcome import is_undecided
 from chainsim.runs.baseline import BaselineUse, is_comparison
@@ -34,7 +33,8 @@ from chainsim.runs.digest_guard import ForeignDigest
 from chainsim.runs.patience import NoProgress, impatient
 from chainsim.runs.users_errors import origin_of
 from chainsim.simulation.status import Progress, messages
-from chainsim.stopping import Abandoned, checkpoint
+from chainsim.support.guard import EndlessLoop
+from chainsim.support.stopping import Abandoned, checkpoint
 from chainsim.trace.recorder import Recorder
 from consensus.errors import ReturnedValue
 from consensus.protocol import declaration_of

@@ -13,12 +13,12 @@ from importlib.machinery import ModuleSpec
 from multiprocessing import get_context, parent_process
 from typing import Any, Final
 
-from chainsim import standard_streams
-from chainsim.external.commands import allowed, call_allowing
-from chainsim.guard import outgoing
-from chainsim.stopping import Abandoned, signals_postponed
-from chainsim.system.children import MAX_WORKERS
-from chainsim.system.signals import sigint_blocked
+from chainsim.protocols.external.commands import allowed, call_allowing
+from chainsim.support import standard_streams
+from chainsim.support.guard import outgoing
+from chainsim.support.stopping import Abandoned, signals_postponed
+from chainsim.support.system.children import MAX_WORKERS
+from chainsim.support.system.signals import sigint_blocked
 
 _MAIN_LOCK: Final = threading.Lock()
 

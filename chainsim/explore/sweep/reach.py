@@ -7,7 +7,7 @@ from collections import Counter
 import msgspec
 
 from chainsim.explore.sweep.node_lines import NodeLines
-from chainsim.protocol_run.kernel import Kernel
+from chainsim.protocols.protocol_run.kernel import Kernel
 
 
 class Reach(msgspec.Struct, frozen=True, kw_only=True):

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from chainsim.explore.sweep.reach import Reach
-from chainsim.text.quantities import plural
+from chainsim.support.text.quantities import plural
 
 PLACES_SHOWN: Final = 20
 NO_ROUNDS: Final = (

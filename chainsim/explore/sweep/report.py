@@ -12,7 +12,6 @@ from rich.table import Table
 from rich.text import Text
 
 from chainsim.checks.suite import SPECIFICATION
-from chainsim.exit_codes import ExitCode, decisive
 from chainsim.explore.sweep import determinism
 from chainsim.explore.sweep.chunks import BUCKET
 from chainsim.explore.sweep.coverage import OWN_CHECK
@@ -32,10 +31,11 @@ from chainsim.explore.sweep.untried import (
     strategies_not_tried,
 )
 from chainsim.explore.sweep.worst import Worst, worst_lines
-from chainsim.external.session import SEEMS_DISKLESS
-from chainsim.terminal.layout import grid
-from chainsim.terminal.stall import observations
-from chainsim.text.quantities import plural
+from chainsim.protocols.external.session import SEEMS_DISKLESS
+from chainsim.report.terminal.layout import grid
+from chainsim.report.terminal.stall import observations
+from chainsim.support.exit_codes import ExitCode, decisive
+from chainsim.support.text.quantities import plural
 from consensus.claims import RULES
 from consensus.external import command_of
 from scenarios import shell

@@ -23,8 +23,6 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
-from chainsim import wall_clock
-from chainsim.exit_codes import Interrupted
 from chainsim.explore.sweep.chunks import CHUNK, Chunk, run_chunk
 from chainsim.explore.sweep.failures import Findings
 from chainsim.explore.sweep.feedback import Feedback
@@ -32,7 +30,9 @@ from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.journal import Journal
 from chainsim.explore.sweep.reach import Reach
 from chainsim.explore.sweep.strategies import STRATEGIES
-from chainsim.stopping import POLL_S, is_interrupted, left_s, time_limit
+from chainsim.support import wall_clock
+from chainsim.support.exit_codes import Interrupted
+from chainsim.support.stopping import POLL_S, is_interrupted, left_s, time_limit
 from consensus.protocol import is_external
 from scenarios.schema import Scenario
 

@@ -20,7 +20,7 @@ from chainsim.explore.sweep.attack_run import MeteredRun, run_attack
 from chainsim.explore.sweep.effect import Effect
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.outcome import Outcome
-from chainsim.stopping import Abandoned
+from chainsim.support.stopping import Abandoned
 from scenarios.rng import PPM, Stream
 from scenarios.schema import Scenario
 

@@ -9,8 +9,8 @@ from pathlib import Path
 from types import FrameType
 from typing import Final
 
-from chainsim import stopping
-from chainsim.guard import EndlessLoop
+from chainsim.support import stopping
+from chainsim.support.guard import EndlessLoop
 
 IDLE_TICKS: Final = 100
 """The ticks without progress that end a run, beyond as many as it took until its last progress."""

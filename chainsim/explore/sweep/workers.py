@@ -6,11 +6,11 @@ from collections.abc import Callable, Collection, Iterable, Iterator
 from concurrent.futures import Executor
 from contextlib import contextmanager
 
-from chainsim.exit_codes import Refused
 from chainsim.explore.sweep.cluster import NoCluster
 from chainsim.explore.sweep.executors import LOCAL, opened
 from chainsim.explore.sweep.pools import WithoutMain
-from chainsim.external import hash_seed
+from chainsim.protocols.external import hash_seed
+from chainsim.support.exit_codes import Refused
 from consensus.external import command_of
 from scenarios.schema import Scenario
 from scenarios.users_code import UsersCode, code_in

@@ -11,7 +11,7 @@ from rich.padding import Padding
 from rich.text import Text
 
 from chainsim.explore.sweep.effect import Effect
-from chainsim.text.quantities import plural
+from chainsim.support.text.quantities import plural
 from scenarios import shell
 
 SHOWN: Final = 3

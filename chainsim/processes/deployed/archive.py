@@ -19,7 +19,7 @@ from typing import Any, Final, NamedTuple
 import msgspec
 
 from chainsim.processes.files import sync_tree, write_durably
-from chainsim.system.descriptors import read_at
+from chainsim.support.system.descriptors import read_at
 from consensus.declaration import Declaration
 from consensus.encoding import encode
 from consensus.types import Digest

@@ -10,13 +10,13 @@ from typing import Final, Self
 
 import trio
 
-from chainsim import wall_clock
 from chainsim.processes import log
 from chainsim.processes.deployed.diagnosis import WITHOUT_QUORUM
 from chainsim.processes.deployed.folder import DATA, Folder, Unusable
 from chainsim.processes.deployed.members import MemberTracker
 from chainsim.processes.driver import Amnesia, Driver, Role, node_reports, snapshot
 from chainsim.processes.journal import Journal, Report
+from chainsim.support import wall_clock
 from consensus.types import NodeId
 
 REPORT_US: Final = 1_000_000

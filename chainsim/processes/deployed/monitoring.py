@@ -11,10 +11,10 @@ from typing import Final
 import h11
 import trio
 
-from chainsim import event_loop
 from chainsim.processes.deployed import routine
 from chainsim.processes.deployed.archiving import ArchivingDriver
 from chainsim.processes.gate import RELEASE
+from chainsim.support import event_loop
 from consensus.types import NodeId
 
 REQUEST_TIMEOUT_S: Final = 5

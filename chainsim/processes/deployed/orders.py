@@ -17,9 +17,9 @@ from typing import Any, Final, NamedTuple
 import msgspec
 from msgspec import inspect
 
-from chainsim import wall_clock
 from chainsim.processes.deployed.folder import Folder, Unusable
-from chainsim.text.amounts import genesis_units, tokens_of
+from chainsim.support import wall_clock
+from chainsim.support.text.amounts import genesis_units, tokens_of
 from consensus.crypto import Signer
 from consensus.encoding import digest_of
 from consensus.limits import MAX_OPERATION_BYTES

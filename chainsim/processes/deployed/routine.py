@@ -14,8 +14,8 @@ from typing import Any, Final
 import msgspec
 from msgspec.structs import replace
 
-from chainsim import wall_clock
 from chainsim.processes.deployed.folder import Folder
+from chainsim.support import wall_clock
 from nodes.ledger import kinds
 from nodes.ledger.due import DAY_OPEN, Cost, Step, amount_owed, steps_due
 from nodes.ledger.execution import Ledger

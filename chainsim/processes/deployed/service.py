@@ -13,7 +13,6 @@ from typing import Final
 import msgspec
 import trio
 
-from chainsim.exit_codes import DISK_FULL
 from chainsim.processes import log
 from chainsim.processes.deployed import monitoring, queries, releases
 from chainsim.processes.deployed.diagnosis import WITHOUT_QUORUM, checked_records, shared_settings
@@ -24,6 +23,7 @@ from chainsim.processes.driver import Role
 from chainsim.processes.files import OUTDATED, replace_file
 from chainsim.processes.gate import RELEASE
 from chainsim.processes.journal import Journal
+from chainsim.support.exit_codes import DISK_FULL
 from chainsim.trace.records import Accused, Executed, Installed, NodeChanged, Reached, Record
 from consensus.effects import Broadcast, Effect, Send
 from consensus.encoding import encode

@@ -11,7 +11,6 @@ from typing import Final
 import trio
 from msgspec.structs import replace
 
-from chainsim import event_loop, stopping, wall_clock
 from chainsim.checks.results import outcome_of
 from chainsim.processes.deployed import keys, outcomes, queries, releases
 from chainsim.processes.deployed.cosigning.signers_needed import check_new_validator
@@ -27,6 +26,7 @@ from chainsim.processes.driver import Role
 from chainsim.processes.files import Files, Flush
 from chainsim.processes.gate import OtherNetwork
 from chainsim.processes.journal import Journal
+from chainsim.support import event_loop, stopping, wall_clock
 from chainsim.trace import records
 from consensus.crypto import Signer
 from consensus.effects import Effect, Persist, TimerKey

@@ -10,11 +10,11 @@ from typing import Final
 
 import trio
 
-from chainsim import wall_clock
 from chainsim.processes.driver import Driver, Role
 from chainsim.processes.files import Flush
 from chainsim.processes.journal import DiskFaultTriggered, Journal, Synced
 from chainsim.processes.local.conditions import Conditions
+from chainsim.support import wall_clock
 from chainsim.trace.records import Claimed, Proposed
 from consensus.effects import Claim, Effect
 from consensus.events import Event

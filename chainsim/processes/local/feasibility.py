@@ -6,7 +6,7 @@ from typing import Final
 
 import msgspec
 
-from chainsim.exit_codes import Refused
+from chainsim.support.exit_codes import Refused
 from scenarios.expect_spec import Expect
 from scenarios.faults import Fault
 from scenarios.places.sites import simulated_sites

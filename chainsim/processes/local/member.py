@@ -15,7 +15,6 @@ from typing import Final
 
 import trio
 
-from chainsim import wall_clock
 from chainsim.processes.driver import Role, node_reports, snapshot
 from chainsim.processes.endpoint import LOOPBACK
 from chainsim.processes.frames import receive_one
@@ -34,6 +33,7 @@ from chainsim.processes.local.commands import (
 from chainsim.processes.local.conditions import Conditions
 from chainsim.processes.local.faulty_driver import FaultyDriver
 from chainsim.runs.setup import Setup
+from chainsim.support import wall_clock
 from chainsim.trace.recorder import Recorder
 from consensus.crypto import Signer
 from consensus.types import NodeId

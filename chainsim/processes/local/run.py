@@ -15,9 +15,7 @@ from typing import Final, TypeVar
 
 from msgspec.structs import replace
 
-from chainsim import wall_clock
 from chainsim.checks.context import RunEnd
-from chainsim.exit_codes import Interrupted
 from chainsim.processes.local.child import ProcessFailed
 from chainsim.processes.local.commands import Read
 from chainsim.processes.local.supervisor import SILENT_US
@@ -29,6 +27,8 @@ from chainsim.results.summary import Ending
 from chainsim.runs.baseline import undisturbed
 from chainsim.runs.build import Simulation
 from chainsim.simulation.status import BaselineProgress, Progress
+from chainsim.support import wall_clock
+from chainsim.support.exit_codes import Interrupted
 from chainsim.trace.recorder import Recorder
 from scenarios.schema import Scenario
 

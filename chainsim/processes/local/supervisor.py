@@ -13,7 +13,6 @@ from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import Final
 
-from chainsim import wall_clock
 from chainsim.processes.endpoint import LOOPBACK
 from chainsim.processes.journal import (
     Connected,
@@ -26,6 +25,7 @@ from chainsim.processes.journal import (
 from chainsim.processes.local.child import Child, ProcessFailed
 from chainsim.processes.local.commands import REPORT_US, Prepare, Start
 from chainsim.processes.local.merge import Merge
+from chainsim.support import wall_clock
 from chainsim.trace.records import NodeChanged, Record
 from consensus.types import NodeId
 from scenarios.plan.newcomers import all_ledger_nodes

@@ -9,7 +9,6 @@ from typing import Final
 
 import msgspec
 
-from chainsim import wall_clock
 from chainsim.checks.context import NodeStatus
 from chainsim.processes.journal import DiskFaultTriggered, Entry, FaultEffects, Report, Synced
 from chainsim.processes.local.child import Child
@@ -24,6 +23,7 @@ from chainsim.simulation.place import NodeSpec
 from chainsim.simulation.settings import WorldSettings
 from chainsim.simulation.status import MessageCounts
 from chainsim.simulation.world import World
+from chainsim.support import wall_clock
 from chainsim.trace import records
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Record

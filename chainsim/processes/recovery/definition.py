@@ -14,8 +14,8 @@ from msgspec.structs import replace
 from chainsim.processes.deployed.folder import DATA, Folder, Unusable, address
 from chainsim.processes.files import Files, lock_exclusively, replace_file
 from chainsim.processes.recovery.salvage import Doubt, Salvage
-from chainsim.stopping import signals_postponed
-from chainsim.text.json_input import decode_json
+from chainsim.support.stopping import signals_postponed
+from chainsim.support.text.json_input import decode_json
 from consensus.types import NodeId
 from nodes.ledger.genesis import Genesis, Seat
 from nodes.ledger.governance.validators import FEWEST

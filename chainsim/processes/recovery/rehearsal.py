@@ -8,7 +8,6 @@ from pathlib import Path
 
 import msgspec
 
-from chainsim import wall_clock
 from chainsim.processes.deployed.deploy import deployable, sites_of
 from chainsim.processes.deployed.folder import NODE_KEY, PARTY_KEY, Unusable
 from chainsim.processes.deployed.keys import generate
@@ -18,7 +17,8 @@ from chainsim.processes.recovery.move import install
 from chainsim.processes.recovery.salvage import Salvage
 from chainsim.runs.build import build
 from chainsim.runs.replay import recorded_of
-from chainsim.stopping import signals_postponed
+from chainsim.support import wall_clock
+from chainsim.support.stopping import signals_postponed
 from chainsim.trace.recorder import Recorder
 from nodes.ledger.governance.validators import FEWEST
 from nodes.ledger.kinds import PARTY

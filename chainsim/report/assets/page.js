@@ -12,7 +12,7 @@
 
   const named = (name) => bokeh.get_model_by_name(name);
 
-  // Virtual time may skip closed days. This is Clock of chainsim/text/moments.py, for the figures.
+  // Virtual time may skip closed days. This is Clock of chainsim/support/text/moments.py, for the figures.
   function moment(s) {
     const day = Math.max(0, data.days.slice(0, -1).findLastIndex(([opening]) => opening <= s + 5e-7));
     const [opening, date] = data.days[day] ?? [0, ""];

@@ -6,11 +6,11 @@ from collections.abc import Mapping
 from typing import Final
 
 from chainsim.results.changes.values import Cause, ChangedReceipt, Changes, Cost, Kind
-from chainsim.text.amounts import amount
-from chainsim.text.names import NODES_NAMED, names
-from chainsim.text.prose import first_few, listed
-from chainsim.text.quantities import long_duration, plural
-from chainsim.text.scales import spoken
+from chainsim.support.text.amounts import amount
+from chainsim.support.text.names import NODES_NAMED, names
+from chainsim.support.text.prose import first_few, listed
+from chainsim.support.text.quantities import long_duration, plural
+from chainsim.support.text.scales import spoken
 
 KINDS: Final[dict[Kind, str]] = {
     "deadline": "a missed deadline",

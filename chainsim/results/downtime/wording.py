@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from chainsim.results.downtime.yearly import Contributor
-from chainsim.text.quantities import plural
+from chainsim.support.text.quantities import plural
 
 
 def cause(contributor: Contributor) -> str:

@@ -11,7 +11,6 @@ from typing import Final
 import msgspec
 
 from chainsim.checks.base import CheckResult
-from chainsim.exit_codes import ExitCode, decisive
 from chainsim.results.expectations import bounds, ledger, properties, verbs
 from chainsim.results.expectations.bounds import metric_wanted
 from chainsim.results.expectations.facts import Facts, unjudged
@@ -20,6 +19,7 @@ from chainsim.results.outcome import SAFETY_KINDS
 from chainsim.results.summary import CheckLine, ExpectationLine, Subject
 from chainsim.results.summary_parts.check_values import IGNORED, OF_WORKLOAD
 from chainsim.results.validators import placement
+from chainsim.support.exit_codes import ExitCode, decisive
 from scenarios.expect_spec import Expect
 from scenarios.schema import Scenario
 

@@ -13,9 +13,9 @@ from chainsim.results.expectations.facts import Facts, line
 from chainsim.results.money.summary import row_wording
 from chainsim.results.refusals import refused_steps
 from chainsim.results.summary import ExpectationLine, Shown
-from chainsim.text.amounts import scenario_units
-from chainsim.text.quantities import plural
-from chainsim.text.receipts import Refusals
+from chainsim.support.text.amounts import scenario_units
+from chainsim.support.text.quantities import plural
+from chainsim.support.text.receipts import Refusals
 from consensus.protocol import is_external
 from nodes.ledger.codes import E_CALENDAR
 from scenarios.errors import did_you_mean

@@ -8,7 +8,7 @@ from chainsim.checks.sometimes import NOT_APPLICABLE, hidden_events
 from chainsim.results.expectations.facts import Facts, line, unjudged
 from chainsim.results.outcome import SAFETY_KINDS
 from chainsim.results.summary import IGNORED, ExpectationLine
-from chainsim.text.quantities import plural
+from chainsim.support.text.quantities import plural
 from scenarios.schema import Scenario, declared
 from scenarios.units import show_duration
 

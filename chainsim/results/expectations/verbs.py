@@ -13,10 +13,10 @@ from chainsim.results.fork.wording import scope
 from chainsim.results.summary import IGNORED, ExpectationLine
 from chainsim.results.transactions.request_log import RequestRow
 from chainsim.results.transactions.requests import Requests
-from chainsim.text.amounts import scenario_units
-from chainsim.text.receipts import Refusals
-from chainsim.text.refusals import limit_in, refusal
-from chainsim.text.verbs import remark, stop_reason, unfinished_change, with_unit
+from chainsim.support.text.amounts import scenario_units
+from chainsim.support.text.receipts import Refusals
+from chainsim.support.text.refusals import limit_in, refusal
+from chainsim.support.text.verbs import remark, stop_reason, unfinished_change, with_unit
 from nodes.ledger.codes import OK
 from nodes.ledger.receipts import Receipt
 from scenarios.schema import Scenario, is_cut

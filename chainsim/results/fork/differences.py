@@ -19,7 +19,7 @@ from chainsim.results.fork.values import (
 )
 from chainsim.results.money.valuation import Valuation
 from chainsim.results.run_result import receipts_of
-from chainsim.text.amounts import Units, tokens_of, unit_of
+from chainsim.support.text.amounts import Units, tokens_of, unit_of
 from consensus.messages import Batch
 from nodes.block import Block
 from nodes.byzantine.coalition import PAYMENTS

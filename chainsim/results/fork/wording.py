@@ -7,9 +7,9 @@ from typing import Final, NamedTuple
 
 from chainsim.results.fork.values import Branch, Differences, Fork
 from chainsim.results.summary import NodeLine, RunSummary
-from chainsim.text.moments import Clock
-from chainsim.text.prose import listed, sentences, spelled
-from chainsim.text.quantities import plural
+from chainsim.support.text.moments import Clock
+from chainsim.support.text.prose import listed, sentences, spelled
+from chainsim.support.text.quantities import plural
 from chainsim.trace.unsafe_quorum import NOT_GUILTY
 
 MAX_NAMED: Final = 8

@@ -14,10 +14,10 @@ from typing import Final, Generic, Literal, Self
 
 import msgspec
 
-from chainsim.exit_codes import Refused
-from chainsim.output_files import write_file
 from chainsim.results.run_folder import EVIDENCE
 from chainsim.results.summary import MisbehaviourLine
+from chainsim.support.exit_codes import Refused
+from chainsim.support.output_files import write_file
 from consensus.crypto import Scheme
 from consensus.declaration import Declaration
 from consensus.evidence import Rules, Verdict, public_rules, verify

@@ -16,7 +16,7 @@ from chainsim.checks.money.entries import DebtChange
 from chainsim.checks.results import body_in
 from chainsim.results.money.summary.credit import CreditDay
 from chainsim.results.spans import NEVER_US
-from chainsim.text.moments import Clock
+from chainsim.support.text.moments import Clock
 from chainsim.trace.records import Executed
 from consensus.messages import Request
 from nodes.ledger.receipts import Receipt

@@ -12,7 +12,7 @@ from typing import Final
 from chainsim.results.money.summary.values import Curve, CurvePoint, HoldUp
 from chainsim.results.money.table import SettlementTable
 from chainsim.results.money.valuation import Valuation
-from chainsim.text.moments import Clock
+from chainsim.support.text.moments import Clock
 
 MAX_POINTS: Final = 80
 _SAMPLES: Final = 1000

@@ -11,7 +11,7 @@ from typing import Final, Literal
 
 import msgspec
 
-from chainsim.text.quantities import long_duration, plural
+from chainsim.support.text.quantities import long_duration, plural
 
 _MINUTE_US: Final = 60_000_000
 

@@ -17,8 +17,8 @@ from typing import Final, Literal
 import msgspec
 
 from chainsim.results.money.summary.values import TotalHarm
-from chainsim.text.prose import listed
-from chainsim.text.quantities import long_duration, seconds
+from chainsim.support.text.prose import listed
+from chainsim.support.text.quantities import long_duration, seconds
 
 Harm = Sequence[TotalHarm]
 """The total harm in each unit of valuation, the home currency first; empty if it is unknown."""

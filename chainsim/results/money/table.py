@@ -38,8 +38,8 @@ from chainsim.results.money.summary.values import (
 )
 from chainsim.results.spans import NEVER_US
 from chainsim.results.transactions.requests import Requests
-from chainsim.text.amounts import tokens_of, unit_of
-from chainsim.text.moments import clock_of
+from chainsim.support.text.amounts import tokens_of, unit_of
+from chainsim.support.text.moments import clock_of
 from consensus.lazy import lazy
 from consensus.types import Digest
 from nodes.ledger.records import Account, BalanceKey

@@ -7,7 +7,7 @@ from fractions import Fraction
 from typing import Final
 
 from chainsim.results.money.movement import Movement
-from chainsim.text.amounts import tokens_of
+from chainsim.support.text.amounts import tokens_of
 from nodes.ledger.genesis import Genesis
 from scenarios.market.exchange_rates import stated_rates
 from scenarios.schema import Scenario

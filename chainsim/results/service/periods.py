@@ -14,8 +14,8 @@ from chainsim.results.service.reasons import NO_REASON, Reason, recorded_reason
 from chainsim.results.service.triggers import Trigger
 from chainsim.results.service.voters import Voters
 from chainsim.results.spans import Spans
-from chainsim.text.names import shown_node
-from chainsim.text.quantities import long_duration, seconds
+from chainsim.support.text.names import shown_node
+from chainsim.support.text.quantities import long_duration, seconds
 from chainsim.trace.entry_access import ObstacleKind, Troubles
 from scenarios.calendar.opening_hours import OpeningHours
 from scenarios.rng import PPM

@@ -7,8 +7,8 @@ from typing import Final, Literal
 import msgspec
 
 from chainsim.results.service.triggers import Trigger
-from chainsim.text.names import names
-from chainsim.text.quantities import long_duration, plural, seconds
+from chainsim.support.text.names import names
+from chainsim.support.text.quantities import long_duration, plural, seconds
 from chainsim.trace.inability import Inability
 
 Kind = Literal[

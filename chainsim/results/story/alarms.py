@@ -15,8 +15,8 @@ from chainsim.results.outcome import Outcome, idle_faults
 from chainsim.results.summary import CheckLine, RunSummary, Subject
 from chainsim.results.validators.quorum_wording import quorum_alarm
 from chainsim.results.verdict import concerns, recorded_losses
-from chainsim.text.prose import MAX_NAMED, first_few, listed
-from chainsim.text.quantities import plural
+from chainsim.support.text.prose import MAX_NAMED, first_few, listed
+from chainsim.support.text.quantities import plural
 from chainsim.trace.inability import Inability
 from nodes.byzantine import traits_of
 from scenarios.metrics import METRICS

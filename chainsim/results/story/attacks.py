@@ -9,8 +9,8 @@ from chainsim.results.story.names import Names
 from chainsim.results.story.network import NOTABLE_PPM
 from chainsim.results.summary import RunSummary
 from chainsim.results.validators.tolerance import shielding
-from chainsim.text.prose import listed
-from chainsim.text.quantities import plural, seconds
+from chainsim.support.text.prose import listed
+from chainsim.support.text.quantities import plural, seconds
 from nodes.byzantine import traits_of
 from scenarios.units import PPM
 

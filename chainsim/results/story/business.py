@@ -16,10 +16,10 @@ from chainsim.results.outcome import Outcome
 from chainsim.results.story.alarms import breaks_only_users_rules, has_only_false_receipts
 from chainsim.results.summary import RunSummary
 from chainsim.results.summary_parts.highlight_values import Highlights, VerbBusiness
-from chainsim.text.prose import MAX_NAMED, first_few, listed
-from chainsim.text.quantities import plural
-from chainsim.text.refusals import refusal
-from chainsim.text.scales import spoken
+from chainsim.support.text.prose import MAX_NAMED, first_few, listed
+from chainsim.support.text.quantities import plural
+from chainsim.support.text.refusals import refusal
+from chainsim.support.text.scales import spoken
 from nodes.ledger.codes import E_DUP, E_FREE_BAL, E_FUNDS, E_NONCE, E_STATE, OK
 from nodes.ledger.currencies import COMMODITY_UNITS, OUNCES
 

@@ -21,8 +21,8 @@ from chainsim.results.money.summary.values import Breach, HoldUp, Settlements, S
 from chainsim.results.story.business import NOUNS, counted, noun_of, verb_noun
 from chainsim.results.story.facts import Story
 from chainsim.results.story.grounds import ledger_reason
-from chainsim.text.prose import MAX_NAMED, first_few, listed
-from chainsim.text.quantities import long_duration, percent, plural
+from chainsim.support.text.prose import MAX_NAMED, first_few, listed
+from chainsim.support.text.quantities import long_duration, percent, plural
 from nodes.ledger.codes import E_DEADLINE, E_FREE_BAL, E_FUNDS
 
 _OF_PAYERS: Final = (E_DEADLINE, E_FREE_BAL, E_FUNDS)

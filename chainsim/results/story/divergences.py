@@ -9,7 +9,7 @@ from chainsim.results.service.periods import Outage
 from chainsim.results.story.faults import moment
 from chainsim.results.story.names import Names
 from chainsim.results.summary import RunSummary
-from chainsim.text.quantities import plural
+from chainsim.support.text.quantities import plural
 from chainsim.trace.inability import Inability
 
 MAX_DIVERGENCES: Final = 2

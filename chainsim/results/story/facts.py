@@ -44,8 +44,8 @@ from chainsim.results.summary_parts.highlight_values import (
     VerbBusiness,
 )
 from chainsim.results.verdict import coming_stop
-from chainsim.text.moments import Clock
-from chainsim.text.prose import first_few
+from chainsim.support.text.moments import Clock
+from chainsim.support.text.prose import first_few
 from consensus.types import Quorum
 from scenarios.schema import Scenario
 

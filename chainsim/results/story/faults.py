@@ -12,8 +12,8 @@ from chainsim.results.spans import NEVER_US
 from chainsim.results.story.business import noun_of
 from chainsim.results.story.names import Names
 from chainsim.results.summary import FaultLine, RunSummary
-from chainsim.text.prose import MAX_NAMED, listed
-from chainsim.text.quantities import percent, plural, seconds
+from chainsim.support.text.prose import MAX_NAMED, listed
+from chainsim.support.text.quantities import percent, plural, seconds
 from consensus.messages import Vote
 from nodes.byzantine import is_users, traits_of
 from nodes.byzantine.behaviours.veto import Veto

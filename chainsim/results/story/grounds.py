@@ -7,9 +7,9 @@ from typing import Final
 from chainsim.results.money.summary.row_wording import LIMITS
 from chainsim.results.money.summary.setback_values import Ground, Parties, Setback
 from chainsim.results.money.summary.values import Settlements
-from chainsim.text.prose import listed
-from chainsim.text.quantities import plural
-from chainsim.text.refusals import refusal
+from chainsim.support.text.prose import listed
+from chainsim.support.text.quantities import plural
+from chainsim.support.text.refusals import refusal
 from nodes.ledger.codes import E_CAP, E_DEADLINE, E_FREE_BAL, E_FUNDS, E_NOT_DUE
 
 GROUNDS: Final[dict[Ground, str]] = {

@@ -9,8 +9,8 @@ from chainsim.results.story.faults import moment
 from chainsim.results.story.names import Names
 from chainsim.results.summary import RunSummary
 from chainsim.results.summary_parts.highlight_values import Highlights, MembershipVote
-from chainsim.text.prose import MAX_NAMED
-from chainsim.text.quantities import plural
+from chainsim.support.text.prose import MAX_NAMED
+from chainsim.support.text.quantities import plural
 from nodes.ledger.codes import E_QUORUM, OK
 
 _CHANGES: Final = {"add": "the admission of", "remove": "the removal of", "rotate": "a new key for"}

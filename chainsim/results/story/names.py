@@ -13,8 +13,8 @@ from chainsim.results.changes.values import Cause
 from chainsim.results.money.summary.market_values import Auction
 from chainsim.results.money.summary.orders import AuthorityOrder
 from chainsim.results.summary import FaultLine, RunSummary
-from chainsim.text.parties import labelled
-from chainsim.text.prose import first_few, listed
+from chainsim.support.text.parties import labelled
+from chainsim.support.text.prose import first_few, listed
 from scenarios.faults import traits_of
 from scenarios.market.genesis_merge import merged
 from scenarios.market.party_names import distinct_names

@@ -13,9 +13,9 @@ from chainsim.results.story.permissions import are_seats_business, membership
 from chainsim.results.summary import FaultLine, RunSummary
 from chainsim.results.summary_parts.highlight_values import Highlights
 from chainsim.results.validators.tolerance import shielding, voters_of, worst_coalition
-from chainsim.text.prose import first_few, listed
-from chainsim.text.quantities import long_duration, plural
-from chainsim.text.rejections import rejected
+from chainsim.support.text.prose import first_few, listed
+from chainsim.support.text.quantities import long_duration, plural
+from chainsim.support.text.rejections import rejected
 from nodes.byzantine import traits_of
 from scenarios.units import PPM
 

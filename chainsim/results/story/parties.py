@@ -9,7 +9,7 @@ from chainsim.results.money.summary import wording
 from chainsim.results.money.summary.totals import MAX_PARTIES
 from chainsim.results.money.summary.values import Line, Settlements, Sum
 from chainsim.results.story.names import Names
-from chainsim.text.scales import Scale
+from chainsim.support.text.scales import Scale
 
 
 class Burden(NamedTuple):

@@ -16,8 +16,8 @@ from chainsim.results.summary_parts.highlight_values import (
     LicenceChange,
     Reconfiguration,
 )
-from chainsim.text.prose import listed
-from chainsim.text.quantities import plural
+from chainsim.support.text.prose import listed
+from chainsim.support.text.quantities import plural
 from nodes.ledger.codes import OK
 
 MAX_SENTENCES: Final = 8

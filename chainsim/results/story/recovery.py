@@ -16,7 +16,7 @@ from chainsim.results.service.periods import OUTAGE_STATES, Outage, Period, Stat
 from chainsim.results.summary import RunSummary
 from chainsim.results.summary_parts.highlight_values import Completion
 from chainsim.results.verdict import while_closed
-from chainsim.text.quantities import long_duration
+from chainsim.support.text.quantities import long_duration
 
 RESUMPTION_US: Final = 2 * 3_600_000_000
 _SECOND_US: Final = 1_000_000

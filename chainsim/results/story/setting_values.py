@@ -7,8 +7,8 @@ from datetime import date
 from typing import Any, Final
 
 from chainsim.results.story.settings import Settings, entry_noun, field_of, noun
-from chainsim.text.prose import first_few, listed
-from chainsim.text.quantities import plural
+from chainsim.support.text.prose import first_few, listed
+from chainsim.support.text.quantities import plural
 from scenarios.market.raw_genesis import Raw
 
 MAX_ITEMS: Final = 8

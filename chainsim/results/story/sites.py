@@ -13,8 +13,8 @@ from chainsim.results.story.recovery import interruptions
 from chainsim.results.summary import RunSummary
 from chainsim.results.summary_parts.highlight_values import Move, Unserved
 from chainsim.results.verdict import business_wait
-from chainsim.text.prose import MAX_NAMED, first_few, listed
-from chainsim.text.quantities import long_duration, plural
+from chainsim.support.text.prose import MAX_NAMED, first_few, listed
+from chainsim.support.text.quantities import long_duration, plural
 from chainsim.trace.entry_access import ObstacleKind
 from scenarios.faults import NodeFault
 from scenarios.schema import Scenario

@@ -14,8 +14,8 @@ from chainsim.results.story.conclusion import conclusion, moved_first
 from chainsim.results.story.cost import added_by_faults, own_setbacks
 from chainsim.results.story.facts import Story
 from chainsim.results.summary_parts.outcome_values import Concern
-from chainsim.text.prose import listed, sentences
-from chainsim.text.quantities import long_duration, plural
+from chainsim.support.text.prose import listed, sentences
+from chainsim.support.text.quantities import long_duration, plural
 
 MAX_PARAGRAPH: Final = 6
 """With more sentences than this, the faults and the network's response get a paragraph each."""

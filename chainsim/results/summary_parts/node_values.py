@@ -5,9 +5,9 @@ from __future__ import annotations
 import msgspec
 from msgspec.structs import replace
 
-from chainsim.text.moments import Clock
-from chainsim.text.names import names, shown_node
-from chainsim.text.quantities import plural
+from chainsim.support.text.moments import Clock
+from chainsim.support.text.names import names, shown_node
+from chainsim.support.text.quantities import plural
 from nodes.touched import Deeds
 
 

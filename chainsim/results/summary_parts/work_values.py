@@ -5,7 +5,7 @@ from typing import Final
 import msgspec
 
 from chainsim.results.measured import Measured
-from chainsim.text.quantities import seconds
+from chainsim.support.text.quantities import seconds
 
 MAX_CLIENTS: Final = 10
 

@@ -18,7 +18,7 @@ from typing import Final
 
 import msgspec
 
-from chainsim.exit_codes import Refused
+from chainsim.support.exit_codes import Refused
 from consensus.types import Bound, Committee, FaultBound, Member, max_byzantine, quorum_size
 from nodes.chain_spec import Clients
 from nodes.ledger.governance.validators import FEWEST

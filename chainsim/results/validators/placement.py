@@ -13,8 +13,8 @@ from chainsim.results.downtime.wording import cause, length
 from chainsim.results.downtime.yearly import Downtime
 from chainsim.results.summary import ExpectationLine, Shown
 from chainsim.results.validators.coalitions import closest, to_fork, to_halt, to_hold_lead
-from chainsim.text.names import names
-from chainsim.text.quantities import plural
+from chainsim.support.text.names import names
+from chainsim.support.text.quantities import plural
 from consensus.types import Committee
 from scenarios.expect_spec import Group
 from scenarios.reliability_spec import OVERRIDES

@@ -5,7 +5,7 @@ from __future__ import annotations
 from enum import IntEnum, auto
 from typing import Final
 
-from chainsim.text.names import names
+from chainsim.support.text.names import names
 from nodes.byzantine import traits_of
 from nodes.ledger.governance.validators import IN_PROGRESS
 from nodes.ledger.receipts import Receipt

@@ -8,7 +8,7 @@ from collections import Counter
 from datetime import date, timedelta
 from typing import Any
 
-from chainsim import wall_clock
+from chainsim.support import wall_clock
 from tests.live.pilot.network import Network
 
 FIRST_DAY, LAST_DAY = date(2026, 1, 5), date(2026, 1, 13)

@@ -16,9 +16,9 @@ from pathlib import Path
 from typing import NamedTuple, TypeVar
 from unittest import mock
 
-from chainsim import wall_clock
 from chainsim.cli import entry
-from chainsim.selftest import ROOT
+from chainsim.cli.selftest import ROOT
+from chainsim.support import wall_clock
 
 PATIENCE_S = 120
 """Limit on any wait for something that must happen."""

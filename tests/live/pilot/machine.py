@@ -30,7 +30,7 @@ from hypothesis.stateful import (
     run_state_machine_as_test,
 )
 
-from chainsim import wall_clock
+from chainsim.support import wall_clock
 from nodes.ledger.versions import LATEST_RULES
 from tests.live.pilot.account import Payment
 from tests.live.pilot.central_bank import CentralBank

@@ -6,7 +6,7 @@ import json
 from collections.abc import Sequence
 from typing import Any
 
-from chainsim import wall_clock
+from chainsim.support import wall_clock
 from tests.live.pilot.account import Account, Payment
 from tests.live.pilot.network import Network
 

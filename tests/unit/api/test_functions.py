@@ -18,7 +18,7 @@ import numpy as np
 import pytest
 
 import chainsim
-from chainsim.external import commands
+from chainsim.protocols.external import commands
 from tests.unit.cli.conftest import SMALL, environment
 from tests.unit.external.support import SCENARIO, command
 

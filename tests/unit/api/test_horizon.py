@@ -7,11 +7,11 @@ from datetime import date
 import pytest
 
 import chainsim
-from chainsim.planning.cost_figures import Costs, Idle, projected
-from chainsim.planning.disk_use import DiskUse, State
-from chainsim.planning.horizon import DAY_US, Horizon, Year, horizon_of
-from chainsim.planning.usage import Meter, Work
 from chainsim.runs.build import build
+from chainsim.studies.planning.cost_figures import Costs, Idle, projected
+from chainsim.studies.planning.disk_use import DiskUse, State
+from chainsim.studies.planning.horizon import DAY_US, Horizon, Year, horizon_of
+from chainsim.studies.planning.usage import Meter, Work
 from tests.unit.cli.conftest import SMALL
 
 SECOND_US, HOUR_US = 1_000_000, 3_600_000_000

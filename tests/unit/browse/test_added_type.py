@@ -24,8 +24,8 @@ import sys, tomllib
 import chainsim
 from chainsim.api.proofs import prove
 from chainsim.checks.money.audit import RULES
-from chainsim.proofs.wording import sentence
-from chainsim.text.transactions import LINES
+from chainsim.chain.proofs.wording import sentence
+from chainsim.support.text.transactions import LINES
 from nodes.ledger import transactions as tx
 
 RULES[tx.Gift] = RULES[tx.Transfer]

@@ -11,7 +11,7 @@ import pytest
 from rich.cells import cell_len
 
 import chainsim
-from chainsim.browse.layout import Screen, Section, notebook_html, text_lines
+from chainsim.chain.browse.layout import Screen, Section, notebook_html, text_lines
 from tests.cases import sized
 from tests.properties.browsing import balances_agree, outcomes_agree
 from tests.unit.browse.scripts import BOND, FAST, payment, scripted

@@ -13,8 +13,8 @@ from chainsim.api.chains import block_source
 from chainsim.chain.walk import Walk
 from chainsim.cli.export import command as export
 from chainsim.report import ledger
+from chainsim.support.text.transactions import stored_transaction
 from chainsim.testing import Cluster
-from chainsim.text.transactions import stored_transaction
 from nodes.ledger.codes import Refused
 from nodes.ledger.compliance.programme import reserve
 from tests.cases import sized

@@ -10,8 +10,8 @@ import pytest
 
 import chainsim
 from chainsim.api.browsing import chain_of_run
-from chainsim.exit_codes import Refused
 from chainsim.runs.replay import replay
+from chainsim.support.exit_codes import Refused
 from nodes.ledger.execution import Ledger
 from tests.unit.browse.market import day, market, sent, transfer
 from tests.unit.chain.edits import execute

@@ -10,7 +10,7 @@ from typing import get_args
 import pytest
 
 import chainsim
-from chainsim.text.deals import DEAL_LINES
+from chainsim.support.text.deals import DEAL_LINES
 from nodes.ledger.settled_deals import SettledKind
 from tests.cases import sized
 from tests.properties.statements import deals_add_up, deals_agree

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from chainsim.checks.safety.divergence import receipt_difference
 from chainsim.runs.build import build
-from chainsim.text.amounts import amount
+from chainsim.support.text.amounts import amount
 from nodes.ledger.execution import Ledger
 from nodes.ledger.memo import Execution
 from nodes.ledger.receipts import SYSTEM_INDEX, Receipt

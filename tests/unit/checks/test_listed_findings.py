@@ -9,10 +9,10 @@ from msgspec.structs import replace
 from rich.console import Console
 
 from chainsim.checks.base import Check, Text, Words
+from chainsim.report.terminal.summary import print_summary
 from chainsim.results.summary import RunSummary, to_json
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
-from chainsim.terminal.summary import print_summary
 from consensus.protocol import known
 from scenarios.loader import load_text
 from tests.unit.checks.story import Story

@@ -12,7 +12,7 @@ from msgspec.structs import replace
 from chainsim.checks import CheckResult, NodeStatus
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.diagnosis import Diagnosis
-from chainsim.text.moments import Clock
+from chainsim.support.text.moments import Clock
 from chainsim.trace.records import (
     Delayed,
     FaultChanged,

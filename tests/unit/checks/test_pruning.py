@@ -6,8 +6,8 @@ import msgspec
 import pytest
 
 from chainsim.checks.pruning import LeftBehind
+from chainsim.cli.selftest.bench.network import STEADY, steady
 from chainsim.runs.build import Simulation, build
-from chainsim.selftest.bench.network import STEADY, steady
 from chainsim.trace.records import Executed
 from consensus.protocol import Parameters
 from nodes.validator import BLOCKS_KEPT

@@ -10,7 +10,7 @@ from contextlib import suppress
 from pathlib import Path
 
 import chainsim
-from chainsim.external import ChildFailure
+from chainsim.protocols.external import ChildFailure
 from chainsim.runs.build import build
 from chainsim.runs.recorded import Played, play, record
 from chainsim.trace.recorder import Recorder

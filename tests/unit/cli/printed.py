@@ -8,8 +8,8 @@ from click.testing import CliRunner
 from rich.console import Console
 
 from chainsim.cli.group import cli
+from chainsim.report.terminal.summary import print_summary
 from chainsim.results.summary import RunSummary
-from chainsim.terminal.summary import print_summary
 
 
 def brief(summary: RunSummary) -> str:

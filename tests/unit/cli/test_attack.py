@@ -3,8 +3,8 @@
 import json
 from pathlib import Path
 
-from chainsim import stopping
 from chainsim.api import attack
+from chainsim.support import stopping
 
 
 def test_without_members_the_groups_are_listed(chainsim):

@@ -9,11 +9,11 @@ import pytest
 from click.testing import CliRunner
 
 from chainsim.cli.bench import command
+from chainsim.cli.selftest.bench import ledger, network, others, replicas, runner, table
+from chainsim.cli.selftest.bench.catalogue import ENTRIES, default_rows
+from chainsim.cli.selftest.bench.ledger import Alone
+from chainsim.cli.selftest.bench.measure import BenchmarkFailed, Row, empty_heap_loop, row
 from chainsim.explore.sweep import outcome
-from chainsim.selftest.bench import ledger, network, others, replicas, runner, table
-from chainsim.selftest.bench.catalogue import ENTRIES, default_rows
-from chainsim.selftest.bench.ledger import Alone
-from chainsim.selftest.bench.measure import BenchmarkFailed, Row, empty_heap_loop, row
 from nodes.ledger.state import State
 from tools.acceptance.speed import TARGETS
 from tools.bench_medians import medians

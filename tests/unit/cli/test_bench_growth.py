@@ -10,7 +10,7 @@ import pytest
 from click.testing import CliRunner
 
 from chainsim.cli.bench import command
-from chainsim.exit_codes import Refused
+from chainsim.support.exit_codes import Refused
 from scenarios.workload import WORKLOADS
 from tools.growth.command import line, misses_goal
 from tools.growth.measure import Cost, growth, run, write

@@ -9,10 +9,10 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.cli.costs_report import _traffic
-from chainsim.planning.costs import DAY_US, measure, measure_trades
-from chainsim.planning.disk_use import State, peak, stored_size
-from chainsim.planning.trades import SAMPLE, Kind, Trades
 from chainsim.runs.build import build
+from chainsim.studies.planning.costs import DAY_US, measure, measure_trades
+from chainsim.studies.planning.disk_use import State, peak, stored_size
+from chainsim.studies.planning.trades import SAMPLE, Kind, Trades
 from consensus.encoding import encode
 from nodes import wal
 from nodes.snapshots import Snapshot
@@ -61,7 +61,7 @@ def test_traffic_equals_the_message_sizes_of_one_block_per_transfer() -> None:
 
 @pytest.mark.parametrize("kind", ["dvp", *sized([], ["transfer"])])
 def test_disk_figures_match_the_files_of_a_run(kind: Kind, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("chainsim.planning.trades.SAMPLE", sized(SAMPLE // 2, SAMPLE))
+    monkeypatch.setattr("chainsim.studies.planning.trades.SAMPLE", sized(SAMPLE // 2, SAMPLE))
     settings = [
         "consensus.signatures=ed25519",
         "genesis.include=market",

@@ -11,8 +11,8 @@ from chainsim.cli.ranking_table import ranking_view
 from chainsim.cli.variation_table import brief_table
 from chainsim.explore.sweep.effect import Goal, effect_of
 from chainsim.runs.baseline import BESIDE
-from chainsim.stress_testing.page.heat_map import HeatMap, figure_of
-from chainsim.stress_testing.ranking import Ranking
+from chainsim.studies.stress.page.heat_map import HeatMap, figure_of
+from chainsim.studies.stress.ranking import Ranking
 from scenarios.metrics import METRICS
 from tests.unit.cli.stress_market import MARKET, RATE
 

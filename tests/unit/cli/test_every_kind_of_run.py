@@ -14,7 +14,7 @@ import pytest
 
 import chainsim as api
 from chainsim.cli.group import COMMANDS
-from chainsim.external import ChildFailure, commands
+from chainsim.protocols.external import ChildFailure, commands
 from chainsim.report.observed import read_summary
 from chainsim.results.summary import Ending
 from chainsim.simulation.status import WorldKind
@@ -183,7 +183,7 @@ EVIDENCE = next((STORED / "6f8ddc4").glob("*/evidence/01-*.json"))
 def _little_work() -> Iterator[None]:
     """Give up a stuck run early, and draw charts without rendering their files."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("chainsim.protocol_run.replay.HEALTHY_EVENTS", 100)
+        patch.setattr("chainsim.protocols.protocol_run.replay.HEALTHY_EVENTS", 100)
         patch.setattr("chainsim.report.figure_files.write", lambda _figure, path: path.touch())
         yield
 

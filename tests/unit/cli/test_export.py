@@ -20,9 +20,9 @@ import pytest
 import python_calamine as calamine
 
 from chainsim.chain.entries import Chain, read_chain
-from chainsim.export import workbook
-from chainsim.export.beancount import journal
-from chainsim.export.tables import TABLES
+from chainsim.chain.export import workbook
+from chainsim.chain.export.beancount import journal
+from chainsim.chain.export.tables import TABLES
 from chainsim.runs.recorded import run_recorded
 from scenarios.loader import load_text
 from tests.unit.cli.conftest import Chainsim

@@ -7,11 +7,11 @@ from itertools import count
 
 import pytest
 
-from chainsim import wall_clock
 from chainsim.runs.build import build
 from chainsim.runs.forecast import WINDOW_NS, Forecast
 from chainsim.simulation import empty_sample, scheduler
 from chainsim.simulation.status import BaselineProgress
+from chainsim.support import wall_clock
 from scenarios import loader
 from tests.simulation.idle_faults import EXAMPLES, is_steady, scenario_with
 

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from chainsim.report.figure_files import literal
-from chainsim.text.foreign import as_cell, harmless, harmless_json
+from chainsim.support.text.foreign import as_cell, harmless, harmless_json
 from tests.unit.cli.conftest import Chainsim
 
 TITLE = "\x1b[31mred\x1b]0;title\x07 \u202eabc\x9b2J [/x] [bold]:smile: </script><b>&"

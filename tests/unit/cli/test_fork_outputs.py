@@ -15,8 +15,8 @@ from rich.console import Console
 from chainsim import run, testing
 from chainsim.api.results import Run
 from chainsim.examples.two_phase import TwoPhase
+from chainsim.report.terminal.summary import print_summary
 from chainsim.results.summary import RunSummary, from_json
-from chainsim.terminal.summary import print_summary
 from tests.simulation.forks import forgetting, forked
 from tests.unit.cli.conftest import Chainsim
 

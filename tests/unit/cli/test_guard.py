@@ -16,10 +16,10 @@ import pytest
 
 import chainsim as api
 from chainsim.explore.sweep.pools import WithoutMain, Workers
-from chainsim.guard import TIMEOUT_VARIABLE
-from chainsim.planning.variation import measure
 from chainsim.runs.forks import Forks
 from chainsim.runs.users_errors import origin_of
+from chainsim.studies.planning.variation import measure
+from chainsim.support.guard import TIMEOUT_VARIABLE
 from tests.unit.cli.conftest import Chainsim
 
 MODULE = """import asyncio, dataclasses, signal, sys, chainsim
@@ -61,7 +61,7 @@ def _own_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.syspath_prepend(tmp_path)
     monkeypatch.setattr(sys, "dont_write_bytecode", True)
-    monkeypatch.setattr("chainsim.external.protocol_code._seen", {})
+    monkeypatch.setattr("chainsim.protocols.external.protocol_code._seen", {})
     yield
     sys.modules.pop("u_own", None)
 

@@ -9,10 +9,10 @@ import pytest
 from rich.console import Console
 
 from chainsim.report.differences import compare
+from chainsim.report.terminal.summary import print_summary
 from chainsim.results.summary import RunSummary, Term
 from chainsim.results.validators.seats import terms
 from chainsim.runs.recorded import run_recorded
-from chainsim.terminal.summary import print_summary
 from consensus.types import Committee, Member
 from scenarios.loader import load, load_text
 

@@ -13,7 +13,7 @@ import pytest
 
 import chainsim as api
 from chainsim.dashboard.app import App
-from chainsim.exit_codes import Refused
+from chainsim.support.exit_codes import Refused
 from tests.unit.cli.conftest import ROOT
 from tests.unit.dashboard.support import finish, label, live, screen
 

@@ -14,9 +14,9 @@ import chainsim as api
 from chainsim.examples.paxos import Paxos
 from chainsim.explore.sweep.report import caveats
 from chainsim.explore.sweep.strategies import OFFERED
-from chainsim.planning.variation import measure
 from chainsim.runs.build import build
 from chainsim.runs.users_errors import origin_of
+from chainsim.studies.planning.variation import measure
 from chainsim.testing import CheckFailed, NoVerdict, WrongUse, cluster
 from chainsim.trace.records import Executed
 from tests.cases import sized

@@ -9,8 +9,8 @@ import pandas as pd
 import pytest
 
 import chainsim
-from chainsim.exit_codes import Refused
-from chainsim.terminal.data_files import Preview
+from chainsim.report.terminal.data_files import Preview
+from chainsim.support.exit_codes import Refused
 from scenarios.loader import load_text
 from tests.unit.cli.printed import invoke
 from tests.unit.scenarios.registers import AUCTION, BOND, MARKET

@@ -7,14 +7,14 @@ import signal
 
 import pytest
 
-from chainsim import wall_clock
 from chainsim.cli import output
 from chainsim.cli.progress import LINE_NS, _completed, estimating, watching
 from chainsim.cli.sweeping import watching_sweep
-from chainsim.exit_codes import Interrupted
 from chainsim.explore.sweep.runner import Sweep
 from chainsim.runs.build import build
 from chainsim.simulation.status import BaselineProgress, Progress
+from chainsim.support import wall_clock
+from chainsim.support.exit_codes import Interrupted
 from scenarios import loader
 
 HERE = Progress(12_345_678, 45, 1, 38_120)

@@ -9,9 +9,9 @@ import pytest
 
 import chainsim as api
 from chainsim.api.chains import read_genesis
-from chainsim.proofs import file
-from chainsim.proofs.checking import check_proof
-from chainsim.proofs.facts import Unproven
+from chainsim.chain.proofs import file
+from chainsim.chain.proofs.checking import check_proof
+from chainsim.chain.proofs.facts import Unproven
 from scenarios.loader import load_text
 from tests.properties.proofs import proof_cases
 from tests.stored.runs import QUIET, RUNS

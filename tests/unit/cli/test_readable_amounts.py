@@ -16,7 +16,7 @@ from rich.console import Console
 import chainsim as api
 from chainsim.dashboard.app import App
 from chainsim.explore.shrink.listing import step_lines
-from chainsim.terminal.summary import print_summary
+from chainsim.report.terminal.summary import print_summary
 from scenarios.loader import load, load_text
 from scenarios.workload.script import Script, Step
 from tests.unit.dashboard.support import finish, in_view, live, screen

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 import chainsim as api
-from chainsim.external import commands
+from chainsim.protocols.external import commands
 
 SCRIPT = (Path(__file__).parents[1] / "external/sequencer.py").read_text(encoding="utf-8")
 

@@ -9,7 +9,7 @@ import threading
 import pytest
 
 from chainsim.cli import main
-from chainsim.stopping import terminable
+from chainsim.support.stopping import terminable
 
 
 @pytest.fixture

@@ -17,7 +17,7 @@ from tests.unit.cli.conftest import Chainsim, environment
 pytestmark = pytest.mark.usefixtures("children_without_coverage")
 
 LIBRARIES = ("trio", "jinja2", "babel", "holidays", "pandas", "multiprocessing")
-MANY_RUNS = ("chainsim.explore", "chainsim.planning", "chainsim.stress_testing")
+MANY_RUNS = ("chainsim.explore", "chainsim.studies.planning", "chainsim.studies.stress")
 OTHER_USES = (*LIBRARIES, *MANY_RUNS, "chainsim.processes", "chainsim.dashboard.app")
 SIMULATOR = ("chainsim.checks.suite", "chainsim.simulation.world", "nodes.validator")
 LOADER = ("scenarios.loader", "scenarios.schema", "scenarios.files", "nodes.byzantine")
@@ -35,7 +35,12 @@ UNWANTED = {
     "--version": ("rich", "msgspec", "nodes", "scenarios"),
     "list": ("nodes", "scenarios.loader"),
     "validate SCENARIO": (*OTHER_USES, *SIMULATOR, DATA_FILES, "rich"),
-    "run SCENARIO": (*OTHER_USES, DATA_FILES, "chainsim.report.page", "chainsim.protocol_run"),
+    "run SCENARIO": (
+        *OTHER_USES,
+        DATA_FILES,
+        "chainsim.report.page",
+        "chainsim.protocols.protocol_run",
+    ),
     "show @last": (*OTHER_USES, *SIMULATOR, *LOADER),
     "verify @last": (*OTHER_USES, *SIMULATOR, *LOADER, "rich"),
 }
@@ -72,7 +77,7 @@ def test_an_everyday_command_imports_only_what_it_needs(
 def test_a_first_test_with_a_cluster_imports_only_what_it_needs(tmp_path: Path) -> None:
     program = "from chainsim.testing import cluster; c = cluster(4); c.run_for('1s'); c.check()"
     modules = modules_after(program, folder=tmp_path)
-    unwanted = (*LIBRARIES, *MANY_RUNS, DATA_FILES, "chainsim.dashboard", "chainsim.browse")
+    unwanted = (*LIBRARIES, *MANY_RUNS, DATA_FILES, "chainsim.dashboard", "chainsim.chain.browse")
     assert "chainsim.simulation.world" in modules
     assert within(modules, (*unwanted, "chainsim.processes.deployed.reading", "rich")) == []
 

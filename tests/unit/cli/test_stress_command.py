@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 import chainsim as api
-from chainsim.stress_testing.confirmation import ScreenedRuns
+from chainsim.studies.stress.confirmation import ScreenedRuns
 from tests.sources import ROOT
 from tests.unit.cli.stress_market import MARKET, RATE, log
 

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from chainsim.stress_testing.screening.punctual import Punctual
+from chainsim.studies.stress.screening.punctual import Punctual
 from tests.simulation.screened_day import DAY
 
 pytestmark = pytest.mark.usefixtures("shared_runs")

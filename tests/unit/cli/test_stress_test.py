@@ -9,11 +9,11 @@ import signal
 import pytest
 
 import chainsim as api
-from chainsim.exit_codes import Refused
 from chainsim.runs.build import Simulation
-from chainsim.stress_testing import runs
-from chainsim.stress_testing.outages.ranges import expanded
-from chainsim.stress_testing.outages.variants import Variants
+from chainsim.studies.stress import runs
+from chainsim.studies.stress.outages.ranges import expanded
+from chainsim.studies.stress.outages.variants import Variants
+from chainsim.support.exit_codes import Refused
 from scenarios.loader import load, load_text
 from tests.shared_runs import forget_shared_runs
 from tests.simulation import euro_market

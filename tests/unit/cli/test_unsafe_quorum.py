@@ -5,7 +5,7 @@ import shlex
 
 import pytest
 
-from chainsim.exit_codes import ExitCode
+from chainsim.support.exit_codes import ExitCode
 from chainsim.trace.unsafe_quorum import FORKING_RUN
 
 

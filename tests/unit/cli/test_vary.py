@@ -16,11 +16,11 @@ from rich.console import Console
 from chainsim.api.results import Variation
 from chainsim.cli import output
 from chainsim.cli.variation_table import COSTS, tables
-from chainsim.planning.setting_labels import headings, labels
-from chainsim.planning.variation import MAX_RUNS, Row, Search, grid, measure, parse_limit
-from chainsim.report import variation_chart
-from chainsim.report.variation_chart import draw
 from chainsim.runs.build import build
+from chainsim.studies.planning.charts import variation_chart
+from chainsim.studies.planning.charts.variation_chart import draw
+from chainsim.studies.planning.setting_labels import headings, labels
+from chainsim.studies.planning.variation import MAX_RUNS, Row, Search, grid, measure, parse_limit
 from chainsim.trace.recorder import Recorder
 from scenarios import loader
 from scenarios.metrics import METRICS
@@ -259,9 +259,9 @@ def remembering(measure):
 def test_capacity_search_reports_bottleneck_load_and_seeds_in_every_output_format(
     chainsim: Chainsim, small: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("chainsim.planning.steady_load.MIN_REQUESTS", 40)
-    monkeypatch.setattr("chainsim.planning.steady_load.SETTLING", 2)
-    monkeypatch.setattr("chainsim.planning.variation.MAX_RUNS", sized(3, MAX_RUNS))
+    monkeypatch.setattr("chainsim.studies.planning.steady_load.MIN_REQUESTS", 40)
+    monkeypatch.setattr("chainsim.studies.planning.steady_load.SETTLING", 2)
+    monkeypatch.setattr("chainsim.studies.planning.variation.MAX_RUNS", sized(3, MAX_RUNS))
     search = ("run", small, "--set", "cpu.execute=100ms", "--limit", "finality_p99 <= 1s")
     search += ("--vary", "workload[0].rate=8/s..11/s")
     monkeypatch.setattr("chainsim.api.capacity.measure", remembering(measure))

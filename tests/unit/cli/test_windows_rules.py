@@ -10,11 +10,11 @@ from unittest.mock import Mock
 import psutil
 import pytest
 
-from chainsim import system
 from chainsim.chain import database
-from chainsim.exit_codes import Interrupted
 from chainsim.runs import new_folder
-from chainsim.system import files
+from chainsim.support import system
+from chainsim.support.exit_codes import Interrupted
+from chainsim.support.system import files
 
 LOCKED = PermissionError(errno.EACCES, "Access is denied")
 

@@ -9,8 +9,9 @@ from pathlib import Path
 import pytest
 
 import chainsim as api
-from chainsim import _packages, system
+from chainsim import _packages
 from chainsim.cli import output
+from chainsim.support import system
 from tests.sources import MODULES
 from tests.unit.cli.conftest import environment
 from tests.unit.cli.stress_market import MARKET, RATE

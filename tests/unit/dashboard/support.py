@@ -5,13 +5,13 @@ from __future__ import annotations
 import re
 from functools import cache
 
-from chainsim import wall_clock
 from chainsim.dashboard.app import App
 from chainsim.dashboard.facts import Tab
 from chainsim.dashboard.live_run import LiveRun
 from chainsim.dashboard.rows import cells
 from chainsim.results.run_result import RunResult
 from chainsim.runs.build import build
+from chainsim.support import wall_clock
 from chainsim.trace.recorder import Recorder
 from scenarios.loader import load, load_text, resolved_toml
 from scenarios.schema import Scenario

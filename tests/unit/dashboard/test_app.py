@@ -14,7 +14,7 @@ from chainsim.dashboard.live_faults import LIVE_BEHAVIOURS, LIVE_FAULTS
 from chainsim.dashboard.panels.footer import LEGEND
 from chainsim.dashboard.view_causes import fault_words, why
 from chainsim.dashboard.wording import bar, sparkline, stamp
-from chainsim.text.moments import Clock
+from chainsim.support.text.moments import Clock
 from chainsim.trace.records import Executed, FaultChanged, Reached
 from scenarios.loader import load
 from tests.unit.dashboard.support import arrive, live, screen, small, until

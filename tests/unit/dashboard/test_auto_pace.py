@@ -6,9 +6,9 @@ from collections import Counter
 
 import pytest
 
-from chainsim import wall_clock
 from chainsim.dashboard.app import App
 from chainsim.dashboard.pacing import AUTOMATIC
+from chainsim.support import wall_clock
 from scenarios.loader import load
 from tests.unit.dashboard.support import EVER_NS, in_view, live, screen, unwatched
 

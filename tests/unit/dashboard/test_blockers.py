@@ -7,7 +7,7 @@ import re
 import pytest
 
 from chainsim.dashboard.app import App
-from chainsim.text.names import fit_names
+from chainsim.support.text.names import fit_names
 from scenarios.loader import load_text
 from tests.unit.dashboard.support import TEXT, label, live, screen, until
 

@@ -8,8 +8,8 @@ import pytest
 
 from chainsim.cli import dashboard
 from chainsim.dashboard.app import App
-from chainsim.exit_codes import Refused
 from chainsim.runs.build import build
+from chainsim.support.exit_codes import Refused
 from scenarios.loader import load, load_text
 from scenarios.schema import Scenario
 from tests.unit.dashboard.support import arrive, finish, in_view, label, live, screen, small, until

@@ -10,9 +10,9 @@ import pytest
 from chainsim.dashboard import readings
 from chainsim.dashboard.app import App
 from chainsim.dashboard.scene import Statement
+from chainsim.report.terminal.layout import figure_rows
 from chainsim.results.figures import FORMULAS
 from chainsim.runs.recorded import run_recorded
-from chainsim.terminal.layout import figure_rows
 from scenarios.loader import load, load_text
 from scenarios.metrics import METRICS, Metric
 from scenarios.schema import Scenario

@@ -11,12 +11,12 @@ from chainsim.dashboard import scenario_file
 from chainsim.dashboard.app import App
 from chainsim.dashboard.live_run import LiveRun
 from chainsim.dashboard.replay_check import ReplayCheck
-from chainsim.exit_codes import ExitCode
 from chainsim.results.run_result import RunResult
 from chainsim.runs.build import Simulation, build
 from chainsim.runs.recorded import Played, run_recorded
 from chainsim.runs.replay import replay
 from chainsim.simulation.scheduler import gc_disabled
+from chainsim.support.exit_codes import ExitCode
 from chainsim.trace.recorder import Recorder
 from scenarios.loader import load
 from scenarios.schema import Scenario

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from chainsim.exhaust import search
+from chainsim.explore.exhaust import search
 
 
 @pytest.fixture

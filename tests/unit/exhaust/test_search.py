@@ -9,10 +9,18 @@ from pathlib import Path
 import pytest
 
 import consensus.types
-from chainsim.exhaust.bound import Bound, NotExplorable, bound_of, setting_of
-from chainsim.exhaust.host import Host
-from chainsim.exhaust.schedule import BadSchedule, Move, Schedule, play, read, schedule_of, write
-from chainsim.exhaust.search import Coverage, Search, Stop
+from chainsim.explore.exhaust.bound import Bound, NotExplorable, bound_of, setting_of
+from chainsim.explore.exhaust.host import Host
+from chainsim.explore.exhaust.schedule import (
+    BadSchedule,
+    Move,
+    Schedule,
+    play,
+    read,
+    schedule_of,
+    write,
+)
+from chainsim.explore.exhaust.search import Coverage, Search, Stop
 from chainsim.explore.mutants import MODULE, Planted, planted
 from chainsim.simulation.swaps import swapped
 from consensus.effects import Report
@@ -256,7 +264,7 @@ def test_invalid_schedule_raises_bad_schedule_with_the_reason(tmp_path: Path) ->
 
 
 def found_nothing():  # type: ignore[no-untyped-def]
-    from chainsim.exhaust.search import Counterexample
+    from chainsim.explore.exhaust.search import Counterexample
 
     return Counterexample("", "safety", "", ())
 

@@ -7,12 +7,12 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from chainsim.exit_codes import Refused
 from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.mutants import BASE, Mutant, Planted, planted
 from chainsim.explore.statistics import wilson
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.pools import Here
+from chainsim.support.exit_codes import Refused
 from tests.mutants import MUTANTS
 from tests.unit.explore.support import NETWORK_KINDS, quick_base
 from tools.campaigns.campaign import Base, Plan, hunt_all, table_of

@@ -18,7 +18,6 @@ from typing import NamedTuple
 import pytest
 from rich.console import Console
 
-from chainsim import wall_clock
 from chainsim.explore.sweep import cluster_workers
 from chainsim.explore.sweep.chunks import CHUNK
 from chainsim.explore.sweep.cluster import NoCluster
@@ -28,7 +27,8 @@ from chainsim.explore.sweep.journal import NAME
 from chainsim.explore.sweep.pools import Here
 from chainsim.explore.sweep.report import render, report
 from chainsim.explore.sweep.runner import Sweep, sweep
-from chainsim.stopping import checkpoint
+from chainsim.support import wall_clock
+from chainsim.support.stopping import checkpoint
 from scenarios.loader import load_text
 from tests.unit.cli.conftest import ROOT, Chainsim, environment
 from tests.unit.cli.stress_market import MARKET

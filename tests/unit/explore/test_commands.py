@@ -12,10 +12,10 @@ from threading import Event
 
 import pytest
 
-from chainsim import wall_clock
 from chainsim.cli.explore import combinations, seed_range
-from chainsim.exit_codes import Refused
 from chainsim.explore.mutants import Planted, planted
+from chainsim.support import wall_clock
+from chainsim.support.exit_codes import Refused
 from scenarios.loader import load
 from tests.unit.cli.conftest import Chainsim, environment
 from tests.unit.explore.support import QUICK

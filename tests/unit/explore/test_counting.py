@@ -5,7 +5,6 @@ from contextlib import closing
 
 import pytest
 
-from chainsim import wall_clock
 from chainsim.api.exploring import explore
 from chainsim.api.findings import Observer, Saver
 from chainsim.api.sweep_plan import Plan
@@ -17,6 +16,7 @@ from chainsim.explore.sweep.pools import Here
 from chainsim.explore.sweep.report import report
 from chainsim.explore.sweep.runner import sweep
 from chainsim.runs.build import Simulation
+from chainsim.support import wall_clock
 from tests.unit.explore.support import QUICK, a_job, quick_base
 
 STALL = Found("specification", "liveness", "a missed duty")

@@ -8,7 +8,6 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from chainsim.exit_codes import Interrupted
 from chainsim.explore.generate.faults.fault_changes import mutated, within_budget
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, model_of
 from chainsim.explore.generate.strategies import guided
@@ -21,6 +20,7 @@ from chainsim.explore.sweep.pools import Here
 from chainsim.explore.sweep.runner import Sweep, sweep
 from chainsim.explore.sweep.states import ProtocolStates
 from chainsim.explore.sweep.strategies import drawn
+from chainsim.support.exit_codes import Interrupted
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import NodeChanged, Reached, Record, TimerExpired
 from scenarios.faults.byzantine import ByzantineFault

@@ -12,7 +12,6 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.cli import output, when
-from chainsim.exit_codes import Interrupted
 from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.shrink.likelihood import (
@@ -26,6 +25,7 @@ from chainsim.explore.sweep.outcome import NothingFails, run_scenario
 from chainsim.explore.sweep.pools import Here
 from chainsim.explore.sweep.strategies import STRATEGIES
 from chainsim.runs.build import Simulation, build
+from chainsim.support.exit_codes import Interrupted
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import MILESTONES, Record
 from scenarios.loader import resolved_toml

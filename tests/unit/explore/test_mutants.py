@@ -46,4 +46,4 @@ def test_loading_a_missing_mutant_table_gives_a_clear_error() -> None:
     with pytest.raises(NoMutants, match="run from the root of a checkout"):
         load("no_such_package.mutants")
     with pytest.raises(NoMutants, match="has no table MUTANTS"):
-        load("chainsim.exit_codes")
+        load("chainsim.support.exit_codes")

@@ -10,8 +10,6 @@ from typing import Any
 
 import pytest
 
-from chainsim import wall_clock
-from chainsim.exit_codes import Interrupted
 from chainsim.explore.sweep import runner
 from chainsim.explore.sweep.chunks import run_chunk
 from chainsim.explore.sweep.journal import Journal, WrongJournal, folder_of
@@ -21,6 +19,8 @@ from chainsim.explore.sweep.report import report
 from chainsim.explore.sweep.runner import Sweep, sweep
 from chainsim.explore.sweep.strategies import run_seed
 from chainsim.runs.recorded import run_recorded
+from chainsim.support import wall_clock
+from chainsim.support.exit_codes import Interrupted
 from tests.unit.explore.support import COMMIT_BUG, Backwards, a_job, facts
 
 CHUNK = 4

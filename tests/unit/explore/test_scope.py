@@ -17,7 +17,7 @@ from chainsim.explore.sweep.journal import Journal, as_begun, folder_of
 from chainsim.explore.sweep.report import caveats, render, report
 from chainsim.explore.sweep.runner import Sweep
 from chainsim.explore.sweep.shares import parts_of
-from chainsim.external import commands, setting
+from chainsim.protocols.external import commands, setting
 from scenarios.loader import load
 
 OWN_SIZES = ("name=mine", "consensus.protocol=raft", "explore.sizes=[4, 4, 4, 5, 6, 7]")

@@ -14,7 +14,6 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from chainsim import stopping, wall_clock
 from chainsim.cli import sweeping
 from chainsim.cli.progress import ECHO_NS, interruptible
 from chainsim.explore.shrink.shrinker import shrink
@@ -24,9 +23,10 @@ from chainsim.explore.sweep.outcome import Found, Outcome
 from chainsim.explore.sweep.pools import Here
 from chainsim.explore.sweep.report import caveats, headline, report
 from chainsim.explore.sweep.runner import Sweep, sweep
-from chainsim.planning.variation import measure
 from chainsim.runs.build import Simulation
 from chainsim.runs.recorded import run_recorded
+from chainsim.studies.planning.variation import measure
+from chainsim.support import stopping, wall_clock
 from scenarios import loader
 from tests.unit.explore.support import QUICK, a_job, quick_base
 

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from chainsim.cli import main
-from chainsim.external import setting
+from chainsim.protocols.external import setting
 from scenarios import shell
 from scenarios.loader import load_text
 from scenarios.schema import Scenario

@@ -13,10 +13,10 @@ import pytest
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.sweep.outcome import Outcome, run_scenario
 from chainsim.explore.sweep.strategies import drawn
-from chainsim.external import commands
-from chainsim.external.session import Session
-from chainsim.timeline import view
-from chainsim.timeline.collector import Collector
+from chainsim.protocols.external import commands
+from chainsim.protocols.external.session import Session
+from chainsim.protocols.timeline import view
+from chainsim.protocols.timeline.collector import Collector
 from chainsim.trace.records import MessageMoved
 from consensus.external import Packet
 from nodes.byzantine import Options

@@ -11,11 +11,11 @@ from pathlib import Path
 import pytest
 
 from chainsim.examples.paxos import Ask
-from chainsim.external import commands, setting
-from chainsim.external.values import Codec, source_of
+from chainsim.protocols.external import commands, setting
+from chainsim.protocols.external.values import Codec, source_of
+from chainsim.protocols.timeline import causes, stored, view
+from chainsim.protocols.timeline.steps import Item, Step
 from chainsim.runs.recorded import run_recorded
-from chainsim.timeline import causes, stored, view
-from chainsim.timeline.steps import Item, Step
 from scenarios.loader import load_text
 from tests.stored.releases import STORED
 from tests.unit.external import claimant

@@ -9,10 +9,10 @@ from unittest.mock import Mock
 
 import pytest
 
-from chainsim.external import child, commands, session, wire
-from chainsim.external.child import Child, ChildFailure
-from chainsim.external.session import Session
-from chainsim.stopping import Abandoned, time_limit
+from chainsim.protocols.external import child, commands, session, wire
+from chainsim.protocols.external.child import Child, ChildFailure
+from chainsim.protocols.external.session import Session
+from chainsim.support.stopping import Abandoned, time_limit
 from scenarios import shell
 
 GREET = """

@@ -10,7 +10,6 @@ from typing import Any
 
 import pytest
 
-from chainsim import wall_clock
 from chainsim.dashboard.facts import run_info
 from chainsim.dashboard.panels.detail import detail
 from chainsim.explore.generate.model import model_of
@@ -19,9 +18,10 @@ from chainsim.explore.sweep import runner
 from chainsim.explore.sweep.chunks import run_chunk
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.outcome import run_scenario
-from chainsim.external import commands, setting
+from chainsim.protocols.external import commands, setting
 from chainsim.report.messages import MessageLog, shown
 from chainsim.runs.build import build
+from chainsim.support import wall_clock
 from chainsim.trace.recorder import Recorder, read_trace
 from chainsim.trace.records import Final, MessageMoved
 from consensus.external import MAX_SHOWN, Packet

@@ -7,7 +7,7 @@ import sys
 from pathlib import Path
 
 from chainsim.explore.sweep.outcome import run_scenario
-from chainsim.external import commands, setting
+from chainsim.protocols.external import commands, setting
 from chainsim.trace.records import MessageMoved
 from consensus.external import Packet
 from scenarios.loader import load

@@ -9,9 +9,9 @@ from typing import Any
 import pytest
 
 from chainsim import Refused
-from chainsim.external import ChildFailure
-from chainsim.external.commands import require_internal
-from chainsim.system.timers import GUARD_TIMER
+from chainsim.protocols.external import ChildFailure
+from chainsim.protocols.external.commands import require_internal
+from chainsim.support.system.timers import GUARD_TIMER
 from chainsim.testing import CheckFailed, Cluster, WrongUse, cluster
 from tests.unit.external import node_classes
 from tests.unit.external.node_classes import Blank, CountsRepeats, Propose, Voting

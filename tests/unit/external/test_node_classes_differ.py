@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 import msgspec
 import pytest
 
-from chainsim.external.values import Codec
+from chainsim.protocols.external.values import Codec
 from chainsim.testing import CheckFailed, cluster
 from consensus.claims import is_below, is_same
 from consensus.effects import Claim

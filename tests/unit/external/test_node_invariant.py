@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from chainsim.external.child import TIMEOUT_VARIABLE, ChildFailure
-from chainsim.external.node_class import greeting_of
+from chainsim.protocols.external.child import TIMEOUT_VARIABLE, ChildFailure
+from chainsim.protocols.external.node_class import greeting_of
 from chainsim.testing import CheckFailed, Cluster, cluster
 from consensus.errors import ConfigurationError
 from tests.unit.cli.conftest import Chainsim, chainsim

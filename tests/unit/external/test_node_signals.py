@@ -9,8 +9,8 @@ from contextlib import suppress
 
 import pytest
 
-from chainsim.external import ChildFailure
-from chainsim.stopping import terminable
+from chainsim.protocols.external import ChildFailure
+from chainsim.support.stopping import terminable
 from chainsim.testing import cluster
 from tests.unit.external.node_classes import Blank
 

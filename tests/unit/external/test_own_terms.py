@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from chainsim.external import commands, setting
+from chainsim.protocols.external import commands, setting
 from chainsim.results.run_result import RunResult
 from chainsim.runs.build import build
 from scenarios.loader import load_text

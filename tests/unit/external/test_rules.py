@@ -8,9 +8,9 @@ import sys
 
 import pytest
 
-from chainsim.external import ChildFailure, commands, limits, values
-from chainsim.protocol_run.kernel import Kernel
-from chainsim.protocol_run.network import Network
+from chainsim.protocols.external import ChildFailure, commands, limits, values
+from chainsim.protocols.protocol_run.kernel import Kernel
+from chainsim.protocols.protocol_run.network import Network
 from chainsim.testing import cluster
 from chainsim.trace import activity
 from scenarios.rng import Stream

@@ -14,11 +14,11 @@ from rich.console import Console
 
 from chainsim.checks.base import Stall
 from chainsim.checks.stall_facts import Conflict, StallFacts
-from chainsim.external import commands, setting
+from chainsim.protocols.external import commands, setting
+from chainsim.report.terminal.summary import print_summary
 from chainsim.results.summary import RunSummary, from_json, to_json
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
-from chainsim.terminal.summary import print_summary
 from chainsim.trace import activity
 from scenarios.loader import load_text
 from tests.unit.cli.conftest import Chainsim, chainsim, process

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from chainsim.explore.sweep.outcome import run_scenario
-from chainsim.external import commands
+from chainsim.protocols.external import commands
 from chainsim.trace.records import MessageMoved
 from scenarios.loader import load_text
 from tests.unit.external.altered_example import SCENARIO, example

@@ -9,7 +9,7 @@ import pytest
 
 from chainsim.checks import CheckResult
 from chainsim.dashboard.app import App
-from chainsim.external import commands
+from chainsim.protocols.external import commands
 from chainsim.report.timeline import Timeline
 from chainsim.results.history import History
 from chainsim.runs.build import build

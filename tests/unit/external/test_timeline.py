@@ -14,15 +14,15 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.explore.sweep.outcome import run_scenario
-from chainsim.external import commands, setting
-from chainsim.external.replica import ExternalReplica
+from chainsim.protocols.external import commands, setting
+from chainsim.protocols.external.replica import ExternalReplica
+from chainsim.protocols.timeline import collector
+from chainsim.protocols.timeline.selection import Filter, select
+from chainsim.protocols.timeline.steps import Item, Step
 from chainsim.report.backdrop import lanes_of
 from chainsim.report.observed import observe
 from chainsim.runs.build import build
 from chainsim.runs.recorded import run_recorded
-from chainsim.timeline import collector
-from chainsim.timeline.selection import Filter, select
-from chainsim.timeline.steps import Item, Step
 from chainsim.trace.recorder import Recorder
 from scenarios.loader import load_text
 from scenarios.schema import Scenario

@@ -5,7 +5,7 @@ import sys
 
 import pytest
 
-from chainsim.external import commands, setting
+from chainsim.protocols.external import commands, setting
 from chainsim.runs.build import build
 from chainsim.runs.recorded import summarise
 from scenarios.loader import load_text

@@ -8,12 +8,12 @@ from pathlib import Path
 import trio
 import trio.testing
 
-from chainsim import wall_clock
 from chainsim.processes.deployed.deploy import deploy
 from chainsim.processes.deployed.folder import Folder
 from chainsim.processes.deployed.history import History
 from chainsim.processes.deployed.service import Service, role_of
 from chainsim.processes.deployed.submit import OperatorClient, Result, client_of, operation_of
+from chainsim.support import wall_clock
 from scenarios.loader import load_text
 from tests.cases import sized
 from tests.unit.processes.plain_streams import without_tls

@@ -17,12 +17,12 @@ import trio
 import trio.testing
 from prometheus_client.openmetrics.parser import text_string_to_metric_families
 
-from chainsim import standard_streams
 from chainsim.cli import main
 from chainsim.processes import calibration, log
 from chainsim.processes.deployed.folder import Folder, Unusable, address
 from chainsim.processes.deployed.monitoring import Monitor
 from chainsim.processes.deployed.submit import OperatorClient, Result, operation_of
+from chainsim.support import standard_streams
 from scenarios.loader import load, load_text
 
 

@@ -9,14 +9,14 @@ import msgspec
 import pytest
 import trio
 
-from chainsim import wall_clock
 from chainsim.processes.deployed import queries
 from chainsim.processes.deployed.folder import Unusable
 from chainsim.processes.deployed.intents import INTENTS
 from chainsim.processes.deployed.orders import operation_of, order_of, read_orders
 from chainsim.processes.deployed.submit import OperatorClient, client_of
-from chainsim.text.amounts import Units
-from chainsim.text.receipts import readable
+from chainsim.support import wall_clock
+from chainsim.support.text.amounts import Units
+from chainsim.support.text.receipts import readable
 from nodes.ledger.transactions import decode
 from tests.unit.processes.network import SCENARIO, VALIDATORS, Network
 from tests.unit.processes.operations import FIRST_RULES, broken, cash, judged, payment, send

@@ -17,7 +17,7 @@ from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.report import caveats, report
 from chainsim.explore.sweep.runner import Sweep
 from chainsim.explore.sweep.strategies import drawn
-from chainsim.external import commands
+from chainsim.protocols.external import commands
 from chainsim.runs.digest_guard import ForeignDigest
 from chainsim.testing import cluster
 from consensus.declaration import Declaration

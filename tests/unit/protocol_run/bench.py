@@ -7,9 +7,9 @@ from functools import cache
 from msgspec.structs import replace
 
 from chainsim import Node
-from chainsim.protocol_run.kernel import Kernel
-from chainsim.protocol_run.replay import scenario_of
-from chainsim.protocol_run.run import run_steps
+from chainsim.protocols.protocol_run.kernel import Kernel
+from chainsim.protocols.protocol_run.replay import scenario_of
+from chainsim.protocols.protocol_run.run import run_steps
 from scenarios.loader import load, load_text, resolved_toml
 from scenarios.schedule_spec import Schedule
 

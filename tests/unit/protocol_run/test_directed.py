@@ -13,7 +13,7 @@ from chainsim.explore.protocol.directed.driver import Driver
 from chainsim.explore.protocol.directed.partition import ActivePartition, PartitionOptions, Search
 from chainsim.explore.protocol.directed.profile import ProtocolProfile
 from chainsim.explore.protocol.schedules import SETUP_EVENTS, Runs
-from chainsim.external import commands
+from chainsim.protocols.external import commands
 from scenarios import schedule_spec as spec
 from scenarios.loader import load
 from scenarios.rng import Stream

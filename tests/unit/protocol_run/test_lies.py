@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 import pytest
 
-from chainsim.protocol_run.lies import Lies, own_token
+from chainsim.protocols.protocol_run.lies import Lies, own_token
 from tests.unit.protocol_run.bench import Signing, act, node, started
 
 

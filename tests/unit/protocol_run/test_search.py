@@ -9,16 +9,16 @@ from msgspec.structs import replace
 from chainsim import Node
 from chainsim.api.sweep_plan import Plan, job_for
 from chainsim.examples import tendermint
-from chainsim.exit_codes import Refused
 from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.protocol.schedules import Runs
 from chainsim.explore.sweep import protocol_runs
 from chainsim.explore.sweep.chunks import run_chunk
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.shares import parts_of
-from chainsim.external import commands
-from chainsim.protocol_run.replay import scenario_of
+from chainsim.protocols.external import commands
+from chainsim.protocols.protocol_run.replay import scenario_of
 from chainsim.runs import patience
+from chainsim.support.exit_codes import Refused
 from scenarios import schedule_spec as spec
 from scenarios.loader import load
 from tests.cases import sized

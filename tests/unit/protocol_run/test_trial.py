@@ -6,7 +6,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from chainsim.protocol_run.trial import Trial, image_of
+from chainsim.protocols.protocol_run.trial import Trial, image_of
 from tests.unit.protocol_run.bench import Ping, Recorder, act, node, started
 
 

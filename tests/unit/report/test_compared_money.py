@@ -9,7 +9,7 @@ from chainsim.report.compared_halts import changed_halts, halt_sentences
 from chainsim.report.comparison_words import change_between, in_words
 from chainsim.results.money.summary.values import Line, Sum
 from chainsim.results.service.periods import Outage, Period
-from chainsim.text.moments import Clock
+from chainsim.support.text.moments import Clock
 from tests.unit.cli.stress_market import MARKET
 
 CHANGE = [("name", "a", "b"), ("calendar.extension", "(none)", "60m")]

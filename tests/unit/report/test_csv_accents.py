@@ -6,7 +6,7 @@ import sqlite3
 from contextlib import closing
 from pathlib import Path
 
-from chainsim.export.tables import TABLES, write_tables
+from chainsim.chain.export.tables import TABLES, write_tables
 
 
 def test_only_csv_tables_with_non_ascii_text_get_a_byte_order_mark(tmp_path: Path) -> None:

@@ -9,12 +9,12 @@ from typing import Any
 
 import pytest
 
-from chainsim.exit_codes import Interrupted
 from chainsim.report import ledger
 from chainsim.report.observed import Diverged, NoSummary, Observed, Stopped, observe
 from chainsim.report.workload import Workload
 from chainsim.runs.recorded import run_recorded
 from chainsim.simulation.status import Progress
+from chainsim.support.exit_codes import Interrupted
 from chainsim.trace.records import Worked
 from scenarios.loader import load, load_text
 from tests.unit.report.conftest import scenario_text

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from chainsim.report import slides
 from chainsim.report.slides import Run, read_run
 from chainsim.results.summary import Finality
-from chainsim.text.quantities import seconds
+from chainsim.support.text.quantities import seconds
 
 
 @pytest.fixture(scope="module")

@@ -17,7 +17,7 @@ from chainsim.results.money.movement import Due, Lateness, Movement
 from chainsim.results.money.summary.obligations import ValueDate
 from chainsim.results.money.summary.subjects import late_coupon_days, summarise
 from chainsim.results.money.summary.value_date import value_date
-from chainsim.text.quantities import ppm_percent
+from chainsim.support.text.quantities import ppm_percent
 from tests.unit.results.traces import measured
 
 DAY_US = 20_000_000

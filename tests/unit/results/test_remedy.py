@@ -4,7 +4,7 @@ import pytest
 
 from chainsim.results.money.remedy import average, clauses, judge, losses
 from chainsim.results.money.summary.values import TotalHarm
-from chainsim.text.scales import spoken
+from chainsim.support.text.scales import spoken
 
 
 def harm(unsettled=0, late=0, delay_s=0, asset="EUR", **bounds):

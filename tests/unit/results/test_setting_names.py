@@ -4,7 +4,7 @@ import pytest
 
 from chainsim.results.story.setting_values import distinct_words
 from chainsim.results.story.settings import Settings
-from chainsim.text.moments import clock_of
+from chainsim.support.text.moments import clock_of
 from scenarios.loader import load_text
 from scenarios.syntax.overrides import parse_value
 from tests.unit.cli.stress_market import MARKET

@@ -9,6 +9,7 @@ from rich.console import Console
 
 import chainsim
 from chainsim.report.money import money_table
+from chainsim.report.terminal.obligations import obligations_view
 from chainsim.results.money.summary import wording
 from chainsim.results.money.summary.totals import MAX_PARTIES
 from chainsim.results.money.summary.values import Line, Settlements, Sum, Usage
@@ -17,7 +18,6 @@ from chainsim.results.story.facts import story_of
 from chainsim.results.story.names import Names
 from chainsim.results.story.wording import sentences_of
 from chainsim.runs.baseline import BESIDE
-from chainsim.terminal.obligations import obligations_view
 from tests.unit.cli.printed import brief
 from tests.unit.cli.stress_market import MARKET
 from tests.unit.report.summaries import FORKED, QUIET, banner

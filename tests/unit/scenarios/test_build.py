@@ -6,10 +6,10 @@ from functools import cache
 
 import pytest
 
-from chainsim.exit_codes import ExitCode
 from chainsim.results.run_result import RunResult, receipts_of
 from chainsim.runs.build import build
 from chainsim.simulation.status import Progress
+from chainsim.support.exit_codes import ExitCode
 from scenarios.loader import ScenarioErrors, load_text, resolved_toml
 from tests.unit.scenarios.small_scenarios import short_run
 

@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
-from chainsim.exit_codes import ExitCode
 from chainsim.results.run_result import RunResult
 from chainsim.runs.build import build
+from chainsim.support.exit_codes import ExitCode
 from nodes.ledger.transactions import CouponDeclare, CouponPay, Redeem, decode
 from scenarios.keys import Keys
 from scenarios.loader import ScenarioErrors, load_text

@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from chainsim.stress_testing.outages.planned import read_outage
+from chainsim.studies.stress.outages.planned import read_outage
 from scenarios.loader import ScenarioErrors, load_text
 from scenarios.plan.submissions import plan_of
 from tests.unit.scenarios.brief_market import DAY, HOUR, market, text

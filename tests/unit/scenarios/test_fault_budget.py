@@ -8,8 +8,8 @@ import pytest
 from click.testing import CliRunner
 
 from chainsim.cli.group import cli
-from chainsim.exit_codes import ExitCode
 from chainsim.runs.build import build
+from chainsim.support.exit_codes import ExitCode
 from scenarios.loader import ScenarioErrors, load_text
 from scenarios.validation.fault_budget import clocks_apart, hostile_count
 

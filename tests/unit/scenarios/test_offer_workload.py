@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from chainsim.cli.selftest.bench import retail
 from chainsim.runs.build import build
-from chainsim.selftest.bench import retail
 from nodes.ledger.issuance import offer_settlement
 from scenarios import loader
 from scenarios.keys import Keys

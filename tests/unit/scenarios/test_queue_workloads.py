@@ -5,9 +5,9 @@ from __future__ import annotations
 import msgspec
 import pytest
 
+from chainsim.report.terminal.queues import queue_rows
 from chainsim.results.money.summary.market_values import Liquidity, QueueLine, Queues
 from chainsim.results.money.summary.queues import QueueMeter
-from chainsim.terminal.queues import queue_rows
 from nodes.ledger.succession import opening_balances
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import load_text, resolved_toml

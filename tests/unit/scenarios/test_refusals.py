@@ -5,11 +5,11 @@ from __future__ import annotations
 import pytest
 from rich.console import Console
 
-from chainsim.exit_codes import ExitCode
+from chainsim.report.terminal.auction import AuctionView
 from chainsim.results.money.summary.market import settlement
 from chainsim.results.run_result import RunResult
 from chainsim.runs.build import build
-from chainsim.terminal.auction import AuctionView
+from chainsim.support.exit_codes import ExitCode
 from scenarios.loader import load_text
 from tests.unit.checks.ledger_story import TracedDesk
 from tests.unit.ledger.samples import bid_body

@@ -7,8 +7,8 @@ import io
 import pytest
 from rich.console import Console
 
-from chainsim.terminal.scenario import ScenarioView
-from chainsim.terminal.timeline import horizon_us, planned, tick_us
+from chainsim.report.terminal.scenario import ScenarioView
+from chainsim.report.terminal.timeline import horizon_us, planned, tick_us
 from scenarios.faults.windows import Window, windows
 from scenarios.loader import load_text
 

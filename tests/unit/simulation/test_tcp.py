@@ -9,10 +9,10 @@ from typing import Any
 import msgspec
 import pytest
 
-from chainsim.planning.bottleneck import identify
-from chainsim.planning.utilisation import Utilisation
+from chainsim.cli.selftest.bench.network import steady
 from chainsim.runs.build import build
-from chainsim.selftest.bench.network import steady
+from chainsim.studies.planning.bottleneck import identify
+from chainsim.studies.planning.utilisation import Utilisation
 from chainsim.trace.recorder import Recorder
 from consensus.effects import Effect, Send, SetTimer
 from consensus.events import Boot, Event, TimerFired

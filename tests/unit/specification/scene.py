@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from chainsim.specification import (
+from chainsim.checks.pbft_specification import (
     Block,
     Certificate,
     Facts,
@@ -14,7 +14,7 @@ from chainsim.specification import (
     Statement,
     ViewChange,
 )
-from chainsim.specification.facts import Validator
+from chainsim.checks.pbft_specification.facts import Validator
 
 NULL = b"null"
 K, L = 2, 4

@@ -7,7 +7,7 @@ import pytest
 
 from chainsim.checks import CheckResult
 from chainsim.checks.conformance.specification import FollowsSpecification
-from chainsim.specification.votes import may_keep
+from chainsim.checks.pbft_specification.votes import may_keep
 from tests.unit.checks.story import NAMES, Story
 from tests.unit.specification.scene import L, Scene
 

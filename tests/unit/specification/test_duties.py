@@ -6,7 +6,7 @@ from functools import partial
 
 import pytest
 
-from chainsim.specification.duties import (
+from chainsim.checks.pbft_specification.duties import (
     FORWARD,
     REMINDERS,
     discharge,
@@ -17,7 +17,7 @@ from chainsim.specification.duties import (
     owes_opening,
     owes_view_change,
 )
-from chainsim.specification.facts import Era, Moment
+from chainsim.checks.pbft_specification.facts import Era, Moment
 from tests.unit.specification.scene import Scene
 
 

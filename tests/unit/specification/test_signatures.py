@@ -6,11 +6,11 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.checks import SPECIFICATION
+from chainsim.checks.pbft_specification import Facts
+from chainsim.checks.pbft_specification.facts import Statement
+from chainsim.checks.pbft_specification.signatures import Signatures, signed
 from chainsim.explore.mutants import MODULE, Planted, planted
 from chainsim.explore.sweep.outcome import run_scenario
-from chainsim.specification import Facts
-from chainsim.specification.facts import Statement
-from chainsim.specification.signatures import Signatures, signed
 from consensus.crypto import SCHEMES
 from consensus.messages import NULL_BATCH, Checkpoint, Commit, Prepare, PrePrepare
 from consensus.messages import signed as seal

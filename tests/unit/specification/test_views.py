@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from chainsim.specification.views import view_change_fault
+from chainsim.checks.pbft_specification.views import view_change_fault
 from tests.unit.specification.scene import NULL, Scene
 
 A, B = b"a", b"b"

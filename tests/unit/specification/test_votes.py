@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from chainsim.specification import Request
-from chainsim.specification.facts import quorum, weak_quorum
+from chainsim.checks.pbft_specification import Request
+from chainsim.checks.pbft_specification.facts import quorum, weak_quorum
 from tests.unit.specification.scene import Scene
 
 A, B = b"a", b"b"

@@ -6,7 +6,7 @@ from html import unescape
 import pytest
 
 import chainsim
-from chainsim.stress_testing.outages.grid import OutageGrid
+from chainsim.studies.stress.outages.grid import OutageGrid
 from scenarios.loader import load_text
 
 pytestmark = pytest.mark.usefixtures("shared_runs")

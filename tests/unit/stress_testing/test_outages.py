@@ -5,9 +5,9 @@ from functools import partial
 import pytest
 
 from chainsim.api.loading import load
-from chainsim.exit_codes import Refused
-from chainsim.stress_testing.outages.grid import OutageGrid
-from chainsim.stress_testing.outages.key_times import KeyTime, with_covering_starts
+from chainsim.studies.stress.outages.grid import OutageGrid
+from chainsim.studies.stress.outages.key_times import KeyTime, with_covering_starts
+from chainsim.support.exit_codes import Refused
 from tests.unit.cli.stress_market import MARKET
 
 MINUTE_US = 60_000_000

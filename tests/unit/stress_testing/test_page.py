@@ -10,13 +10,13 @@ from msgspec.structs import replace
 import chainsim as api
 from chainsim.results.money.summary.values import Impact
 from chainsim.results.story.settings import Settings
-from chainsim.stress_testing.findings.analysis import Analysis
-from chainsim.stress_testing.findings.notes import notes
-from chainsim.stress_testing.findings.tables import StressTables
-from chainsim.stress_testing.page import method
-from chainsim.stress_testing.page.heat_map import figure_of, maps_of
-from chainsim.stress_testing.page.sheets import stress_page
-from chainsim.stress_testing.ranking import BY_MONEY, Ranking
+from chainsim.studies.stress.findings.analysis import Analysis
+from chainsim.studies.stress.findings.notes import notes
+from chainsim.studies.stress.findings.tables import StressTables
+from chainsim.studies.stress.page import method
+from chainsim.studies.stress.page.heat_map import figure_of, maps_of
+from chainsim.studies.stress.page.sheets import stress_page
+from chainsim.studies.stress.ranking import BY_MONEY, Ranking
 from scenarios.loader import load_text
 from tests.unit.cli.stress_market import MARKET, RATE
 from tests.unit.results.auction_market import AUCTION

@@ -4,13 +4,13 @@ import pytest
 from msgspec.structs import replace
 
 import chainsim
-from chainsim.planning.money import Money
-from chainsim.planning.variation import screened_row
 from chainsim.results.money.summary.values import Line, TotalHarm
-from chainsim.stress_testing.findings.opening import best_remedy
-from chainsim.stress_testing.findings.remedies import compare_settings
-from chainsim.stress_testing.findings.verdicts import losses_without_outage, verdict_on
-from chainsim.stress_testing.ranking import Ranking
+from chainsim.studies.planning.money import Money
+from chainsim.studies.planning.variation import screened_row
+from chainsim.studies.stress.findings.opening import best_remedy
+from chainsim.studies.stress.findings.remedies import compare_settings
+from chainsim.studies.stress.findings.verdicts import losses_without_outage, verdict_on
+from chainsim.studies.stress.ranking import Ranking
 from tests.unit.cli.stress_market import MARKET, RATE
 
 pytestmark = pytest.mark.usefixtures("shared_runs")

@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given, settings
 from msgspec.structs import replace
 
-from chainsim.exit_codes import ExitCode
+from chainsim.support.exit_codes import ExitCode
 from chainsim.testing.generator import draw_scenario, ends_without_quorum, generate
 from chainsim.testing.generator_machines import with_machines
 from chainsim.testing.strategies import scenarios

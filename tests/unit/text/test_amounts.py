@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from chainsim.text.amounts import OUNCES, Units, amount
-from chainsim.text.receipts import readable
+from chainsim.support.text.amounts import OUNCES, Units, amount
+from chainsim.support.text.receipts import readable
 
 UNITS = {"RTB-31": "PHP", "GOLD": OUNCES}
 FACE = "5,000.00 PHP of RTB-31"

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from chainsim.text.names import shown_node
+from chainsim.support.text.names import shown_node
 
 
 def test_client_of_a_validator_is_named_by_its_party_and_other_nodes_by_their_id() -> None:

@@ -2,8 +2,8 @@
 
 import pytest
 
-from chainsim.text.quantities import long_duration, seconds
-from chainsim.text.scales import scale_of, spoken
+from chainsim.support.text.quantities import long_duration, seconds
+from chainsim.support.text.scales import scale_of, spoken
 
 
 @pytest.mark.parametrize(

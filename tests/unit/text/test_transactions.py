@@ -7,9 +7,9 @@ from typing import Any
 import msgspec
 import pytest
 
-from chainsim.text.amounts import Units
-from chainsim.text.refusals import REFUSALS
-from chainsim.text.transactions import (
+from chainsim.support.text.amounts import Units
+from chainsim.support.text.refusals import REFUSALS
+from chainsim.support.text.transactions import (
     LINES,
     SYSTEM_LINES,
     Subjects,

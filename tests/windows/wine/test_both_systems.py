@@ -15,7 +15,7 @@ POSIX_ONLY = (
     "chainsim/processes/",
     "chainsim/runs/forks.py",
     "chainsim/runs/paired_run.py",
-    "chainsim/stress_testing/shared_run.py",
+    "chainsim/studies/stress/shared_run.py",
     "chainsim/testing/black_box.py",
     "tools/",
 )

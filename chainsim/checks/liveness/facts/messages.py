@@ -12,7 +12,7 @@ from msgspec import DecodeError, json
 from msgspec.structs import asdict
 
 from chainsim.checks.stall_facts import LastMessage, Nodes, OngoingKind, StoppedKind
-from chainsim.text.outline import cut, outline
+from chainsim.support.text.outline import cut, outline
 from chainsim.trace.activity import Step
 from consensus.effects import AwaitSync, Broadcast, Send, SetTimer, TimerKey
 from consensus.events import Receive, TimerFired

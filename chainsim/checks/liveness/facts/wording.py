@@ -13,11 +13,11 @@ from chainsim.checks.stall_facts import (
     StallFacts,
     TimerFacts,
 )
-from chainsim.text.foreign import harmless
-from chainsim.text.moments import Clock
-from chainsim.text.names import names
-from chainsim.text.outline import cut
-from chainsim.text.quantities import percent, plural, seconds
+from chainsim.support.text.foreign import harmless
+from chainsim.support.text.moments import Clock
+from chainsim.support.text.names import names
+from chainsim.support.text.outline import cut
+from chainsim.support.text.quantities import percent, plural, seconds
 from consensus.types import NodeId
 from scenarios.rng import PPM
 

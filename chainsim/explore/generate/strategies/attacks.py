@@ -28,7 +28,7 @@ from chainsim.explore.generate.faults.rare_faults import (
 )
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, behaviours_of, cast_of, possible
 from chainsim.explore.generate.strategies.business import business_of
-from chainsim.text.quantities import plural
+from chainsim.support.text.quantities import plural
 from nodes.hostile_clients import ATTACKS
 from scenarios.faults import Fault
 from scenarios.faults.base import LineFault, NodeFault, several

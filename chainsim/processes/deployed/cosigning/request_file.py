@@ -13,11 +13,11 @@ from typing import Annotated, Final, Literal, Self
 import msgspec
 from msgspec.structs import replace
 
-from chainsim import wall_clock
-from chainsim.output_files import write_file
 from chainsim.processes.deployed.cosigning import signers_needed
 from chainsim.processes.deployed.cosigning.request_text import block_time, describe, printable
 from chainsim.processes.deployed.folder import NEXT_KEY, PARTY_KEY, Folder, Unusable
+from chainsim.support import wall_clock
+from chainsim.support.output_files import write_file
 from consensus.limits import MAX_COSIGNATURES, MAX_OPERATION_BYTES
 from nodes.ledger.approvals import approved_digest
 from nodes.ledger.transactions import (

@@ -10,7 +10,7 @@ from typing import Any, Final
 import msgspec
 
 from chainsim.processes.deployed.folder import Folder
-from chainsim.text.amounts import amount, genesis_units
+from chainsim.support.text.amounts import amount, genesis_units
 from nodes.ledger.currencies import PLAIN_UNITS
 from nodes.ledger.transactions import Money, SeriesDefine, Transaction
 

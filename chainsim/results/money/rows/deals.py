@@ -13,7 +13,7 @@ from chainsim.checks.money.books import Books
 from chainsim.checks.money.entries import Income, Trade
 from chainsim.results.money.movement import Due, Goods, Leg, Movement
 from chainsim.results.money.summary.obligations import Kind
-from chainsim.text.amounts import unit_of
+from chainsim.support.text.amounts import unit_of
 from nodes.ledger import transactions as tx
 from nodes.ledger.records import Series
 

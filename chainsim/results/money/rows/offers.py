@@ -14,7 +14,7 @@ from chainsim.checks.money.books import Books
 from chainsim.checks.money.entries import Offer, Share
 from chainsim.results.money.ending import Ending
 from chainsim.results.money.movement import Due, Goods, Leg, Movement
-from chainsim.text.amounts import unit_of
+from chainsim.support.text.amounts import unit_of
 from nodes.ledger.records import Series
 
 

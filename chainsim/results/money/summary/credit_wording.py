@@ -6,8 +6,8 @@ from collections.abc import Callable, Iterator
 
 from chainsim.results.money.summary.values import Settlements
 from chainsim.results.money.summary.wording import MAX_ASSETS, rounded
-from chainsim.text.prose import first_few, listed
-from chainsim.text.quantities import plural
+from chainsim.support.text.prose import first_few, listed
+from chainsim.support.text.quantities import plural
 
 
 def overnight(money: Settlements) -> str:

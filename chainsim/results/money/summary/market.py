@@ -17,7 +17,7 @@ from chainsim.results.auction_delays import AuctionDelays
 from chainsim.results.money.summary.market_values import Auction, AuctionRow, Figure, Settlement
 from chainsim.results.money.summary.queues import QueueMeter
 from chainsim.results.tables import Tables
-from chainsim.text.moments import clock_of
+from chainsim.support.text.moments import clock_of
 from nodes.block import Block
 from nodes.ledger.issuance.auction_report import (
     AUCTION_RECEIPT_TYPES,

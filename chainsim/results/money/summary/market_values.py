@@ -8,8 +8,8 @@ from typing import Final
 import msgspec
 
 from chainsim.results.money.summary.obligations import Obligations, ValueDate
-from chainsim.text.names import names
-from chainsim.text.quantities import grouped, long_duration, plural
+from chainsim.support.text.names import names
+from chainsim.support.text.quantities import grouped, long_duration, plural
 
 MAX_DETAILED_AUCTIONS: Final = 3
 """With more auctions than this, outputs give an overview before any table of bids."""

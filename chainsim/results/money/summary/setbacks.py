@@ -29,7 +29,7 @@ from chainsim.results.money.summary.setback_values import (
 from chainsim.results.money.summary.subjects import limit_of
 from chainsim.results.money.summary.values import COLUMN_OF
 from chainsim.results.money.table import SettlementTable
-from chainsim.text.prose import MAX_NAMED
+from chainsim.support.text.prose import MAX_NAMED
 from nodes.ledger.codes import E_DUP, E_FUNDS
 
 COLLECTIVE: Final = ("coupon", "redemption", "allotment", "auction", "buy-back")

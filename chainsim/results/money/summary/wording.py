@@ -29,10 +29,10 @@ from chainsim.results.money.summary.values import (
     Sum,
     Usage,
 )
-from chainsim.text.amounts import amount
-from chainsim.text.prose import first_few, listed
-from chainsim.text.quantities import long_duration, plural
-from chainsim.text.scales import Scale, scale_of, spoken
+from chainsim.support.text.amounts import amount
+from chainsim.support.text.prose import first_few, listed
+from chainsim.support.text.quantities import long_duration, plural
+from chainsim.support.text.scales import Scale, scale_of, spoken
 
 HEADINGS: Final[dict[Column, str]] = {column: column.replace("_", " ") for column in COLUMNS}
 

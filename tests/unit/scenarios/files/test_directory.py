@@ -10,7 +10,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from chainsim.terminal.data_files import Preview
+from chainsim.report.terminal.data_files import Preview
 from scenarios.files.directory import Directory
 from scenarios.files.logs.log_parties import resolve_parties
 from scenarios.files.options import Reading

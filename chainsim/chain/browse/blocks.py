@@ -1,0 +1,146 @@
+"""Reads a block, or a list of blocks with the changes of leader between them."""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from functools import cached_property
+from typing import Final
+
+from chainsim.chain import lookup
+from chainsim.chain.browse import traced
+from chainsim.chain.browse.entries import Entries
+from chainsim.chain.browse.values import Block, BlockLine, Blocks, Event, LeaderChange
+from chainsim.chain.lookup import HeaderRow
+from chainsim.chain.packing import batch_at
+from chainsim.trace.records import Reached
+from consensus.declaration import LEADER_ELECTED
+from consensus.messages import Batch
+from consensus.types import Committee, Member
+from nodes.ledger.receipts import EPOCH_END
+
+_ENTERED: Final = "new-view-entered"
+
+
+class BlockReader:
+    """The blocks of one chain."""
+
+    def __init__(self, entries: Entries) -> None:
+        self._entries: Final = entries
+        self._source: Final = entries.source
+
+    def block(self, height: int) -> Block:
+        source = self._source
+        header = source.headers[height]
+        entries = list(map(self._entries.of, lookup.receipts(source.database, height=height)))
+        fields = header._asdict()
+        fields["transactions"] = tuple(entry for entry in entries if entry.hash)
+        return Block(
+            source.notes,
+            **fields,
+            actions=tuple(entry for entry in entries if not entry.hash),
+            proposed_us=self.proposed_us(height),
+            proposer=self.proposer(header),
+            signers=lookup.signers(source.database, height),
+            validators=self.validators.get(header.epoch, ()),
+        )
+
+    def between(self, first: int, last: int) -> Blocks:
+        lines, changes = [], []
+        for height, row in self._source.headers.items():
+            if first <= height <= last:
+                facts = row.time_us, row.epoch, row.view, row.transactions
+                lines.append(BlockLine(height, row.hash, *facts))
+                if self._follows_change(row):
+                    changes.append(
+                        LeaderChange(height, row.view, self._leader(row), self._cause(row))
+                    )
+        return Blocks(self._source.notes, blocks=tuple(lines), leader_changes=tuple(changes))
+
+    @cached_property
+    def validators(self) -> dict[int, tuple[str, ...]]:
+        """The validators of each epoch, in the order in which they lead."""
+        epochs = {0: tuple(seat.id for seat in self._source.genesis.validators)}
+        for receipt in lookup.accepted(self._source.database, [EPOCH_END]):
+            epoch = self._source.headers[receipt.height].epoch + 1
+            epochs[epoch] = tuple(name for name in receipt.data if name != "epoch")
+        return epochs
+
+    def proposed_us(self, height: int) -> int | None:
+        """The time in a block's proposal; None for a null batch, and for an earlier release."""
+        batch = self._batch(height)
+        return batch.time_us if batch and batch.time_us else None
+
+    def proposer(self, header: HeaderRow) -> str | None:
+        """The validator that the batch names, or else the leader of the view that decided it."""
+        batch = self._batch(header.height)
+        return batch.proposer if batch and batch.proposer else self._leader(header)
+
+    def _batch(self, height: int) -> Batch | None:
+        is_stored = self._source.origin and height in self._source.headers
+        return batch_at(self._source.database, height) if is_stored else None
+
+    def _leader(self, header: HeaderRow) -> str | None:
+        protocol, ids = self._source.protocol, self.validators.get(header.epoch)
+        if protocol is None or not ids:
+            return None
+        if protocol.opaque:
+            return self._elected.get(header.view)
+        previous = ""
+        if protocol.rounds and header.height > 1:  # the turn depends on the last proposer
+            if not (batch := self._batch(header.height - 1)):
+                return None
+            previous = batch.proposer
+        committee = Committee(header.epoch, (Member(id_, b"") for id_ in ids))
+        return protocol.leader(committee, header.view, previous)
+
+    @cached_property
+    def _elected(self) -> dict[int, str]:
+        """The winner of each term's election, which only the trace has."""
+        records = traced.records(self._source.trace, f'"event":"{LEADER_ELECTED}"'.encode())
+        return {record.view: record.node for record in records if isinstance(record, Reached)}
+
+    def is_late_entry(self, event: Event) -> bool:
+        """Whether an event is only a validator's entry into a view that had already begun."""
+        return event.kind == _ENTERED and event.at_us not in self._view_beginnings
+
+    @cached_property
+    def _view_beginnings(self) -> set[int]:
+        """The times at which a view was first entered."""
+        has_rounds = self._source.protocol and self._source.protocol.rounds
+        ends = [receipt.height for receipt in lookup.accepted(self._source.database, [EPOCH_END])]
+        first_us: dict[tuple[int, int], int] = {}
+        for record in traced.records(self._source.trace, f'"event":"{_ENTERED}"'.encode()):
+            if isinstance(record, Reached):
+                # Rounds are numbered from 0 for each block, and views for each epoch.
+                period = record.sequence if has_rounds else bisect_right(ends, record.sequence)
+                view = period, record.view
+                first_us[view] = min(record.at_us, first_us.get(view, record.at_us))
+        return set(first_us.values())
+
+    def _follows_change(self, header: HeaderRow) -> bool:
+        protocol, parent = self._source.protocol, self._source.headers.get(header.height - 1)
+        if protocol is None:  # a user's protocol may begin a view with every block
+            return False
+        if protocol.rounds:
+            return header.view > 0
+        if parent is None:  # the first election replaces no leader
+            return header.height == 1 and header.view > 0 and not protocol.opaque
+        return header.view > parent.view
+
+    def _cause(self, header: HeaderRow) -> str:
+        """The recorded cause of the last outage between a block's parent and the block."""
+        source, height = self._source, header.height
+        start_us = source.executed_us(height - 1) if height - 1 in source.headers else 0
+        # A new leader may begin with empty blocks, which carry their parent's time.
+        while not source.headers[height].transactions and height + 1 in source.headers:
+            if self.proposed_us(height):
+                break
+            height += 1
+        end_us = source.executed_us(height)
+        if source.summary is None or start_us is None or end_us is None:
+            return ""
+        end_us = max(end_us, 0 if source.is_collected else self.proposed_us(height) or 0)
+        periods = source.summary.service.periods
+        during = [period for period in periods if period.from_us < end_us]
+        causes = [period.cause for period in during if period.cause and period.until_us > start_us]
+        return causes[-1] if causes else ""

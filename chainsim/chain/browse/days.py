@@ -1,0 +1,58 @@
+"""Dates the times of a run by the business days that its ledger opened.
+
+The clock in ``summary.json`` is unsigned, and only a plan: a fault can delay the opening of a day.
+It adds what the ledger can't know: times of day and the dates between or after business days.
+"""
+
+from __future__ import annotations
+
+import datetime
+from bisect import bisect_right
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.chain import lookup
+from chainsim.chain.database import Database
+from chainsim.support.text.moments import Clock
+from nodes.ledger import transactions as tx
+from nodes.ledger.genesis import Genesis
+
+
+class Days:
+    """The business days of one chain."""
+
+    def __init__(self, database: Database, genesis: Genesis, planned: Clock) -> None:
+        self._openings: Final[list[tuple[int, datetime.date]]] = []
+        holidays = set(genesis.closed.holidays)
+        for receipt in lookup.accepted(database, ("DAY_OPEN", "HOLIDAYS_ADD")):
+            if isinstance(receipt.body, tx.DayOpen):
+                self._openings.append((receipt.time_us, receipt.body.date))
+            elif isinstance(receipt.body, tx.HolidaysAdd):
+                holidays.update(receipt.body.dates)
+        self.clock: Final = replace(
+            planned,
+            first=genesis.first_business_day if planned.day_us > 0 else None,
+            closed=tuple(sorted(holidays)),
+            weekend=genesis.closed.weekend,
+        )
+        """The run's clock, with the ledger's first day and closed days."""
+
+    def _business_day(self, at_us: int) -> datetime.date | None:
+        """The day in force, or the first one before it opens; None if no day was ever opened."""
+        if not self._openings:
+            return None
+        opened = bisect_right(self._openings, at_us, key=lambda opening: opening[0])
+        return self._openings[max(opened - 1, 0)][1]
+
+    def date_text(self, at_us: int, end_us: int) -> str:
+        """The date at a time, if there is one. The chain is known up to ``end_us``."""
+        clock = self.clock
+        # A deadline may lie after the end, when only the plan knows the day.
+        signed = self._business_day(at_us) if at_us <= end_us else None
+        is_planned = clock.is_real or (not signed and at_us <= 2 * end_us + clock.day_us)
+        planned = clock.date(at_us) if is_planned else None
+        if signed and planned and planned > signed:
+            return f"{planned:%A %Y-%m-%d} (business day {signed})"
+        day = signed or planned
+        return f"{day:%A %Y-%m-%d}" if day else ""

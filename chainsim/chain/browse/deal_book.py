@@ -1,0 +1,155 @@
+"""Collects the settled deals of a stored or a live chain, and gives each account's lines."""
+
+from __future__ import annotations
+
+import datetime
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Final, NamedTuple
+
+from chainsim.chain.browse.entries import id_of
+from chainsim.chain.browse.outcomes import deal_of
+from chainsim.chain.browse.statement_values import Amount, DealLine
+from chainsim.chain.lookup import ReceiptRow
+from chainsim.chain.rows import all_receipts, block_rows
+from chainsim.support.text.deals import deal_line, major, price_of
+from chainsim.support.text.subjects import Subjects
+from nodes.block import Block
+from nodes.ledger import kinds
+from nodes.ledger import transactions as tx
+from nodes.ledger.codes import OK
+from nodes.ledger.deals import orderer, step_of
+from nodes.ledger.genesis import Genesis
+from nodes.ledger.issuance.series import from_body
+from nodes.ledger.receipts import Posting
+from nodes.ledger.records import Series
+from nodes.ledger.settled_deals import SettledDeal, settled_deals
+from nodes.ledger.succession import first_state
+
+
+class BookedDeal(NamedTuple):
+    """A deal with its place in the chain. ``number`` counts the deals of its receipt."""
+
+    deal: SettledDeal
+    receipt: ReceiptRow
+    number: int
+    date: datetime.date | None
+    reference: str
+    turn: int
+    """Counts the receipts with postings, so the payments of one netting share it."""
+
+
+class DealBook:
+    """The deals of one chain. It takes receipts in the order of their execution."""
+
+    def __init__(self, genesis: Genesis, subjects: Subjects) -> None:
+        self.subjects: Final = subjects
+        self.series: Final[dict[str, Series | None]] = {each.id: each for each in genesis.series}
+        day = first_state(genesis).values.get(kinds.DAY) if genesis.predecessor else None
+        self.date = day.date if day else None
+        self._cash_accounts: Final = {
+            each.id: each.cash_account for each in genesis.accounts if each.cash_account
+        }
+        self._references: Final[dict[tuple[str, ...], str]] = {}
+        """By the kind and the id of a deal, and a bid's number or an order's reserving account."""
+        self._booked: Final[dict[str, list[BookedDeal]]] = defaultdict(list)
+        self._turn = 0
+
+    def add_block(self, block: Block) -> list[BookedDeal]:
+        """Adds a live block as if it had been stored, and returns its deals."""
+        rows, booked = block_rows(block), []
+        sent = {row[1]: (row[2], *row[-2:]) for row in rows["transactions"]}
+        for row, receipt in zip(rows["receipts"], all_receipts(block), strict=True):
+            height, position, *result, _, data = row
+            request = sent.get(position, (None, None, None))
+            fields = [height, position, block.header.time_us, *result, data, *request]
+            booked += self.add(ReceiptRow(*fields), receipt.postings)
+        return booked
+
+    def add(
+        self, receipt: ReceiptRow, postings: Sequence[Posting], logged: str = ""
+    ) -> list[BookedDeal]:
+        """Adds a receipt, and returns its deals. ``logged`` is its reference in a replayed log."""
+        if receipt.code != OK:
+            return []
+        key, data = deal_of(receipt), receipt.data
+        stated = logged or (receipt.transaction and receipt.transaction.reference) or ""
+        self._learn(receipt, stated)
+        if postings:
+            self._turn += 1
+        series = self.series.get(self.subjects.asset_of(receipt.body))
+        # An auction notes the cost of each bid that it fills, in the order of their deals.
+        bids = (name for name, cost in data.items() if name.startswith("bid.") and cost.isdigit())
+        deals = settled_deals(receipt.type, data, postings, series, self._cash_accounts)
+        booked = []
+        for number, deal in enumerate(deals):
+            own = deal.orderer and self._references.get((*key, next(bids, deal.orderer)))
+            reference = own or self._references.get(key) or stated or key[1]
+            booked.append(BookedDeal(deal, receipt, number, self.date, reference, self._turn))
+            for account in {account for account, _ in deal.changes}:
+                self._booked[account].append(booked[-1])
+        return booked
+
+    def _learn(self, receipt: ReceiptRow, reference: str) -> None:
+        self.subjects.learn(receipt.body)
+        key, kind = deal_of(receipt), step_of(receipt.type).kind
+        match body := receipt.body:
+            case tx.DayOpen():
+                self.date = body.date
+            case tx.SeriesDefine():
+                self.series[body.id] = from_body(body)
+            case _ if kind == "order":
+                self._references[*key, orderer(body)] = reference
+            case _ if kind == "bid" and "number" in receipt.data:
+                self._references[*key, f"bid.{receipt.data['number']}"] = reference
+            case _ if reference and kind in ("payment", "trade", "auction", "offer"):
+                self._references.setdefault(key, reference)
+
+    def lines(
+        self, openings: Mapping[str, Mapping[str, int]], above: int = 0
+    ) -> Iterator[DealLine]:
+        """Yields the lines after the height ``above``, given some accounts' opening balances."""
+        changes = []
+        for account in openings:
+            for booked in self._booked.get(account, ()):
+                for holding, delta in booked.deal.changes.items():
+                    if holding[0] == account:
+                        # A netting has no order. With its credits first, no balance is negative.
+                        is_last = booked.deal.kind == "payment" and delta < 0
+                        order = booked.turn, is_last, booked.receipt.position, booked.number
+                        changes.append((order, holding, booked))
+        balances = {account: Counter(opening) for account, opening in openings.items()}
+        for _, (account, asset), booked in sorted(changes):
+            balances[account][asset] += booked.deal.changes[account, asset]
+            if booked.receipt.height > above:
+                yield self._line(booked, account, self._amount(balances[account][asset], asset))
+
+    def _line(self, booked: BookedDeal, account: str, balance: Amount) -> DealLine:
+        deal, receipt, owners = booked.deal, booked.receipt, self.subjects.owners
+        owner = owners.get(account, account)
+        gives = owner == owners.get(deal.giver, deal.giver)
+        counterparty = owners.get(deal.taker if gives else deal.giver)
+        if deal.kind in ("mint", "burn") and receipt.sender != owner:
+            counterparty = receipt.sender
+        return DealLine(
+            id=f"{receipt.height}.{receipt.position}.{booked.number}",
+            kind=deal.kind,
+            date=booked.date,
+            height=receipt.height,
+            time_us=receipt.time_us,
+            transaction=id_of(receipt),
+            line=deal_line(deal, receipt.sender, self.subjects),
+            counterparty=counterparty,
+            asset=deal.asset,
+            quantity=None if deal.quantity is None else self._amount(deal.quantity, deal.asset),
+            price=price_of(deal, self.subjects.units),
+            cash=None if deal.cash is None else self._amount(deal.cash, deal.currency),
+            tax=self._amount(deal.tax, deal.currency) if deal.tax else None,
+            reference=booked.reference,
+            account=account,
+            change=self._amount(deal.changes[account, balance.asset], balance.asset),
+            balance=balance,
+        )
+
+    def _amount(self, minor: int, asset: str) -> Amount:
+        return Amount(minor, major(minor, asset, self.subjects.units), asset)

@@ -1,0 +1,194 @@
+"""Turns receipts and requests into the entries of lists, and selects such lists."""
+
+from __future__ import annotations
+
+from collections import Counter
+from functools import cached_property
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.chain import lookup
+from chainsim.chain.browse.outcomes import Outcomes, Stage, deal_of
+from chainsim.chain.browse.source import Source
+from chainsim.chain.browse.values import Entry, Outcome
+from chainsim.chain.lookup import ReceiptRow, RequestRow
+from chainsim.support.text.transactions import refusal_line, system_line, transaction_line
+from nodes.ledger import transactions as tx
+from nodes.ledger.codes import ENVELOPE, OK
+from nodes.ledger.deals import step_of, types_of
+
+FAILED: Final = ("refused", "expired", "cancelled", "lapsed")
+UNSETTLED: Final = (*FAILED, "waiting", "unfilled", "unordered", "unknown")
+QUEUEING: Final = tx.types_with("queues")
+_PAYMENTS: Final = (*types_of("transfer"), *types_of("payment", effect="opens"))
+TYPE_LISTS: Final[dict[str, tuple[str, ...]]] = {
+    **{name.lower(): (name,) for name in tx.BODIES},
+    **dict.fromkeys(("payments", "transfers"), _PAYMENTS),
+    "queued": tuple(QUEUEING),
+    "trades": types_of("trade", effect="opens"),
+    "bids": types_of("bid", effect="opens"),
+}
+"""The types of transaction in each list that has a name."""
+_REASONS: Final[dict[Outcome, str]] = {
+    "expired": "it had not settled by its deadline",
+    "unfilled": "it was allotted nothing",
+    "waiting": "it has not settled by the last block",
+    "unknown": "it may have ended in a block that this copy lacks",
+}
+_UNORDERED: Final = {
+    "open": "its client still waited for a result at the end",
+    "never-sent": "its client never sent it",
+    "held": "it still waited for an earlier step at the end",
+    "no-result": "its client dropped or forgot it",
+    "executed": "a validator executed it in another block",
+    "final": "its client nevertheless accepted a result",
+}
+"""The description of a request in no block, by its outcome in the table ``requests``."""
+
+
+def id_of(receipt: ReceiptRow) -> str:
+    """A receipt's name. An invalid envelope uses up no number, so another request may have it."""
+    if receipt.digest is None or receipt.code in ENVELOPE:
+        return f"{receipt.height}.{receipt.position}"
+    return f"{receipt.sender}#{receipt.number}"
+
+
+def references_of(receipt: ReceiptRow) -> tuple[str, ...]:
+    """The sender's reference, and the id of any payment, trade, sale or official order."""
+    own = receipt.transaction and receipt.transaction.reference
+    names = own, deal_of(receipt)[1], getattr(receipt.body, "order", "")
+    return tuple(dict.fromkeys(name for name in names if isinstance(name, str) and name))
+
+
+def total_wait_us(entry: Entry) -> int:
+    """The time by which the list ``slowest`` ranks."""
+    return (entry.wait_us or 0) + (entry.queued_us or 0)
+
+
+class Entries:
+    """The entries of one chain."""
+
+    def __init__(self, source: Source) -> None:
+        self.source: Final = source
+        self.outcomes: Final = Outcomes(source)
+
+    def line(self, receipt: ReceiptRow) -> str:
+        subjects, is_accepted = self.source.subjects, receipt.code == OK
+        if receipt.digest is None:
+            return system_line(receipt.type, receipt.data, subjects)
+        return transaction_line(receipt.sender, receipt.body, subjects, is_accepted=is_accepted)
+
+    def of(self, receipt: ReceiptRow, *, has_line: bool = True) -> Entry:
+        stages = self.outcomes.stages(receipt)
+        end = stages[-1]
+        request = self.request(receipt)
+        queued_us = None
+        if receipt.type in QUEUEING and "queued_us" in end.receipt.data:
+            queued_us = int(end.receipt.data["queued_us"])
+        elif receipt.type in QUEUEING and end.outcome == "waiting":
+            queued_us = max(0, self.source.end_us - receipt.time_us)
+        return Entry(
+            id=id_of(receipt),
+            sender=receipt.sender,
+            type=receipt.type,
+            line=self.line(receipt) if has_line else "",
+            outcome=end.outcome,
+            code=receipt.code,
+            reason=self._reason(receipt, stages),
+            hash=receipt.digest,
+            height=receipt.height,
+            position=receipt.position,
+            time_us=receipt.time_us,
+            wait_us=request.wait_us if request else None,
+            queued_us=queued_us,
+        )
+
+    def request(self, receipt: ReceiptRow) -> RequestRow | None:
+        """The client's record of a transaction; None for a further copy in the chain."""
+        request = self.source.request_of.get(receipt.digest)
+        if request and receipt.code in ENVELOPE and request.code not in ("", receipt.code):
+            return None
+        return request
+
+    def _reason(self, receipt: ReceiptRow, stages: list[Stage]) -> str:
+        subjects, end = self.source.subjects, stages[-1]
+        if receipt.code != OK:
+            return refusal_line(receipt.code, receipt.detail, receipt.body, subjects)
+        if end.code:
+            return refusal_line(end.code, "", None, subjects)
+        if end.outcome == "cancelled":
+            is_offer = step_of(end.receipt.type).kind == "offer"
+            return "the offer was cancelled" if is_offer else self.line(end.receipt)
+        reason = _REASONS.get(end.outcome, "")
+        # A bid or an order may be filled in part, and its line states the whole.
+        if allotment := self.outcomes.allotment(stages):
+            allotted = f"it was allotted {subjects.units.text(*allotment)}"
+            return f"{allotted}, but {reason}" if reason else allotted
+        return reason
+
+    @cached_property
+    def unordered(self) -> dict[str, RequestRow]:
+        """The requests that are in no stored block, by name."""
+        ordered = {digest for (digest,) in self.source.database.rows("transactions", ["digest"])}
+        requests: dict[str, RequestRow] = {}
+        unsent: Counter[str] = Counter()
+        for request in self.source.requests:
+            if request.digest in ordered:
+                continue
+            name = f"{request.party}#{request.number}"
+            if not request.digest:  # a request gets its number when it is sent
+                unsent[request.party] += 1
+                name = f"{request.party}#unsent-{unsent[request.party]}"
+            elif name in requests:  # a client that lost its disk used the number again
+                name = request.digest[:16]
+            requests[name] = request
+        return requests
+
+    def of_unordered(self, name: str) -> Entry:
+        request, subjects = self.unordered[name], self.source.subjects
+        # Only blocks store bodies, but the table of requests has the facts of a payment.
+        line = f"{request.party} requests {request.type or 'a transaction'}"
+        is_own_payment = request.type in _PAYMENTS
+        if is_own_payment and request.payee and request.asset and request.payment_minor:
+            money = tx.Money(request.asset, int(request.payment_minor))
+            body = tx.Transfer(source="", target=request.payee, amount=money)
+            line = transaction_line(request.party, body, subjects, is_accepted=False)
+        reason = f"it is in no block of this chain; {_UNORDERED.get(request.outcome, '')}"
+        reason += ", says an unsigned record"
+        return Entry(
+            id=name,
+            sender=request.party,
+            type=request.type,
+            line=line,
+            outcome="unknown" if self.source.missing_blocks else "unordered",
+            reason=f"{reason} ({request.code})" if request.code else reason,
+            hash=request.digest or None,
+            wait_us=request.wait_us,
+        )
+
+    @cached_property
+    def _ordered(self) -> dict[tuple[int | None, int | None], ReceiptRow]:
+        receipts = lookup.with_hash(self.source.database, "")
+        return {(receipt.height, receipt.position): receipt for receipt in receipts}
+
+    @cached_property
+    def all(self) -> list[Entry]:
+        """Every transaction in the order of the chain, then the requests that are in no block.
+        Lines are costly, so ``with_line`` adds them only to the entries that are selected."""
+        entries = [self.of(receipt, has_line=False) for receipt in self._ordered.values()]
+        return [*entries, *map(self.of_unordered, self.unordered)]
+
+    def with_line(self, entry: Entry) -> Entry:
+        if entry.line:
+            return entry
+        return replace(entry, line=self.line(self._ordered[entry.height, entry.position]))
+
+    def sent_by(self, party: str) -> list[Entry]:
+        receipts = lookup.receipts(self.source.database, sender=party)
+        names = [name for name, request in self.unordered.items() if request.party == party]
+        return [*map(self.of, receipts), *map(self.of_unordered, names)]
+
+    def slowest(self) -> list[Entry]:
+        """The transactions with a known wait, the longest first."""
+        return sorted(filter(total_wait_us, self.all), key=total_wait_us, reverse=True)

@@ -1,0 +1,160 @@
+"""Reads statements of accounts, and the holders of assets.
+
+Running balances and supplies start from the genesis, and closing balances are the stored ones. So
+they are derived independently, and a note says if they differ.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Mapping
+from functools import cached_property
+from typing import Any, Final
+
+import msgspec
+from msgspec.structs import replace
+
+from chainsim.chain import lookup
+from chainsim.chain.browse.entries import Entries
+from chainsim.chain.browse.restrictions import Restrictions
+from chainsim.chain.browse.statements import Statements
+from chainsim.chain.browse.values import (
+    Account,
+    Amount,
+    Asset,
+    Balances,
+    Holding,
+    Statement,
+)
+from nodes.ledger import kinds
+from nodes.ledger.instruments.presets import conventions
+from nodes.ledger.records import Series
+from nodes.ledger.succession import opening_balances
+
+_MISMATCH: Final = "The stored balances don't follow from the blocks; chainsim verify checks them."
+
+
+class Holdings:
+    """The accounts and assets of one chain."""
+
+    def __init__(self, entries: Entries) -> None:
+        self._entries: Final = entries
+        self._source: Final = entries.source
+        self._statements: Final = Statements(entries)
+        self._restrictions: Final = Restrictions(entries)
+
+    @cached_property
+    def _opening(self) -> dict[str, Counter[str]]:
+        """The opening balances by account and asset."""
+        source = self._source
+        balances = Counter(opening_balances(source.genesis))
+        if source.missing_blocks or not source.origin:
+            # An earlier release's genesis is only rebuilt from its scenario, and may differ.
+            balances = Counter(lookup.balances(source.database))
+            for row in lookup.postings(source.database):
+                balances[row.account, row.asset, row.partition] -= row.delta
+        opening: dict[str, Counter[str]] = defaultdict(Counter)
+        for (account, asset, _), amount in balances.items():
+            opening[account][asset] += amount
+        return opening
+
+    def account(self, name: str, *, is_party: bool) -> Account:
+        """The statements of a party's accounts, or of one account."""
+        source, owners = self._source, self._source.subjects.owners
+        accounts, owner, sent = [name], owners.get(name), []
+        if is_party:
+            accounts = sorted(account for account, holder in owners.items() if holder == name)
+            owner, sent = name, self._entries.sent_by(name)
+        statements: list[Statement] = []
+        for account in accounts:
+            stored = self._holdings(lookup.balances(source.database, account=account))
+            statements += self._statements.of(account, self._opening[account], stored)
+        notes = source.state_notes
+        for statement in statements:
+            end = statement.lines[-1].balance if statement.lines else statement.opening
+            if end != statement.closing:
+                notes = (*source.state_notes, _MISMATCH)
+        if source.is_shadowed(name):
+            notes += (
+                f'The "account {name}" belongs to {owners[name]}, not to the "party {name}".',
+            )
+        return Account(
+            (*notes, *self._restrictions.of(owner or name, accounts)),
+            id=name,
+            owner=owner,
+            name=source.parties.get(owner or "", ""),
+            statements=tuple(statements),
+            transactions=tuple(sent),
+            licence=self._licence(owner or name),
+        )
+
+    def _licence(self, id_: str) -> str | None:
+        """The state of an exchange's licence; None for other parties, or if it is unknown."""
+        party = self._source.state.get(kinds.PARTY, id_) if self._source.state else None
+        return party.licence if party and party.role == "vasp" else None
+
+    def asset(self, name: str) -> Asset:
+        """The supply and the holders of an asset, with a series' terms in force."""
+        source, asset = self._source, self.holders(name)
+        if (series := source.assets[name]) is None:
+            return asset
+        state = source.state
+        if state and not series.metal:
+            asset = replace(asset, redeemed=state.get(kinds.REDEEMED, name) is not None)
+        elif state and (attestation := state.get(kinds.ATTESTATION, name)):
+            reserves = source.amount(attestation.fine_units, name)
+            asset = replace(asset, reserves=reserves, attested=attestation.date)
+        notes = tuple(dict.fromkeys((*source.state_notes, *asset.notes)))
+        return replace(asset, notes=notes, terms=self._terms(series))
+
+    def holders(self, name: str) -> Asset:
+        """Like ``asset``, but without the terms, which need the state."""
+        source = self._source
+        holders = self._holdings(lookup.balances(source.database, asset=name))
+        holders.sort(key=lambda holding: -holding.balance.minor)
+        opening = sum(assets[name] for assets in self._opening.values())
+        supply = opening + lookup.minted(source.database, name)
+        notes = source.notes
+        if supply != sum(holding.balance.minor for holding in holders):
+            notes += (_MISMATCH,)
+        total = source.amount(supply, name)
+        return Asset(notes, id=name, terms={}, supply=total, holders=tuple(holders))
+
+    def _terms(self, series: Series) -> dict[str, Any]:
+        if state := self._source.state:
+            series = state.get(kinds.SERIES, series.id) or series
+        terms: dict[str, Any] = msgspec.to_builtins(series)
+        if not series.metal:
+            terms["terms"] = terms.get("terms", {}) | msgspec.to_builtins(conventions(series))
+        if state:
+            return terms
+        # The first auction of a sukuk sets its coupon.
+        for receipt in lookup.accepted(self._source.database, ["AUCTION_ALLOT"]):
+            is_own = self._source.subjects.asset_of(receipt.body) == series.id
+            if is_own and "coupon_e4" in receipt.data:
+                terms["coupon_e4"] = int(receipt.data["coupon_e4"])
+        return terms
+
+    def balances(self) -> Balances:
+        """All balances after the last block."""
+        holdings = self._holdings(lookup.balances(self._source.database))
+        return Balances(self._source.notes, height=self._source.height, holdings=tuple(holdings))
+
+    def at_genesis(self) -> Balances:
+        holdings = self._holdings(opening_balances(self._source.genesis))
+        return Balances(self._source.notes, height=0, holdings=tuple(holdings))
+
+    def _holdings(self, balances: Mapping[tuple[str, str, str], int]) -> list[Holding]:
+        grouped: dict[tuple[str, str], Counter[str]] = defaultdict(Counter)
+        for (account, asset, partition), minor in sorted(balances.items()):
+            if minor:
+                grouped[account, asset][partition] = minor
+        holdings = []
+        for (account, asset), parts in grouped.items():
+            owner = self._source.subjects.owners.get(account)
+            total = self._source.amount(parts.total(), asset)
+            holdings.append(Holding(account, owner, total, self._parts(parts, asset)))
+        return holdings
+
+    def _parts(self, parts: Mapping[str, int], asset: str) -> dict[str, Amount]:
+        return {name: self._source.amount(minor, asset) for name, minor in parts.items() if minor}

@@ -1,0 +1,131 @@
+"""A screen as data, and its layout as lines of text or as HTML."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final, Literal, NamedTuple
+
+from rich.cells import cell_len, chop_cells
+
+from chainsim.support.text.foreign import one_line
+
+GAP: Final = "  "
+MIN_TEXT_WIDTH: Final = 26
+"""A last column that would wrap within fewer characters gets lines of its own."""
+
+
+class Link(NamedTuple):
+    """A cell that opens another screen; ``target`` is a name for ``Chain.find``."""
+
+    text: str
+    target: str
+
+    def __str__(self) -> str:
+        return self.text
+
+
+Cell = str | Link
+TableRow = tuple[Cell, ...]
+"""A row with a single cell spans all columns."""
+Style = Literal["", "bold", "dim"]
+
+
+class Section(NamedTuple):
+    """A table, or a list of paragraphs. A column whose name begins with ">" is right-aligned."""
+
+    title: str
+    rows: Sequence[TableRow]
+    columns: tuple[str, ...] = ()
+    omitted: int = 0
+    """The number of items that were cut from the rows."""
+
+
+class Screen(NamedTuple):
+    """Everything that is shown about one value. Its texts may contain anything."""
+
+    title: str
+    sections: Sequence[Section]
+
+
+def text_lines(screen: Screen, width: int, remedy: str) -> Iterator[tuple[str, Style]]:
+    """Yields lines of at most ``width`` cells. ``remedy`` says how to see the omitted rows."""
+    for line in _wrapped(screen.title, width):
+        yield line, "bold"
+    for section in screen.sections:
+        yield "", ""
+        for line in _wrapped(section.title, width):
+            yield line, "bold"
+        yield from _table(section, width)
+        if section.omitted:
+            for line in _wrapped(f"{section.omitted:,} more are not shown; {remedy}.", width):
+                yield line, "dim"
+
+
+def _table(section: Section, width: int) -> Iterator[tuple[str, Style]]:
+    rows = [[one_line(str(cell)) for cell in row] for row in section.rows]
+    if section.columns:
+        rows.insert(0, [one_line(name.lstrip(">")) for name in section.columns])
+    columns = zip(*(row for row in rows if len(row) > 1), strict=True)
+    widths = [max(map(cell_len, column)) for column in columns]
+    right = {index for index, name in enumerate(section.columns) if name.startswith(">")}
+    for number, row in enumerate(rows):
+        lines = _row(row, widths, right, width) if len(row) > 1 else _wrapped(row[0], width)
+        for line in lines:
+            yield line.rstrip(), "dim" if section.columns and number == 0 else ""
+
+
+def _row(cells: list[str], widths: list[int], right: set[int], width: int) -> list[str]:
+    """Aligns a row's cells, and wraps the last one. No cell is cut, since amounts are exact."""
+    padded = []
+    for index, cell in enumerate(cells):
+        padding = " " * (widths[index] - cell_len(cell))
+        padded.append(padding + cell if index in right else cell + padding)
+    head = GAP.join(padded[:-1]) + GAP
+    room = width - cell_len(head)
+    if widths[-1] <= room:
+        return [head + padded[-1]]
+    if room >= MIN_TEXT_WIDTH:
+        first, *rest = _wrapped(cells[-1], room) or [""]
+        return [head + first, *(" " * cell_len(head) + line for line in rest)]
+    lines = [head] if room >= -len(GAP) else _wrapped(" | ".join(cells[:-1]), width)
+    indent = 3 * GAP
+    return lines + [indent + line for line in _wrapped(cells[-1], width - len(indent))]
+
+
+def _wrapped(text: str, width: int) -> list[str]:
+    """Breaks text at spaces. Unlike ``textwrap``, it counts a wide character as two."""
+    lines: list[str] = []
+    for word in one_line(text).split():
+        if lines and cell_len(lines[-1]) + 1 + cell_len(word) <= width:
+            lines[-1] += f" {word}"
+        else:
+            lines += chop_cells(word, max(width, 2))
+    return lines
+
+
+def notebook_html(screen: Screen, remedy: str) -> str:
+    """A screen without links, in a block in which Jupyter typesets no mathematics."""
+    html = f"<h4>{_escaped(screen.title)}</h4>"
+    for section in screen.sections:
+        count = max(map(len, section.rows))
+        sides = ["right" if name.startswith(">") else "left" for name in section.columns]
+        heading = tuple(name.lstrip(">") for name in section.columns)
+        html += f"<p><b>{_escaped(section.title)}</b></p><table>"
+        for tag, row in (("th", heading), *(("td", row) for row in section.rows)):
+            span = count if len(row) == 1 else 1
+            html += "<tr>"
+            for index, cell in enumerate(row):
+                side = sides[index] if len(sides) == len(row) else "left"
+                html += f'<{tag} colspan="{span}" style="text-align:{side}">'
+                html += f"{_escaped(cell)}</{tag}>"
+            html += "</tr>"
+        html += "</table>"
+        if section.omitted:
+            html += f"<p>{section.omitted:,} more are not shown; {remedy}.</p>"
+    return f'<div class="tex2jax_ignore mathjax_ignore">{html}</div>'
+
+
+def _escaped(cell: Cell) -> str:
+    from html import escape
+
+    return escape(one_line(str(cell)))

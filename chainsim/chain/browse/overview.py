@@ -1,0 +1,143 @@
+"""Words a list of blocks. That of the whole chain also suggests what to open next."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+
+from chainsim.chain import lookup
+from chainsim.chain.browse.blocks import BlockReader
+from chainsim.chain.browse.entries import UNSETTLED, Entries, total_wait_us
+from chainsim.chain.browse.layout import Link, Screen, Section, TableRow
+from chainsim.chain.browse.values import BlockLine, Blocks
+from chainsim.chain.browse.wording import Dates, entry_link, link
+from chainsim.support.text.names import names
+from chainsim.support.text.quantities import plural, seconds
+from scenarios.plan.probe import PROBE_EXPIRY
+
+
+def overview(value: Blocks, entries: Entries, reader: BlockReader, limit: int | None) -> Screen:
+    """The screen of a list of blocks, cut to about ``limit`` rows."""
+    source = entries.source
+    changes = _changes(value, entries, reader)
+    groups = _folded(value, changes)
+    kept = _selection(groups, changes, limit)
+    rows: list[TableRow] = []
+    dates = Dates(source, rows)
+    omitted, next_index = len(value), 0
+    for index in kept:
+        group = groups[index]
+        first, last = group[0], group[-1]
+        if index > next_index:
+            span = f"{groups[next_index][0].height}-{groups[index - 1][-1].height}"
+            rows.append((link(span, "blocks")._replace(text=f"... blocks {span}"),))
+        next_index = index + 1
+        omitted -= len(group)
+        rows += [(f"* {change}",) for change in changes.get(first.height, ())]
+        if first.transaction_count:
+            receipt = lookup.receipts(source.database, height=first.height, position=0)[0]
+            time, text = dates.time(first.time_us), entries.line(receipt)
+        else:  # an empty block carries its parent's time
+            time, text = dates.time(reader.proposed_us(first.height)), "empty"
+            if len(group) > 1:
+                text = f"{len(group):,} empty blocks, up to {last.height}"
+        count = f"{first.transaction_count:,}"
+        rows.append((link(first.height, "block"), time, first.hash[:8], count, text))
+    sections = [
+        Section("", rows, (">block", ">time", "hash", ">txs", "first transaction"), omitted)
+    ]
+    total = sum(block.transaction_count for block in value)
+    if len(value) == len(source.headers) and entries.all:
+        if source.summary and (final := source.summary.transactions.final) != total:
+            sections.append(Section("", [(_count_note(final, entries),)]))
+        sections.append(Section("Open next", list(_suggestions(value, entries))))
+    title = f"{source.name}: {plural(len(value), 'block')}, {plural(total, 'transaction')}"
+    if value.leader_changes:
+        title += f", {plural(len(value.leader_changes), 'leader change')}"
+    return Screen(title, sections)
+
+
+def _count_note(final: int, entries: Entries) -> str:
+    """Explains why the chain's number of transactions differs from the summary's, ``final``."""
+    text = (
+        f"The run's summary counts {plural(final, 'final transaction')}: those whose user had a "
+        "result by the end. This list counts everything in the stored blocks"
+    )
+    noops = (row.transaction for row in lookup.receipts(entries.source.database, type="NOOP"))
+    if probes := sum(noop.expiry_height == PROBE_EXPIRY for noop in noops if noop):
+        text += f", including {plural(probes, 'probe')} (a NOOP that tests the network in a sale)"
+    return f"{text}."
+
+
+def _changes(value: Blocks, entries: Entries, reader: BlockReader) -> dict[int, list[str]]:
+    """The changes of leader and of validators, by the height of the first block after them."""
+    changes: dict[int, list[str]] = {}
+    for block in value:
+        parent = entries.source.headers.get(block.height - 1)
+        if parent and parent.epoch != block.epoch:
+            members = names(reader.validators.get(block.epoch, ["unknown"]))
+            changes[block.height] = [f"epoch {block.epoch} begins, with the validators {members}"]
+    for change in value.leader_changes:
+        text = f"the leader changes to {change.leader}" if change.leader else "the leader changes"
+        text += f" in {entries.source.view_word} {change.view}"
+        if change.cause:
+            text += f": {change.cause}"
+        changes.setdefault(change.height, []).append(text)
+    return changes
+
+
+def _folded(value: Blocks, changes: dict[int, list[str]]) -> list[list[BlockLine]]:
+    """Groups consecutive empty blocks; every other block is a group of its own."""
+    groups: list[list[BlockLine]] = []
+    for block in value:
+        follows_empty = groups and not groups[-1][-1].transaction_count
+        if follows_empty and not block.transaction_count and block.height not in changes:
+            groups[-1].append(block)
+        else:
+            groups.append([block])
+    return groups
+
+
+def _selection(
+    groups: list[list[BlockLine]], changes: dict[int, list[str]], limit: int | None
+) -> list[int]:
+    """The indexes of the groups to show: both ends, and both sides of the first changes."""
+    if limit is None or len(groups) <= limit:
+        return list(range(len(groups)))
+    quarter = max(1, limit // 4)
+    kept = {*range(quarter), *range(len(groups) - quarter, len(groups))}
+    changed = [index for index, group in enumerate(groups) if index and group[0].height in changes]
+    for index in changed[:quarter]:
+        kept |= {index - 1, index}
+    # A single block takes no more room than the row that would say that it is left out.
+    return sorted(kept | {index + 1 for index in kept if index + 2 in kept})
+
+
+def _suggestions(value: Blocks, entries: Entries) -> Iterator[TableRow]:
+    source = entries.source
+    if value.blocks:
+        fullest = max(value, key=lambda block: block.transaction_count)
+        yield link(f"block {fullest.height}"), "a block, its signers and its transactions"
+    if slowest := entries.slowest():
+        wait = seconds(total_wait_us(slowest[0]))
+        yield entry_link(slowest[0]), f"the life of the slowest transaction, which took {wait}"
+        yield link("slowest", "list"), "the transactions that waited longest"
+    else:
+        yield entry_link(entries.all[-1]), "the last transaction"
+    counts = Counter[str](entry.outcome for entry in entries.all)
+    for outcome in filter(counts.get, UNSETTLED):
+        text = plural(counts[outcome], f"{outcome} transaction")
+        if outcome == "unordered":
+            text = f"{plural(counts[outcome], 'request')} that reached no block"
+        yield link(outcome, "list"), text
+    owners = set(source.subjects.owners.values())
+    senders = Counter(entry.sender for entry in entries.all if entry.sender in owners)
+    for sender, _ in senders.most_common(1):
+        yield Link(sender, source.party_target(sender)), "a party's statements, and what it sent"
+    if source.origin and any(source.assets.values()):
+        yield link("programme", "list"), "the tokens, the use of the cap, and the licences"
+    if owners:
+        for asset in list(source.assets)[:3]:
+            yield link(asset, "asset"), "its supply and its holders"
+        yield link("accounts", "list"), "all balances; there are also parties and assets"
+    yield link("transactions", "list"), "all transactions, in the order of the chain"

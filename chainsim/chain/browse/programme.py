@@ -1,0 +1,147 @@
+"""The programme of issuance, as a function of a live or a stored ledger's state alone."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from decimal import Decimal
+
+import msgspec
+
+from chainsim.chain.browse.values import Amount, Shown
+from chainsim.chain.state import LedgerState
+from chainsim.support.text.amounts import unit_of
+from nodes.ledger import kinds
+from nodes.ledger.currencies import USD, places_of
+from nodes.ledger.records import UNKNOWN_COUNTRY, Series, Supply
+
+
+class Token(msgspec.Struct, frozen=True, kw_only=True):
+    """A series in the programme. Amounts are exact, and percentages have two decimals."""
+
+    id: str
+    unit: str
+    """The currency of its face value, or the unit of a commodity."""
+    outstanding: Amount
+    cap_used: Amount | None
+    """Its value in USD at the rates and prices of its days of issue; None without a cap."""
+    cap_percent: Decimal | None
+    holders: int
+    """The parties that own any of it, however many accounts they have."""
+    abroad: Amount | None
+    """The amount whose owners have another country than the issuer; None if the issuer has none."""
+    abroad_percent: Decimal | None
+    unknown_country: Amount
+    """The amount whose owners have no country. It doesn't count as held abroad."""
+    trades: int
+    turnover: tuple[Amount, ...]
+    """The cash paid in its settled ``trades``, in each currency."""
+
+
+class Exchange(msgspec.Struct, frozen=True):
+    """An exchange with the state of its licence."""
+
+    id: str
+    name: str
+    licence: str
+
+
+class Programme(Shown, frozen=True, kw_only=True):
+    """The cap on issuance, if there is one, and all series and exchanges after block ``height``."""
+
+    height: int
+    cap: Amount | None
+    cap_used: Amount | None
+    cap_unused: Amount | None
+    tokens: tuple[Token, ...]
+    exchanges: tuple[Exchange, ...]
+
+
+class _Sums:
+    """The holdings and the settled trades of one series, in minor units."""
+
+    def __init__(self) -> None:
+        self.owners: set[str] = set()
+        self.by_country: dict[str, int] = defaultdict(int)
+        self.cap_cents = 0
+        self.trades = 0
+        self.paid: Counter[str] = Counter()
+
+
+def programme_of(state: LedgerState, notes: tuple[str, ...] = ()) -> Programme:
+    """Scans all balances, parties and trades."""
+    sums = _sums(state)
+    cap = used = unused = None
+    if (cap_cents := state.genesis.policies.programme_cap_cents) is not None:
+        counted = state.get(*kinds.PROGRAMME)
+        used_cents = counted.locked_cents if counted else 0
+        cap, used = _amount(state, cap_cents, USD), _amount(state, used_cents, USD)
+        unused = _amount(state, cap_cents - used_cents, USD)
+    firms = [party for party in state.entries(kinds.PARTY).values() if party.role == "vasp"]
+    firms.sort(key=lambda firm: firm.id)
+    listed = sorted(state.entries(kinds.SERIES).values(), key=lambda series: series.id)
+    return Programme(
+        notes,
+        height=state.height,
+        cap=cap,
+        cap_used=used,
+        cap_unused=unused,
+        tokens=tuple(_token(state, series, sums[series.id]) for series in listed),
+        exchanges=tuple(Exchange(firm.id, firm.name, firm.licence) for firm in firms),
+    )
+
+
+def _sums(state: LedgerState) -> dict[str, _Sums]:
+    by_series = {series.id: _Sums() for series in state.entries(kinds.SERIES).values()}
+    accounts, parties = state.entries(kinds.ACCOUNT), state.entries(kinds.PARTY)
+    for (_, account, asset), balance in state.entries(kinds.BALANCE).items():
+        if sums := by_series.get(asset):
+            owner = parties[kinds.PARTY, accounts[kinds.ACCOUNT, account].owner]
+            sums.owners.add(owner.id)
+            sums.by_country[owner.country] += balance.total
+            sums.cap_cents += balance.locked_cents
+    for trade in state.entries(kinds.DVP).values():
+        # An exchange of two currencies is a trade without a series.
+        if trade.status == "SETTLED" and (sums := by_series.get(trade.series)):
+            sums.trades += 1
+            sums.paid[trade.payment.asset] += trade.payment.amount
+    return by_series
+
+
+def _token(state: LedgerState, series: Series, sums: _Sums) -> Token:
+    supply = state.get(kinds.SUPPLY, series.id) or Supply()
+    outstanding = supply.issued - supply.redeemed
+    account = state.get(kinds.ACCOUNT, series.issuer_account)
+    issuer = state.get(kinds.PARTY, account.owner) if account else None
+    unknown, abroad = sums.by_country[UNKNOWN_COUNTRY], None
+    if issuer and issuer.country != UNKNOWN_COUNTRY:
+        abroad = _amount(state, outstanding - sums.by_country[issuer.country] - unknown, series.id)
+    cap_cents = state.genesis.policies.programme_cap_cents
+    return Token(
+        id=series.id,
+        unit=unit_of(series),
+        outstanding=_amount(state, outstanding, series.id),
+        cap_used=None if cap_cents is None else _amount(state, sums.cap_cents, USD),
+        cap_percent=percent(sums.cap_cents, cap_cents),
+        holders=len(sums.owners),
+        abroad=abroad,
+        abroad_percent=percent(abroad.minor, outstanding) if abroad else None,
+        unknown_country=_amount(state, unknown, series.id),
+        trades=sums.trades,
+        turnover=tuple(_amount(state, sums.paid[asset], asset) for asset in sorted(sums.paid)),
+    )
+
+
+def class_of(series: Series) -> str:
+    """``bill``, ``bond``, ``sukuk`` or ``commodity``."""
+    return {"mtb": "bill", "pib": "bond"}.get(series.instrument, series.instrument)
+
+
+def percent(part: int, whole: int | None) -> Decimal | None:
+    """A share with two decimals; None if there is no whole."""
+    return round(Decimal(100 * part) / whole, 2) if whole else None
+
+
+def _amount(state: LedgerState, minor: int, asset: str) -> Amount:
+    series = state.get(kinds.SERIES, asset)
+    places = places_of(unit_of(series) if series else asset, dict(state.genesis.decimals))
+    return Amount(minor, Decimal(f"{minor:d}E-{places}"), asset)

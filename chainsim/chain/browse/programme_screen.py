@@ -1,0 +1,85 @@
+"""Words the programme. It needs no chain, so the report and the test kit use it too."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from decimal import Decimal
+
+from chainsim.chain.browse.layout import Screen, Section, TableRow
+from chainsim.chain.browse.programme import Programme, Token, percent
+from chainsim.chain.browse.values import Amount
+from chainsim.chain.browse.wording import cut, link
+from chainsim.support.text.prose import first_few
+from chainsim.support.text.quantities import plural
+
+
+def programme_screen(value: Programme, limit: int | None) -> Screen:
+    """The cap, the tokens and the exchanges, without the value's notes."""
+    tokens, omitted = cut(value.tokens, limit)
+    columns = ("token", ">outstanding", ">of cap", ">holders", ">abroad", "turnover")
+    remarks = [(remark,) for remark in _remarks(value)]
+    firms, further = cut(value.exchanges, limit)
+    licences = [(firm.id, firm.licence, firm.name) for firm in firms]
+    sections = [
+        Section("", [(_cap(value),)]),
+        Section("Tokens", list(map(_row, tokens)), columns, omitted),
+        Section("", remarks),
+        Section("Exchanges", licences, ("exchange", "licence", "name"), further),
+    ]
+    title = f"Programme after block {value.height:,}: {plural(len(value.tokens), 'token')}"
+    return Screen(title, [section for section in sections if section.rows])
+
+
+def _cap(value: Programme) -> str:
+    if not (value.cap and value.cap_used and value.cap_unused):
+        return "There is no cap on issuance."
+    used = share(percent(value.cap_used.minor, value.cap.minor))
+    return (
+        f"Of the cap of {_cash(value.cap)}, {_cash(value.cap_used)} ({used}) are used and "
+        f"{_cash(value.cap_unused)} are unused."
+    )
+
+
+def abroad(tokens: Sequence[Token]) -> str:
+    """The share held abroad of some tokens that have the same unit."""
+    outstanding = sum(token.outstanding.minor for token in tokens)
+    foreign = unknown = 0
+    for token in tokens:
+        if token.abroad:
+            foreign += token.abroad.minor
+            unknown += token.unknown_country.minor
+        else:
+            unknown += token.outstanding.minor
+    if outstanding and unknown == outstanding:
+        return "unknown"
+    return ("≥ " if unknown else "") + share(percent(foreign, outstanding))
+
+
+def _row(token: Token) -> TableRow:
+    return (
+        link(token.id, "asset"),
+        f"{token.outstanding.major:,f} {token.unit}",
+        share(token.cap_percent),
+        f"{token.holders:,}",
+        abroad([token]),
+        ", ".join(map(_cash, token.turnover)) or "none",
+    )
+
+
+def _remarks(value: Programme) -> Iterator[str]:
+    held = [token for token in value.tokens if token.outstanding.minor]
+    if any(token.abroad is None for token in held):
+        yield "The share held abroad is unknown if the issuer has no country."
+    if any(token.abroad and token.unknown_country.minor for token in held):
+        yield "Some holders have no country, and are not counted as abroad."
+    if outside := [token.id for token in held if token.cap_used and not token.cap_used.minor]:
+        yield f"The cap doesn't count the opening holdings of {', '.join(first_few(outside))}."
+
+
+def _cash(amount: Amount) -> str:
+    return f"{amount.major:,f} {amount.asset}"
+
+
+def share(value: Decimal | None) -> str:
+    """A percentage, or a dash if there is none."""
+    return "-" if value is None else f"{value} %"

@@ -1,0 +1,107 @@
+"""The reader of a stored chain, which the terminal, Python and the report share."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from functools import cached_property
+from itertools import filterfalse
+from typing import Final, TypeVar
+
+from msgspec.structs import replace
+
+from chainsim.chain.browse import values
+from chainsim.chain.browse.blocks import BlockReader
+from chainsim.chain.browse.entries import Entries
+from chainsim.chain.browse.layout import Screen
+from chainsim.chain.browse.life import Lives
+from chainsim.chain.browse.programme import Programme, programme_of
+from chainsim.chain.browse.screens import screen_of
+from chainsim.chain.browse.search import Found, NotFound, Search
+from chainsim.chain.browse.source import Source
+
+S = TypeVar("S", bound=values.Shown)
+F = TypeVar("F", bound=Found)
+
+
+class Chain:
+    """A stored chain. Its methods raise ``Refused`` for an unknown name or an unreadable file."""
+
+    def __init__(self, source: Source) -> None:
+        self._source: Final = source
+        self._entries: Final = Entries(source)
+        self._blocks: Final = BlockReader(self._entries)
+        self._lives: Final = Lives(self._entries, self._blocks)
+        self._search: Final = Search(self._entries, self._blocks)
+
+    @cached_property
+    def blocks(self) -> values.Blocks:
+        """All blocks, with the changes of leader between them."""
+        return self._drawn(self._one("", "block", values.Blocks))
+
+    def block(self, name: int | str) -> values.Block:
+        """The block with this height, or whose hash begins like this."""
+        return self._drawn(self._one(str(name), "block", values.Block))
+
+    def transaction(self, name: str) -> values.Transaction:
+        """A transaction with its life, by ``SENDER#NUMBER``, hash prefix or reference."""
+        return self.transactions([name])[0]
+
+    def transactions(self, names: Iterable[str]) -> list[values.Transaction]:
+        """Like ``transaction`` for many names, but reads the trace only once."""
+        return self._with_lives([self._one(name, "transaction", values.Entry) for name in names])
+
+    def account(self, name: str) -> values.Account:
+        """The statements of an account, or of a party given by its id or its full name."""
+        return self._drawn(self._one(name, "account", values.Account))
+
+    def holders(self, asset: str) -> values.Asset:
+        """The terms, the supply and the holders of a currency or a series."""
+        return self._drawn(self._one(asset, "asset", values.Asset))
+
+    def programme(self) -> Programme:
+        """The use of the cap, each token's holders and turnover, and the exchanges' licences."""
+        source = self._source
+        with source.reading():
+            if source.state is None:
+                raise NotFound(
+                    " ".join((f"{source.name} shows no programme.", *source.state_notes))
+                )
+            return self._drawn(programme_of(source.state, source.notes))
+
+    def find(self, name: int | str = "") -> values.Shown:
+        """Whatever ``chainsim show FOLDER NAME`` shows, such as the list ``refused``."""
+        with self._source.reading():
+            found = self._search.find(str(name))
+        if isinstance(found, values.Entry):
+            return self._with_lives([found])[0]
+        return self._drawn(found)
+
+    def _one(self, name: str, kind: str, expected: type[F]) -> F:
+        with self._source.reading():
+            found = self._search.find(name, kind)
+        if not isinstance(found, expected):
+            raise NotFound(f"{name!r} is not a single {kind}; find({name!r}) shows what it is")
+        return found
+
+    def _with_lives(self, entries: list[values.Entry]) -> list[values.Transaction]:
+        transactions = []
+        with self._source.reading():
+            for transaction in self._lives.transactions(entries):
+                # A life is read from its own part of the trace, which may begin after the view.
+                life = tuple(filterfalse(self._blocks.is_late_entry, transaction.life))
+                transactions.append(self._drawn(replace(transaction, life=life)))
+        return transactions
+
+    def _drawn(self, value: S) -> S:
+        value.draw_with(self._screen)
+        return value
+
+    def _screen(self, value: values.Shown, limit: int | None) -> Screen:
+        with self._source.reading():
+            return screen_of(value, self._entries, self._blocks, limit)
+
+    def __repr__(self) -> str:
+        return repr(self.blocks)
+
+    def _repr_html_(self) -> str:
+        return self.blocks._repr_html_()

@@ -1,0 +1,85 @@
+"""Words the orders and licences that bind an account without showing in its balances."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from functools import cached_property
+from typing import Final, NamedTuple
+
+from chainsim.chain import lookup
+from chainsim.chain.browse.entries import Entries
+from chainsim.chain.lookup import ReceiptRow
+from chainsim.chain.state import LedgerState
+from nodes.ledger import kinds
+from nodes.ledger import transactions as tx
+
+
+class _Order(NamedTuple):
+    """A freeze of a whole party or account or, without an authority, the bar of a party."""
+
+    party: str
+    account: str = ""
+    authority: str = ""
+    reference: str = ""
+
+
+class Restrictions:
+    """The restrictions after the last block of one chain."""
+
+    def __init__(self, entries: Entries) -> None:
+        self._entries: Final = entries
+        self._source: Final = entries.source
+
+    def of(self, owner: str, accounts: Collection[str]) -> Iterator[str]:
+        """Yields a sentence for each restriction on these accounts of one owner."""
+        state = self._source.state
+        for order in _in_force(state, owner, accounts) if state else self._receipts:
+            if order.party == owner or order.account in accounts:
+                yield self._sentence(order)
+        if state is None:
+            return
+        if (party := state.get(kinds.PARTY, owner)) and not party.verified:
+            yield f"The identity of {owner} is not verified."
+        records = (state.get(kinds.ACCOUNT, account) for account in accounts)
+        for id_ in sorted({owner, *(account.custodian for account in records if account)}):
+            firm = state.get(kinds.PARTY, id_)
+            if firm and firm.role == "vasp" and (id_ == owner or firm.licence != "LICENSED"):
+                yield f"The exchange {id_} has the licence state {firm.licence}."
+        if state.get(*kinds.PAUSED):
+            yield "The ledger is paused."
+
+    def _sentence(self, order: _Order) -> str:
+        if receipt := self._receipts.get(order):
+            return f"In force since block {receipt.height:,}: {self._entries.line(receipt)}."
+        # The order is in a block that this copy lacks, or on the chain that this one continues.
+        if not order.authority:
+            return f"In force: {order.party} is barred from the market."
+        frozen = order.account or f"all accounts of {order.party}"
+        return f"In force: {order.authority} has frozen {frozen}."
+
+    @cached_property
+    def _receipts(self) -> dict[_Order, ReceiptRow]:
+        """The orders that the stored blocks impose and don't lift."""
+        types = ("FREEZE", "UNFREEZE", "PARTY_BAR", "PARTY_READMIT")
+        standing: dict[_Order, ReceiptRow] = {}
+        for receipt in lookup.accepted(self._source.database, types):
+            match body := receipt.body:
+                case tx.FreezeOrder(amount=None):
+                    standing[_Order(body.party, body.account, receipt.sender, body.order)] = receipt
+                case tx.UnfreezeOrder(amount=None):
+                    standing.pop(_Order(body.party, body.account, receipt.sender, body.order), None)
+                case tx.PartyBar():
+                    standing[_Order(body.party)] = receipt
+                case tx.PartyReadmit():
+                    standing.pop(_Order(body.party), None)
+        return standing
+
+
+def _in_force(state: LedgerState, owner: str, accounts: Collection[str]) -> Iterator[_Order]:
+    if state.get(kinds.BARRED, owner) is not None:
+        yield _Order(owner)
+    if freeze := state.get(kinds.FROZEN, "party", owner):
+        yield from (_Order(owner, "", order.by, order.order) for order in freeze.orders)
+    for account in accounts:
+        if freeze := state.get(kinds.FROZEN, "account", account):
+            yield from (_Order("", account, order.by, order.order) for order in freeze.orders)

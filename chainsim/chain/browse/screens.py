@@ -1,0 +1,270 @@
+"""Words each value as a screen, for the terminal, notebooks and the report."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from decimal import Decimal
+from typing import Any
+
+from chainsim.chain.browse import values
+from chainsim.chain.browse.blocks import BlockReader
+from chainsim.chain.browse.entries import Entries
+from chainsim.chain.browse.layout import Cell, Link, Screen, Section, TableRow
+from chainsim.chain.browse.life import WAITS
+from chainsim.chain.browse.overview import overview
+from chainsim.chain.browse.programme import Programme
+from chainsim.chain.browse.programme_screen import programme_screen
+from chainsim.chain.browse.source import Source
+from chainsim.chain.browse.statement_screen import statement_sections
+from chainsim.chain.browse.wording import (
+    Dates,
+    cut,
+    entry_link,
+    entry_table,
+    facts,
+    link,
+    money,
+    party,
+    restricted,
+    told,
+    unit,
+    when,
+)
+from chainsim.support.text.accounts import account_label
+from chainsim.support.text.quantities import plural, seconds
+from nodes.ledger import kinds
+from nodes.ledger.codes import OK
+from nodes.ledger.currencies import OUNCES, commodity_unit
+
+
+def screen_of(
+    value: values.Shown, entries: Entries, blocks: BlockReader, limit: int | None
+) -> Screen:
+    """The screen of any value, with its notes first, and without empty sections."""
+    source = entries.source
+    match value:
+        case values.Blocks():
+            screen = overview(value, entries, blocks, limit)
+        case values.Block():
+            screen = _block(value, source, limit)
+        case values.Transaction():
+            screen = _transaction(value, source, limit)
+        case values.Transactions():
+            screen = _transactions(value, limit)
+        case values.Account():
+            screen = _account(value, source, limit)
+        case values.Asset():
+            screen = _asset(value, source, limit)
+        case values.Balances():
+            screen = _balances(value, source, limit)
+        case Programme():
+            screen = programme_screen(value, limit)
+        case _:
+            assert isinstance(value, values.Matches)
+            shown, omitted = cut(value.matches, limit)
+            section = Section("", [(link(match.name), match.text) for match in shown], (), omitted)
+            screen = Screen(f"{value.name}: {len(value.matches):,} found", [section])
+    notes = Section("", [(note,) for note in value.notes])
+    return Screen(screen.title, [section for section in (notes, *screen.sections) if section.rows])
+
+
+def _block(block: values.Block, source: Source, limit: int | None) -> Screen:
+    signers = "no signed votes are stored"
+    if block.signers:
+        count = f"{len(block.signers)} of {len(block.validators) or 'the'} validators"
+        signers = f"{', '.join(block.signers)} ({count})"
+    time_us = block.time_us if block.transactions else block.proposed_us
+    header: list[tuple[str, Cell]] = [
+        ("time", "" if time_us is None else when(source, time_us)),
+        ("proposer", party(source, block.proposer)),
+        ("decided in", f"{source.view_word} {block.view} of epoch {block.epoch}"),
+        ("signed by", signers),
+        ("hash", block.hash),
+        ("parent", Link(block.parent, f"block {block.height - 1}")),
+        ("txs root", block.transactions_root),
+        ("receipts root", block.receipts_root),
+        ("state root", block.state_root),
+    ]
+    sections = [
+        facts(header),
+        entry_table("Transactions", block.transactions, limit),
+        entry_table("Actions of the ledger itself", block.actions, limit),
+    ]
+    count = plural(len(block.transactions), "transaction")
+    return Screen(f"Block {block.height} of {source.height}: {count}", sections)
+
+
+def _transaction(value: values.Transaction, source: Source, limit: int | None) -> Screen:
+    outcome = f"{value.outcome}: {value.reason}" if value.reason else value.outcome
+    if value.code not in ("", OK):
+        outcome += f" ({value.code})"
+    deadline_us = (value.body or {}).get("deadline_us")
+    header: list[tuple[str, Cell]] = [
+        ("outcome", outcome),
+        ("waited", _waited(value)),
+        ("queued", f"{seconds(value.queued_us)} on the ledger" if value.queued_us else ""),
+        ("deadline", "" if deadline_us is None else when(source, deadline_us)),
+        ("type", value.type),
+        (
+            "sender",
+            value.sender and Link(party(source, value.sender), source.party_target(value.sender)),
+        ),
+        ("co-signers", ", ".join(value.cosigners)),
+        ("reference", ", ".join(name for name in value.references if name != value.id)),
+        ("block", link(value.height, "block") if value.height else ""),
+        ("hash", value.hash or ""),
+    ]
+    shown, omitted = cut(value.postings, limit)
+    rows: list[TableRow] = []
+    for posting in shown:
+        account, change = _account_link(posting.account, source), posting.change
+        asset = Link(unit(source, change.asset), f"asset {change.asset}")
+        rows.append((account, posting.partition, f"{change.major:+,f}", asset))
+    postings = Section("Postings", rows, ("account", "part", ">change", "asset"), omitted)
+    return Screen(
+        f"{value.id}: {value.line}", [facts(header), postings, _life(value, source, limit)]
+    )
+
+
+def _account_link(account: str, source: Source) -> Link:
+    return Link(account_label(account, source.subjects.owners), f"account {account}")
+
+
+def _waited(value: values.Transaction) -> str:
+    if value.wait_us is None:
+        return ""
+    is_final = any(event.kind == "final" for event in value.life)
+    text = f"{seconds(value.wait_us)} {'for its' if is_final else 'without a'} result"
+    if value.waits_us:
+        part = max(value.waits_us, key=value.waits_us.__getitem__)
+        # If the run saw no proposal, it counts the time in the pool as that of consensus.
+        is_joint = part == "consensus" and "pool" not in value.waits_us
+        cause = "to be proposed and agreed on" if is_joint else WAITS[part]
+        if part == "held" and value.held:
+            cause = value.held
+        text += f", of which {seconds(value.waits_us[part])} {cause}"
+    return text
+
+
+def _life(value: values.Transaction, source: Source, limit: int | None) -> Section:
+    # A long outage has many faults and view changes; the transaction's own steps always stay.
+    own = ("due", "sent", "proposed", "final")
+    others = [event for event in value.life if not event.see and event.kind not in own]
+    omitted = set(others) - set(others[:limit])
+    rows: list[TableRow] = []
+    dates = Dates(source, rows)
+    for event in value.life:
+        if event not in omitted:
+            time = dates.time(event.at_us, is_traced=True)
+            rows.append((time, Link(event.text, event.see) if event.see else event.text))
+    return Section("Life", rows, (">time", "event"), len(omitted))
+
+
+def _transactions(value: values.Transactions, limit: int | None) -> Screen:
+    title = f"{value.name}: {plural(len(value.transactions), 'transaction')}"
+    if value.name != "slowest":
+        return Screen(title, [entry_table("", value.transactions, limit)])
+    shown, omitted = cut(value.transactions, limit)
+    rows = []
+    for entry in shown:
+        waits = [seconds(us) if us else "-" for us in (entry.wait_us, entry.queued_us)]
+        block = link(entry.height, "block") if entry.height else "-"
+        rows.append((entry_link(entry), block, *waits, entry.outcome, told(entry)))
+    section = Section("", rows, ("id", ">block", ">waited", ">queued", "outcome", "what"), omitted)
+    return Screen(f"{title} that waited longest; open one to see why", [section])
+
+
+def _account(value: values.Account, source: Source, limit: int | None) -> Screen:
+    owner = party(source, value.owner)
+    title = f"Party {owner}" if value.id == value.owner else f"Account {value.id} of {owner}"
+    if limit and value.transactions:  # a party's screen has several tables
+        limit = max(1, limit // 2)
+    sections = statement_sections(value.statements, source, limit)
+    sections = sections or [Section("", [("It has never had a balance.",)])]
+    return Screen(title, [*sections, entry_table("Sent", value.transactions, limit)])
+
+
+def _asset(asset: values.Asset, source: Source, limit: int | None) -> Screen:
+    shown, omitted = cut(asset.holders, limit)
+    rows = []
+    for holding in shown:
+        share = f"{100 * holding.balance.minor / max(1, asset.supply.minor):.1f} %"
+        remarks = party(source, holding.owner), restricted(holding.partitions)
+        amount = f"{holding.balance.major:,f}"
+        rows.append(
+            (link(holding.account, "account"), amount, share, "; ".join(filter(None, remarks)))
+        )
+    title = f"Holders after block {source.height}, in {unit(source, asset.id)}"
+    holders = Section(title, rows, ("account", ">balance", ">share", "owner"), omitted)
+    supply = f"{money(source, asset.supply)} in {plural(len(asset.holders), 'account')}"
+    terms = facts([("supply", supply), *_terms(asset, source)])
+    return Screen(f"Asset {asset.id}: {asset.terms.get('instrument', 'cash')}", [terms, holders])
+
+
+def _terms(asset: values.Asset, source: Source) -> Iterator[tuple[str, Cell]]:
+    if not (terms := asset.terms):
+        return
+    if asset.reserves is not None:
+        basis = f"attested on {asset.attested}, less later redemptions"
+        yield "reserves", f"{money(source, asset.reserves)} ({basis})"
+    yield from ((name, terms[name]) for name in ("name", "isin", "underlying"))
+    is_metal = commodity_unit(terms["metal"], None) == OUNCES
+    yield "metal" if is_metal else "commodity", terms["metal"]
+    yield "issuer", _account_link(terms["issuer_account"], source)
+    yield "issued", terms["issue_date"]
+    yield "denomination", money(source, source.amount(terms["denomination"], asset.id))
+    if not terms["metal"]:
+        yield "matures", _maturity(asset, source)
+        rules = terms["terms"]
+        schedule = f"{plural(rules['frequency'], 'payment')} a year, {rules['day_count']}"
+        if rules["coupon_type"] == "floating":
+            yield "coupon", f"floating, spread {_percent(rules['spread_e4'])}, {schedule}"
+        elif terms["coupon_e4"]:
+            yield "coupon", f"{_percent(terms['coupon_e4'])} a year, in {schedule}"
+        else:
+            yield "coupon", "none"
+    yield "countries", ", ".join(terms["rules"]["countries"])
+    yield "holders need", ", ".join(terms["rules"]["topics"])
+    yield from _rates(terms.get("terms", {}))
+
+
+def _maturity(asset: values.Asset, source: Source) -> str:
+    maturity: str = asset.terms["maturity_date"]
+    if asset.redeemed:
+        return f"{maturity}; redeemed"
+    today = source.state.get(*kinds.DAY) if source.state else None
+    if today and today.date.isoformat() >= maturity and asset.supply.minor:
+        return f"{maturity}; still outstanding on {today.date}"
+    return maturity
+
+
+def _rates(terms: dict[str, Any]) -> Iterator[tuple[str, Cell]]:
+    """The rates that transactions can set after a series is defined."""
+    for fixing in terms.get("fixings") or ():
+        yield f"coupon {fixing['number']}", f"reference rate {_percent(fixing['rate_e4'])}"
+    if tax := terms.get("tax"):
+        rates = [_percent(tax["rate_e4"])]
+        rates += (f"{_percent(own['rate_e4'])} in {own['country']}" for own in tax["countries"])
+        rates += (
+            f"{_percent(own['rate_e4'])} for {own['party']}" for own in tax.get("holders", ())
+        )
+        yield "tax", ", ".join(rates)
+
+
+def _percent(rate_e4: int) -> str:
+    return f"{Decimal(rate_e4).scaleb(-4).normalize():f} %"
+
+
+def _balances(value: values.Balances, source: Source, limit: int | None) -> Screen:
+    shown, omitted = cut(value.holdings, limit)
+    rows = []
+    for holding in shown:
+        balance = holding.balance
+        text = "; ".join(
+            filter(None, (unit(source, balance.asset), restricted(holding.partitions)))
+        )
+        asset = Link(text, f"asset {balance.asset}")
+        rows.append((_account_link(holding.account, source), f"{balance.major:,f}", asset))
+    moment = f"after block {value.height}" if value.height else "in the genesis"
+    title = f"{plural(len(value.holdings), 'balance')} {moment}"
+    return Screen(title, [Section("", rows, ("account", ">balance", "asset"), omitted)])

@@ -1,0 +1,328 @@
+"""Finds what a user's name for something on a chain stands for.
+
+Case doesn't matter. A first or last word such as ``block`` restricts the kind. The ids of the
+chain come before the names of lists, and those before references and hashes.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from difflib import get_close_matches
+from typing import Final, get_args
+
+from msgspec.structs import replace
+
+from chainsim.chain import lookup
+from chainsim.chain.browse.blocks import BlockReader
+from chainsim.chain.browse.entries import (
+    FAILED,
+    TYPE_LISTS,
+    UNSETTLED,
+    Entries,
+    id_of,
+    references_of,
+)
+from chainsim.chain.browse.holdings import Holdings
+from chainsim.chain.browse.programme import class_of, programme_of
+from chainsim.chain.browse.values import Entry, Match, Matches, Outcome, Shown, Transactions
+from chainsim.support.exit_codes import Refused
+from chainsim.support.output_files import valid_unicode
+from chainsim.support.text.foreign import one_line
+from chainsim.support.text.quantities import plural
+from nodes.ledger import codes
+from scenarios.errors import by_group, first_names, is_mistyped
+
+_KINDS: Final = {
+    **dict.fromkeys(("block", "blocks", "height"), "block"),
+    **dict.fromkeys(("transaction", "tx", "request", "receipt", "bid"), "transaction"),
+    **dict.fromkeys(("reference", "payment", "trade", "auction", "offer"), "reference"),
+    **dict.fromkeys(("account", "statement", "balance"), "account"),
+    **dict.fromkeys(("party", "validator"), "party"),
+    **dict.fromkeys(("asset", "holders", "series", "bond", "bill", "currency"), "asset"),
+    **dict.fromkeys(("list", "transactions", "payments", "trades", "bids"), "list"),
+}
+_OUTCOMES: Final[dict[str, tuple[str, ...]]] = {
+    **{outcome: (outcome,) for outcome in get_args(Outcome)},
+    **dict.fromkeys(("transactions", "txs"), get_args(Outcome)),
+    **dict.fromkeys(("rejected", "refusals"), ("refused",)),
+    **dict.fromkeys(("open", "pending"), ("waiting", "unordered")),
+    "failed": FAILED,
+    "unsettled": UNSETTLED,
+}
+_LISTS: Final = (
+    "blocks",
+    "transactions",
+    "payments",
+    "trades",
+    "bids",
+    "slowest",
+    "accounts",
+    "parties",
+    "assets",
+    "programme",
+)
+_CODES: Final = tuple(name for name in vars(codes) if name.startswith("E_"))
+MAX_SLOWEST: Final = 1_000
+"""The length of the list ``slowest``; the list ``transactions`` has the waits of all."""
+_NUMBER: Final = r"([0-9]{1,18})"
+"""A number that fits SQLite's integers."""
+
+Found = Shown | Entry
+"""A transaction is found as an entry, because its life costs a pass over the trace."""
+
+
+class NotFound(Refused):
+    """A name stands for nothing on the chain, or not for one thing of the expected kind."""
+
+
+class Search:
+    """Resolves names on one chain."""
+
+    def __init__(self, entries: Entries, blocks: BlockReader) -> None:
+        self._entries: Final = entries
+        self._source: Final = entries.source
+        self._blocks: Final = blocks
+        self._holdings: Final = Holdings(entries)
+
+    def find(self, name: str, kind: str = "") -> Found:
+        """Raises ``NotFound`` with the nearest names."""
+        found = self._resolved(name, kind)
+        if not isinstance(found, Transactions):
+            return found
+        entries = found.transactions[: MAX_SLOWEST if found.name == "slowest" else None]
+        return replace(found, transactions=tuple(map(self._entries.with_line, entries)))
+
+    def _resolved(self, name: str, kind: str) -> Found:
+        name = valid_unicode(name).strip()
+        word, _, rest = name.partition(" ")
+        if word.lower() not in _KINDS:
+            rest, _, word = name.rpartition(" ")
+        word, rest = word.lower(), rest.strip().removeprefix("of ")
+        has_kind = bool(rest) and word in _KINDS
+        # Alone, an id that a party and another's account share stands for the party.
+        if word == "account" and self._source.is_shadowed(rest):
+            return self._holdings.account(rest, is_party=False)
+        # The kind goes first, so that a sender's reference "block 5" can't hide that block.
+        if has_kind and (found := self._first(rest, _KINDS[word])) is not None:
+            return _narrowed(found, word)
+        if (found := self._first(name, kind)) is not None:
+            return found
+        if has_kind:
+            name, kind = rest, _KINDS[word]
+        elif name.isdecimal():
+            kind = kind or "block"
+        what = f'no {kind} "{name}"' if kind else f'nothing called "{name}"'
+        message = f"{self._source.name} has {what}. {self._hint(name)}"
+        raise NotFound(one_line(" ".join((message, *self._source.notes))))
+
+    def _first(self, name: str, kind: str) -> Found | None:
+        finders: dict[str, tuple[Callable[[str], Found | None], ...]] = {
+            "block": (self._height, self._block_word, self._hash),
+            "transaction": (self._numbered, self._reference, self._hash, self._list),
+            "reference": (self._reference, self._numbered, self._hash, self._list),
+            "account": (self._account,),
+            "party": (self._named_party, self._account),
+            "asset": (self._asset,),
+            "list": (self._list, self._account),
+        }
+        finders[""] = (self._height, self._account, self._asset, self._numbered, self._block_word)
+        finders[""] += (self._list, self._reference, self._hash)
+        for finder in finders[kind]:
+            if (found := finder(name)) is not None:
+                return found
+        return None
+
+    def _height(self, name: str) -> Found | None:
+        name = name.replace(",", "").removeprefix("#")
+        if not name:
+            return self._blocks.between(1, self._source.height)
+        if span := re.fullmatch(rf"{_NUMBER} ?(?:-|\.\.|to) ?{_NUMBER}?", name):
+            return self._blocks.between(int(span[1]), int(span[2] or self._source.height)) or None
+        # Digits with a leading zero begin a hash.
+        if re.fullmatch(f"(?!0){_NUMBER}", name) and int(name) in self._source.headers:
+            return self._blocks.block(int(name))
+        return None
+
+    def _block_word(self, name: str) -> Found | None:
+        if name.lower() in ("last", "latest", "tip", "-1"):
+            return self._height(str(self._source.height))
+        if name.lower() in ("0", "genesis"):
+            return self._holdings.at_genesis()
+        return self._height("") if name.lower() in ("block", "blocks", "chain") else None
+
+    def _account(self, name: str) -> Found | None:
+        return self._named_party(name, or_accounts=self._source.subjects.owners)
+
+    def _named_party(self, name: str, or_accounts: Iterable[str] = ()) -> Found | None:
+        aliases: dict[str, Sequence[str]] = dict.fromkeys(or_accounts, ())
+        aliases.update((id_, (full,) if full else ()) for id_, full in self._source.parties.items())
+        ids = _named(name, aliases)
+        if len(ids) == 1:
+            return self._holdings.account(ids[0], is_party=ids[0] in self._source.parties)
+        return self._matches(name, (Match(id_, self._source.parties.get(id_, "")) for id_ in ids))
+
+    def _asset(self, name: str) -> Found | None:
+        aliases: dict[str, list[str]] = {}
+        for id_, series in self._source.assets.items():
+            aliases[id_] = ["cash"]
+            if series:
+                kind = class_of(series)
+                aliases[id_] = [series.name, series.isin, series.metal, kind, f"{kind}s"]
+        ids = _named(name, aliases)
+        return self._holdings.asset(ids[0]) if len(ids) == 1 else self._assets(name, ids)
+
+    def _assets(self, name: str, ids: Iterable[str]) -> Matches | None:
+        matches = []
+        for asset in map(self._holdings.holders, ids):
+            supply = self._source.subjects.units.text(asset.supply.minor, asset.id)
+            matches.append(Match(asset.id, f"{supply} in {plural(len(asset.holders), 'account')}"))
+        return self._matches(name, matches)
+
+    def _numbered(self, name: str) -> Found | None:
+        """Finds ``HEIGHT.POSITION`` and ``SENDER#NUMBER``."""
+        database, entries = self._source.database, self._entries
+        if place := re.fullmatch(rf"{_NUMBER}[.:]{_NUMBER}", name):
+            receipts = lookup.receipts(database, height=int(place[1]), position=int(place[2]))
+            return self._some(name, list(map(entries.of, receipts)))
+        if not (parts := re.fullmatch(rf"(.+?) ?[#: /](unsent-)?{_NUMBER}", name)):
+            return None
+        known = _named(parts[1], {id_: [full] for id_, full in self._source.parties.items()})
+        found: list[Entry] = []
+        for sender in known or [parts[1]]:
+            id_ = f"{sender}#{parts[2] or ''}{int(parts[3])}"
+            if not parts[2]:
+                receipts = lookup.receipts(database, sender=sender, number=int(parts[3]))
+                # Copies and forgeries of a request count only if the request itself is absent.
+                found += map(entries.of, [row for row in receipts if id_of(row) == id_] or receipts)
+            if id_ in entries.unordered:
+                found.append(entries.of_unordered(id_))
+        return self._some(name, found)
+
+    def _reference(self, name: str) -> Found | None:
+        database, entries = self._source.database, self._entries
+        # The ledger knows the rows of a replayed log by other ids than the log's own references.
+        receipts = lookup.of_log(database, name)
+        for receipt in lookup.mentioning(database, name):
+            if name.lower() in map(str.lower, references_of(receipt)):
+                receipts.append(receipt)
+        # The life of a payment's or a trade's first transaction tells all later ones.
+        openers = {opener.order: opener for opener in map(entries.outcomes.opener, receipts)}
+        return self._some(name, list(map(entries.of, openers.values())))
+
+    def _hash(self, name: str) -> Found | None:
+        prefix, entries = name.lower().removeprefix("0x"), self._entries
+        # A short number is a height, even if the chain doesn't reach it.
+        if not re.fullmatch("[0-9a-f]{4,64}", prefix) or re.fullmatch("[1-9][0-9]{,6}", name):
+            return None
+        found = list(map(entries.of, lookup.with_hash(self._source.database, prefix)))
+        for id_, request in entries.unordered.items():
+            if request.digest.startswith(prefix):
+                found.append(entries.of_unordered(id_))
+        headers = [row for row in self._source.headers.values() if row.hash.startswith(prefix)]
+        if len(headers) == 1 and not found:
+            return self._blocks.block(headers[0].height)
+        if not headers:
+            return self._some(name, found)
+        blocks = [Match(f"block {header.height}", header.hash) for header in headers]
+        return self._matches(name, [*blocks, *(Match(entry.id, entry.line) for entry in found)])
+
+    def _list(self, name: str) -> Found | None:
+        word, entries = name.lower(), self._entries
+        if word in ("accounts", "balances", "holders", "holdings"):
+            return self._holdings.balances()
+        if word == "assets":
+            return self._assets(word, self._source.assets)
+        if word in ("programme", "program"):
+            return self._programme()
+        if word == "parties":
+            return self._matches(word, map(self._party, sorted(self._source.parties)))
+        if word in ("slowest", "slow", "delayed", "late"):
+            word, selected = "slowest", entries.slowest()
+        elif word in _OUTCOMES:
+            selected = [entry for entry in entries.all if entry.outcome in _OUTCOMES[word]]
+        elif word in TYPE_LISTS:
+            selected = [entry for entry in entries.all if entry.type in TYPE_LISTS[word]]
+        elif word.upper() in _CODES:
+            selected = [entry for entry in entries.all if entry.code.lower() == word]
+        else:
+            return None
+        return Transactions(self._source.notes, name=word, transactions=tuple(selected))
+
+    def _programme(self) -> Found:
+        source = self._source
+        if source.state:
+            return programme_of(source.state, source.notes)
+        assets = self._assets("assets", source.assets)
+        notes = (*source.state_notes, "The programme needs that state, so this lists the assets.")
+        return Matches(notes, name="assets", matches=assets.matches if assets else ())
+
+    def _party(self, id_: str) -> Match:
+        facts = self._source.roles.get(id_), self._source.parties[id_]
+        return Match(id_, ": ".join(filter(None, facts)))
+
+    def _some(self, name: str, entries: list[Entry]) -> Found | None:
+        if len(entries) > 1:
+            return Transactions(self._source.notes, name=name, transactions=tuple(entries))
+        return entries[0] if entries else None
+
+    def _matches(self, name: str, matches: Iterable[Match]) -> Matches | None:
+        listed = tuple(matches)
+        return Matches(self._source.notes, name=name, matches=listed) if listed else None
+
+    def _hint(self, name: str) -> str:
+        source = self._source
+        if re.fullmatch(r"[-0-9.,]+", name):
+            return f"Its last block is {source.height}."
+        sender, mark, number = name.replace(":", "#").partition("#")
+        if mark and sender in source.parties:
+            sent = self._entries.sent_by(sender)
+            return (
+                f"The last request of {sender} is {sent[-1].id}."
+                if sent
+                else f"{sender} sent none."
+            )
+        ids = [*source.parties]
+        if not mark:
+            ids += [*source.assets, *source.subjects.owners]
+        if name.upper().startswith("E_"):
+            ids += _CODES
+        known = {full.casefold(): id_ for id_, full in source.parties.items() if full}
+        known |= {id_.casefold(): id_ for id_ in ids}
+        near = [key for key in known if sender.casefold() in key]
+        near += get_close_matches(sender.casefold(), known)
+        outcomes = tuple(dict.fromkeys((*get_args(Outcome), "failed", "unsettled")))
+        nearest = [word for word in (*_LISTS, *outcomes) if is_mistyped(name, word)]
+        nearest += dict.fromkeys(known[key] + mark + number for key in near)
+        hint = f"The nearest names: {', '.join(nearest[:5])}. " if nearest else ""
+        groups = {
+            "For a list, use one of": _LISTS,
+            "By outcome": outcomes,
+            "Parties": first_names(source.parties),
+            "Assets": first_names(source.assets),
+        }
+        return f"{hint}{'. '.join(by_group(groups))}."
+
+
+def _narrowed(found: Found, noun: str) -> Found:
+    """Restricts a list to one kind of business, for a name such as ``slowest payments``."""
+    types = TYPE_LISTS.get(noun.removesuffix("s") + "s")
+    if types and isinstance(found, Transactions) and found.name in ("slowest", *_OUTCOMES):
+        own = (entry for entry in found.transactions if entry.type in types)
+        return replace(found, transactions=tuple(own))
+    return found
+
+
+def _named(name: str, aliases: Mapping[str, Sequence[str]]) -> list[str]:
+    """The ids that equal ``name``, or else differ only in case, or else have it as an alias."""
+    if name in aliases:
+        return [name]
+    folded = name.casefold()
+    spellings = folded, folded.replace(" ", "-")
+    if ids := [id_ for id_ in aliases if id_.casefold() in spellings]:
+        return ids
+    return [
+        id_
+        for id_, others in aliases.items()
+        if name and others and folded in map(str.casefold, others)
+    ]

@@ -1,0 +1,306 @@
+"""A stored chain with what is needed to read it: its genesis, names, units and calendar."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from datetime import datetime
+from decimal import Decimal
+from functools import cached_property
+from pathlib import Path
+from threading import RLock
+from typing import Final
+
+import msgspec
+
+from chainsim.chain import lookup
+from chainsim.chain.browse import traced
+from chainsim.chain.browse.days import Days
+from chainsim.chain.browse.values import Amount
+from chainsim.chain.database import Database, opened
+from chainsim.chain.lookup import HeaderRow, ReceiptRow, RequestRow
+from chainsim.chain.origin import Origin, read_origin
+from chainsim.chain.schema import NO_LEDGER
+from chainsim.chain.state import LedgerState, NoState, read_state
+from chainsim.results import run_folder
+from chainsim.results.fork.wording import headline, scope_with_holders
+from chainsim.results.summary import RunSummary
+from chainsim.support.text.amounts import Units, unit_of
+from chainsim.support.text.moments import Clock
+from chainsim.support.text.prose import sentences
+from chainsim.support.text.subjects import DEFINING, Subjects
+from consensus.declaration import Declaration
+from consensus.protocol import PROTOCOLS, declaration_of
+from nodes.ledger import kinds
+from nodes.ledger import transactions as tx
+from nodes.ledger.currencies import places_of
+from nodes.ledger.genesis import Genesis
+from nodes.ledger.issuance.series import from_body
+from nodes.ledger.records import Party, Series
+from scenarios.market.genesis_spec import plain_role
+from scenarios.market.party_names import name_key
+
+_DAMAGE: Final = (msgspec.MsgspecError, LookupError, TypeError, ValueError, OverflowError)
+"""The errors that values of the wrong type or form in a database lead to."""
+_HORIZON_US: Final = 100 * 365 * 86_400 * 10**6
+"""A later time, which a sender may state as a deadline, gets no date."""
+
+
+class Source:
+    """A run's or a validator's chain. Read its properties only within ``reading``."""
+
+    database: Database
+
+    def __init__(
+        self,
+        path: Path,
+        name: str,
+        old_genesis: Callable[[], Genesis],
+        summary: RunSummary | None = None,
+        began_us: int | None = None,
+        damage: Sequence[str] = (),
+    ) -> None:
+        """``path`` is the database, and ``old_genesis`` is called if that has no genesis. For a
+        deployment, ``began_us`` is the block time 0 in microseconds since 1970, and ``damage``
+        describes the damaged files of its validator."""
+        self._damage: Final = damage
+        self.name: Final = name
+        self.summary: Final = summary
+        self.trace: Final = path.with_name(run_folder.TRACE)
+        self.is_collected: Final = path.with_name(run_folder.GENESIS).is_file()
+        """Whether it is a deployment's run, whose trace counts from another start than blocks."""
+        # Release 0.9.0 stored no database for a run of the protocol alone.
+        self._path: Final = None if summary and summary.schedule else path
+        self._old_genesis: Final = old_genesis
+        self._began_us: Final = began_us
+        self._lock: Final = RLock()
+        self._is_open = False
+
+    @contextmanager
+    def reading(self) -> Iterator[None]:
+        """Keeps ``database`` open; inner blocks share the connection. Raises ``Unreadable``."""
+        with self._lock:
+            if self._is_open:
+                yield
+                return
+            with opened(self._path, *_DAMAGE, check=None) as self.database:
+                self._is_open = True
+                try:
+                    yield
+                finally:
+                    self._is_open = False
+
+    @cached_property
+    def origin(self) -> Origin | None:
+        return read_origin(self.database)
+
+    @cached_property
+    def genesis(self) -> Genesis:
+        return self.origin.genesis if self.origin else self._old_genesis()
+
+    @cached_property
+    def _state(self) -> LedgerState | NoState:
+        try:
+            return read_state(self.database, self.origin)
+        except NoState as reason:
+            return reason
+
+    @property
+    def state(self) -> LedgerState | None:
+        """The state after the last block. It may take executing the chain, so lists avoid it."""
+        return None if isinstance(self._state, NoState) else self._state
+
+    @property
+    def state_notes(self) -> tuple[str, ...]:
+        """The notes of a page that reads ``state``, which say if there is none."""
+        if self.state:
+            return self.notes
+        lack = f"The ledger's state is unknown, because {self._state}."
+        return (*self.notes, f"{lack} Licences and later changes of terms are not shown.")
+
+    @cached_property
+    def protocol(self) -> Declaration | None:
+        """The declaration of a built-in protocol. A user's protocol is never imported."""
+        named = self.origin or self.summary
+        return declaration_of(named.protocol) if named and named.protocol in PROTOCOLS else None
+
+    @property
+    def view_word(self) -> str:
+        """The protocol's name for a view, such as round or term."""
+        return self.protocol.words.get("view", "view") if self.protocol else "view"
+
+    @cached_property
+    def headers(self) -> dict[int, HeaderRow]:
+        return lookup.headers(self.database)
+
+    @cached_property
+    def height(self) -> int:
+        return max(self.headers, default=0)
+
+    @property
+    def end_us(self) -> int:
+        """The latest block time up to which the chain is known."""
+        if self.summary and not self.is_collected:
+            return self.summary.virtual_time_us
+        return self._last_block_us
+
+    @property
+    def _last_block_us(self) -> int:
+        return self.headers[self.height].time_us if self.headers else 0
+
+    @cached_property
+    def log_references(self) -> dict[tuple[int, int], str]:
+        """The references in a replayed log, by the height and position of their transactions."""
+        if not self.database.columns("log"):
+            return {}
+        rows = self.database.rows("log", ("height", "position", "reference"))
+        return {(height, position): reference for height, position, reference in rows}
+
+    @property
+    def missing_blocks(self) -> int:
+        return self.height - len(self.headers)
+
+    @cached_property
+    def notes(self) -> tuple[str, ...]:
+        """The limits that apply to everything in this chain."""
+        notes, summary = [], self.summary
+        if summary is None and self._began_us is None:
+            notes.append(f"without a readable {run_folder.SUMMARY}, forks and faults are unknown")
+        elif summary and summary.schedule:
+            notes.append(f"there are no blocks, because {NO_LEDGER}")
+        elif summary and summary.fork:
+            where = scope_with_holders(summary.fork)
+            notes.append(f"{headline(summary.fork)}. This shows it {where}")
+        elif summary and summary.has_unrecorded_fork:
+            notes.append("the ledger forked, and this run did not record which branch it stored")
+        if self.missing_blocks:
+            notes.append(
+                f"this copy lacks {self.missing_blocks:,} of {self.height:,} blocks. Their "
+                "transactions are not shown, and opening balances include their effects"
+            )
+        notes += (f"warning: {damage}" for damage in self._damage)
+        return tuple(sentences([note]) for note in notes)
+
+    @cached_property
+    def _definitions(self) -> list[ReceiptRow]:
+        return lookup.accepted(self.database, {*DEFINING, "DVP_PROPOSE", "PARTY_REGISTER"})
+
+    @property
+    def _state_after_gap(self) -> LedgerState | None:
+        """The state, if blocks are missing. Otherwise the receipts tell all that never changes,
+        such as names and owners, and nothing has to be executed for it."""
+        return self.state if self.missing_blocks else None
+
+    @cached_property
+    def subjects(self) -> Subjects:
+        subjects = Subjects.of(self.genesis)
+        if state := self._state_after_gap:
+            units = {id_: unit_of(series) for id_, series in self.assets.items() if series}
+            owners = {
+                account.id: account.owner for account in state.entries(kinds.ACCOUNT).values()
+            }
+            subjects = Subjects(Units(units, subjects.units.decimals), owners)
+        for receipt in self._definitions:
+            subjects.learn(receipt.body)
+        return subjects
+
+    @cached_property
+    def _registered(self) -> list[Party | tx.PartyRegister]:
+        if state := self._state_after_gap:
+            return list(state.entries(kinds.PARTY).values())
+        later = (row.body for row in self._definitions if isinstance(row.body, tx.PartyRegister))
+        return [*self.genesis.parties, *later]
+
+    @cached_property
+    def parties(self) -> dict[str, str]:
+        """The full name of every party, or an empty string."""
+        names = {seat.id: "" for seat in self.genesis.validators}
+        names |= {party.id: party.name for party in self._registered}
+        # A validator's label is unsigned, so it may neither replace a name nor take another's.
+        taken = {name_key(name) for name in names.values() if name}
+        for node in self.summary.nodes if self.summary else ():
+            key = name_key(node.name)
+            is_free = key not in taken and (key == node.id or key not in names)
+            if is_free and names.get(node.id) == "":
+                names[node.id] = node.name
+        return names
+
+    @cached_property
+    def roles(self) -> dict[str, str]:
+        """The role of every party, as a scenario names it."""
+        return {party.id: plain_role(party.role) for party in self._registered}
+
+    def is_shadowed(self, account: str) -> bool:
+        """Whether an account has the id of a party that doesn't own it."""
+        return account in self.parties and self.subjects.owners.get(account, account) != account
+
+    def party_target(self, party: str) -> str:
+        """The name by which a link opens a party."""
+        return f"party {party}" if self.is_shadowed(party) else f"account {party}"
+
+    @cached_property
+    def assets(self) -> dict[str, Series | None]:
+        """Every series with its terms as they were defined, and then every currency."""
+        assets: dict[str, Series | None] = {series.id: series for series in self.genesis.series}
+        for receipt in self._definitions:
+            if isinstance(receipt.body, tx.SeriesDefine):
+                assets[receipt.body.id] = from_body(receipt.body)
+        if state := self._state_after_gap:
+            assets |= {series.id: series for series in state.entries(kinds.SERIES).values()}
+        return assets | dict.fromkeys(self.genesis.currencies)
+
+    def amount(self, minor: int, asset: str) -> Amount:
+        units = self.subjects.units
+        places = places_of(units.series.get(asset, asset), units.decimals)
+        return Amount(minor, Decimal(f"{minor:d}E-{places}"), asset)
+
+    @cached_property
+    def requests(self) -> list[RequestRow]:
+        """The requests that fell due, as their clients saw them."""
+        if self.database.columns("requests"):
+            rows = map(RequestRow._make, self.database.rows("requests", RequestRow._fields))
+            return [row for row in rows if row.outcome != "not-due"]
+        # The first releases have these times only in their traces.
+        return traced.requests(self.trace)
+
+    @cached_property
+    def request_of(self) -> dict[str | None, RequestRow]:
+        """The requests that were sent, by their hash."""
+        return {request.digest: request for request in self.requests if request.digest}
+
+    def executed_us(self, height: int) -> int | None:
+        """When a block was first executed. Its own time may be from before an outage."""
+        for receipt in lookup.receipts(self.database, height=height):
+            request = self.request_of.get(receipt.digest)
+            if request and request.executed_us is not None and request.code == receipt.code:
+                return request.executed_us
+        return None if self.is_collected else self.headers[height].time_us
+
+    @cached_property
+    def _trace_began_us(self) -> int | None:
+        """Like ``began_us``, for the times of a trace."""
+        if self.is_collected and "from_at" in self.database.columns("service"):
+            for at_us, stamp in self.database.rows("service", ("from_us", "from_at")):
+                if stamp and " " in stamp:  # early releases stored only a date, or nothing
+                    return round(datetime.fromisoformat(stamp).timestamp() * 10**6) - int(at_us)
+        return self._began_us
+
+    def moment(self, at_us: int, *, is_traced: bool = False) -> tuple[str, str]:
+        """The date, if any, and the time to the millisecond, of a block or of a trace's record."""
+        if not 0 <= at_us < _HORIZON_US:
+            return "", f"{at_us // 10**6:,} s"
+        began_us = self._trace_began_us if is_traced else self._began_us
+        if began_us is not None:
+            real = datetime.fromtimestamp((began_us + at_us) / 10**6).astimezone()
+            return f"{real:%A %Y-%m-%d}", f"{real:%H:%M:%S.%f}"[:-3]
+        date = self._days.date_text(at_us, max(self.end_us, self._last_block_us))
+        if self._days.clock.is_real:
+            return date, self._days.clock.time(at_us, exact=True)[:-3]
+        if is_traced and self.is_collected:  # such a time can't be compared with a block's
+            date = ""
+        return date, f"{at_us // 1000 / 1000:,.3f} s"
+
+    @cached_property
+    def _days(self) -> Days:
+        planned = self.summary.clock if self.summary and not self.is_collected else Clock()
+        return Days(self.database, self.genesis, planned)

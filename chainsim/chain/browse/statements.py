@@ -1,0 +1,125 @@
+"""Reads the statements of accounts from a stored chain."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterator
+from functools import cached_property
+from typing import TYPE_CHECKING, Final
+
+from chainsim.chain import lookup
+from chainsim.chain.browse.entries import Entries, id_of
+from chainsim.chain.browse.statement_values import Amount, Reservation, Statement, StatementLine
+from chainsim.chain.browse.values import Holding
+from chainsim.chain.lookup import ReceiptRow
+from chainsim.support.text.prose import first_few
+from nodes.ledger import kinds
+from nodes.ledger.receipts import NETTING, Posting
+
+if TYPE_CHECKING:
+    from chainsim.chain.browse.deal_book import DealBook
+
+
+class Statements:
+    """The statements of one chain."""
+
+    def __init__(self, entries: Entries) -> None:
+        self._entries: Final = entries
+        self._source: Final = entries.source
+
+    @cached_property
+    def _book(self) -> DealBook:
+        from chainsim.chain.browse.deal_book import DealBook
+
+        source = self._source
+        book = DealBook(source.genesis, source.subjects)
+        book.series.update(source.assets)
+        postings = defaultdict(list)
+        for row in lookup.postings(source.database):
+            postings[row.height, row.position].append(Posting(*row[2:]))
+        height = 0
+        for receipt in lookup.receipts(source.database):
+            if any(skipped not in source.headers for skipped in range(height + 1, receipt.height)):
+                book.date = None  # a missing block may have opened another day
+            height, place = receipt.height, (receipt.height, receipt.position)
+            book.add(receipt, postings.pop(place, ()), source.log_references.get(place, ""))
+        return book
+
+    @cached_property
+    def _reservations(self) -> dict[tuple[str, str], list[Reservation]]:
+        """The open reservations by account and asset."""
+        source, state, owners = self._source, self._source.state, self._source.subjects.owners
+        assert state is not None
+        reserved = defaultdict(list)
+        for trade in state.entries(kinds.DVP).values():
+            if trade.status == "ACCEPTED":
+                for leg in trade.legs:
+                    terms = trade.id, owners.get(leg.target), source.amount(leg.amount, leg.asset)
+                    reserved[leg.source, leg.asset].append(Reservation("trade", *terms))
+        for (*_, id_, account), order in state.entries(kinds.PLACEMENT).items():
+            offer = state.get(kinds.OFFER, id_)
+            series = source.assets[offer.series] if offer else None
+            issuer = owners.get(series.issuer_account) if series else None
+            amount = source.amount(order.reserved, order.asset)
+            reserved[account, order.asset].append(Reservation("offer", id_, issuer, amount))
+        return reserved
+
+    def of(
+        self, account: str, openings: Counter[str], stored: list[Holding]
+    ) -> Iterator[Statement]:
+        """Yields an account's statements, given its opening and its stored balances."""
+        database, amount = self._source.database, self._source.amount
+        changes: dict[tuple[str, int, int], Counter[str]] = defaultdict(Counter)
+        for row in lookup.postings(database, account=account):
+            changes[row.asset, row.height, row.position][row.partition] += row.delta
+        receipts = lookup.in_blocks_of(database, account)
+        closing = {holding.balance.asset: holding for holding in stored}
+        deals = defaultdict(list)
+        for deal in self._book.lines({account: openings}):
+            deals[deal.change.asset].append(deal)
+        state = self._source.state
+        record = state.get(kinds.ACCOUNT, account) if state else None
+        for asset in sorted({*openings, *closing, *deals, *(key[0] for key in changes)}):
+            opening = balance = openings[asset]
+            lines = []
+            for index, receipt in enumerate(receipts):
+                if parts := changes.get((asset, receipt.height, receipt.position)):
+                    balance += parts.total()
+                    name, text = self._cause(receipts, index, account, asset)
+                    totals = amount(parts.total(), asset), amount(balance, asset)
+                    place = receipt.height, receipt.time_us
+                    lines.append(
+                        StatementLine(*place, name, text, *totals, self._parts(parts, asset))
+                    )
+            end = closing.get(asset, Holding(account, None, amount(0, asset), {}))
+            yield Statement(
+                account,
+                asset,
+                amount(opening, asset),
+                tuple(lines),
+                end.balance,
+                end.partitions,
+                deals=tuple(deals[asset]),
+                reservations=tuple(self._reservations[account, asset]) if state else None,
+                custodian=record.custodian if record and record.custodian else None,
+            )
+
+    def _cause(
+        self, receipts: list[ReceiptRow], index: int, account: str, asset: str
+    ) -> tuple[str, str]:
+        """The name and the line of a receipt. A netting is told by the account's own payments."""
+        receipt, entries = receipts[index], self._entries
+        if receipt.type != NETTING:
+            return id_of(receipt), entries.line(receipt)
+        own = []
+        for payment in receipts[index + 1 : index + 1 + int(receipt.data["payments"])]:
+            data = payment.data
+            if data["asset"] == asset and account in (data["source"], data["target"]):
+                own.append(payment)
+        names = [id_of(entries.outcomes.opener(payment)) for payment in own]
+        if len(own) == 1:
+            return names[0], entries.line(own[0])
+        return id_of(receipt), f"the net amount of {', '.join(first_few(names))}"
+
+    def _parts(self, parts: Counter[str], asset: str) -> dict[str, Amount]:
+        return {name: self._source.amount(minor, asset) for name, minor in parts.items() if minor}

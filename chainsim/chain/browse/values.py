@@ -1,0 +1,257 @@
+"""The values that browsing returns. Their fields are the contract of ``show FOLDER --json``.
+
+Hashes are hexadecimal, and times are microseconds from the start. None means unknown.
+"""
+
+# The values of statements are imported from here too.
+# mypy: implicit-reexport
+
+from __future__ import annotations
+
+import datetime
+from collections.abc import Callable, Iterator
+from typing import Any, Final, Literal
+
+import msgspec
+
+from chainsim.chain.browse.layout import Screen, notebook_html, text_lines
+from chainsim.chain.browse.statement_values import Amount, Statement
+
+ROWS: Final = 20
+"""The number of rows to which a screen cuts a long list."""
+_REMEDY: Final = "the attributes have all"
+
+Outcome = Literal[
+    "settled",
+    "accepted",
+    "waiting",
+    "refused",
+    "repeated",
+    "expired",
+    "cancelled",
+    "lapsed",
+    "unfilled",
+    "unordered",
+    "unknown",
+]
+"""The state of a transaction after the last block; docs/reference/browsing.md defines each."""
+
+
+class Shown(msgspec.Struct, frozen=True, dict=True, tag_field="kind", tag=str.lower):
+    """A value that prints as its screen."""
+
+    notes: tuple[str, ...]
+    """Caveats on the value, such as the branch of a fork that it belongs to."""
+
+    def draw_with(self, draw: Callable[[Shown, int | None], Screen]) -> None:
+        """Set the function behind ``screen``, which needs the chain's calendar and names."""
+        self.__dict__["_draw"] = draw
+
+    def screen(self, limit: int | None = ROWS) -> Screen:
+        """The value in words, with about ``limit`` rows of each list, or with all."""
+        if "_draw" not in self.__dict__:  # a copy has only the fields
+            return Screen(super().__repr__(), ())
+        screen: Screen = self.__dict__["_draw"](self, limit)
+        return screen
+
+    def __repr__(self) -> str:
+        return "\n".join(line for line, _ in text_lines(self.screen(), 80, _REMEDY))
+
+    def _repr_html_(self) -> str:
+        return notebook_html(self.screen(), _REMEDY)
+
+
+class Entry(msgspec.Struct, frozen=True, kw_only=True):
+    """A transaction, an action of the ledger itself, or a request that reached no block."""
+
+    id: str
+    """The name that opens it: ``SENDER#NUMBER``, or else ``HEIGHT.POSITION``."""
+    sender: str
+    type: str
+    line: str
+    """The request in business terms."""
+    outcome: Outcome
+    code: str = ""
+    """The receipt's code. OK means that the ledger accepted it, and not that it was paid."""
+    reason: str = ""
+    """Why it has this outcome, in words."""
+    hash: str | None = None
+    height: int | None = None
+    position: int | None = None
+    time_us: int | None = None
+    """The time of its block."""
+    wait_us: int | None = None
+    """The time from when it was due until its client had a result, or until the run's end."""
+    queued_us: int | None = None
+    """The time that it then spent in the ledger's queue, at most until the end of the run."""
+
+
+class Posting(msgspec.Struct, frozen=True):
+    """A change of the free, reserved, frozen or pledged part of a balance."""
+
+    account: str
+    partition: str
+    change: Amount
+
+
+class Event(msgspec.Struct, frozen=True):
+    """A moment in a transaction's life."""
+
+    at_us: int | None
+    kind: str
+    text: str
+    see: str = ""
+    """The name of the block or transaction in which it happened, if any."""
+
+
+class Transaction(Shown, frozen=True, kw_only=True):
+    """An ``Entry``, whose fields it repeats, with its postings and its life."""
+
+    id: str
+    sender: str
+    type: str
+    line: str
+    outcome: Outcome
+    code: str
+    reason: str
+    hash: str | None
+    height: int | None
+    position: int | None
+    time_us: int | None
+    wait_us: int | None
+    queued_us: int | None
+    references: tuple[str, ...] = ()
+    cosigners: tuple[str, ...] = ()
+    body: dict[str, Any] | None = None
+    postings: tuple[Posting, ...] = ()
+    """Those of its own receipt. A later settlement has its own, and ``life`` names it."""
+    waits_us: dict[str, int] = {}
+    """The parts of ``wait_us``, named like the columns of the table ``requests``."""
+    life: tuple[Event, ...] = ()
+    held: str = ""
+    """A phrase on the step or absent party that it waited for; empty if none is on record."""
+
+
+class Block(Shown, frozen=True, kw_only=True):
+    """A block's header, its signers, and its receipts in the order of execution."""
+
+    height: int
+    hash: str
+    parent: str
+    time_us: int
+    proposed_us: int | None
+    """The time in its proposal. An empty block's own time is that of its parent."""
+    epoch: int
+    view: int
+    batch_digest: str
+    transactions_root: str
+    receipts_root: str
+    state_root: str
+    proposer: str | None
+    signers: tuple[str, ...]
+    validators: tuple[str, ...]
+    transactions: tuple[Entry, ...]
+    actions: tuple[Entry, ...]
+    """The ledger's own actions, such as settling queued payments."""
+
+
+class BlockLine(msgspec.Struct, frozen=True):
+    """A block in a list."""
+
+    height: int
+    hash: str
+    time_us: int
+    epoch: int
+    view: int
+    transaction_count: int
+
+
+class LeaderChange(msgspec.Struct, frozen=True):
+    """A change of view just before the block at ``height``."""
+
+    height: int
+    view: int
+    leader: str | None
+    cause: str
+
+
+class Blocks(Shown, frozen=True, kw_only=True):
+    """A chain's blocks, or a range of them. It can be used like the tuple ``blocks``."""
+
+    blocks: tuple[BlockLine, ...]
+    leader_changes: tuple[LeaderChange, ...]
+
+    def __len__(self) -> int:
+        return len(self.blocks)
+
+    def __iter__(self) -> Iterator[BlockLine]:
+        return iter(self.blocks)
+
+    def __getitem__(self, index: int) -> BlockLine:
+        return self.blocks[index]
+
+
+class Transactions(Shown, frozen=True, kw_only=True):
+    """The transactions that a name such as ``refused`` or ``slowest`` selects."""
+
+    name: str
+    transactions: tuple[Entry, ...]
+
+
+class Holding(msgspec.Struct, frozen=True):
+    """An account's balance of one asset after the last block."""
+
+    account: str
+    owner: str | None
+    balance: Amount
+    partitions: dict[str, Amount]
+
+
+class Account(Shown, frozen=True, kw_only=True):
+    """The statements of an account, or of all accounts of a party."""
+
+    id: str
+    owner: str | None
+    name: str
+    """The owner's full name, if it has one."""
+    statements: tuple[Statement, ...]
+    transactions: tuple[Entry, ...]
+    """For a party, everything that it sent."""
+    licence: str | None = None
+    """The state of the owner's licence, if it is an exchange."""
+
+
+class Asset(Shown, frozen=True, kw_only=True):
+    """A currency or a series, with its holders from the largest down."""
+
+    id: str
+    terms: dict[str, Any]
+    """The fields of a series, with its conventions as ``terms``; empty for a currency."""
+    supply: Amount
+    holders: tuple[Holding, ...]
+    reserves: Amount | None = None
+    """A commodity's unencumbered stock on the date ``attested``, less later redemptions."""
+    attested: datetime.date | None = None
+    redeemed: bool | None = None
+    """Whether debt has been repaid at maturity."""
+
+
+class Balances(Shown, frozen=True, kw_only=True):
+    """All balances other than zero, after the block at ``height``."""
+
+    height: int
+    holdings: tuple[Holding, ...]
+
+
+class Match(msgspec.Struct, frozen=True):
+    """A name that can be opened, and what it stands for."""
+
+    name: str
+    text: str
+
+
+class Matches(Shown, frozen=True, kw_only=True):
+    """The things that a name may mean, or all parties or assets."""
+
+    name: str
+    matches: tuple[Match, ...]

@@ -1,0 +1,158 @@
+"""Exports a run's ledger as a double-entry journal that beancount's ``bean-check`` accepts.
+
+Each receipt with postings becomes a transaction on its business date. Minted and burned amounts
+balance against ``Equity:Issued``, genesis balances against ``Equity:Opening``. The journal ends by
+asserting every account's final balance. Currencies are in major units, other assets in minor units.
+"""
+
+from __future__ import annotations
+
+import datetime
+import re
+from collections.abc import Callable, Iterable, Iterator
+from decimal import Decimal
+
+from chainsim.chain.entries import Chain, Entry, Taxed
+from chainsim.support.text.foreign import harmless
+from scenarios.units import NO_DECIMALS, Decimals, places_of
+
+ISSUED = "Equity:Issued"
+OPENING = "Equity:Opening"
+TOLERANCE = "~ 0.001"
+"""Tolerance of balance assertions; beancount's default would accept an error of one paisa."""
+_MAX_COMMODITY_LENGTH = 24
+_KEYWORDS = ("TRUE", "FALSE", "NULL")
+"""Keywords that beancount rejects as commodity names."""
+_PARTITIONS = ("Free", "Reserved", "Frozen", "Pledged")
+
+
+def journal(
+    chain: Chain,
+    title: str,
+    start: datetime.date,
+    currencies: Iterable[str],
+    decimals: Decimals = NO_DECIMALS,
+) -> str:
+    """The chain as a Beancount journal. Accounts open the day before ``start``, the first day."""
+    places = {code: places_of(code, decimals) for code in currencies}
+    names = _Names(chain, places)
+    first = (start - datetime.timedelta(days=1)).isoformat()
+    opening = chain.opening()
+    lines = [f'option "title" "{_quoted(title)}"', ""]
+    owners = {names.account(key): key[0].partition("/")[0] for key in names.keys}
+    for account in names.accounts():
+        lines.append(f"{first} open {account}")
+        if holder := chain.party_names.get(owners.get(account, "")):
+            lines.append(f'  holder: "{_quoted(holder)}"')
+    lines += ["", f'{first} * "genesis"']
+    for key, amount in sorted(opening.items()):
+        lines.append(names.posting(key, amount))
+        lines.append(f"  {OPENING}  {names.amount(key[1], -amount)}")
+    last = first
+    for entry in chain.entries:
+        if entry.postings:
+            last = entry.day or first
+            lines += ["", *_transaction(entry, last, names)]
+    for owed in chain.taxed:
+        lines += ["", *_withholding(owed, names)]
+    after = (datetime.date.fromisoformat(last) + datetime.timedelta(days=1)).isoformat()
+    lines.append("")
+    for key in sorted(names.keys):
+        number, commodity = names.parts(key[1], chain.balances.get(key, 0))
+        tolerance = TOLERANCE if places_of(key[1], decimals) < 3 else "~ 0"
+        lines.append(f"{after} balance {names.account(key)}  {number} {tolerance} {commodity}")
+    return "\n".join(lines) + "\n"
+
+
+def _transaction(entry: Entry, day: str, names: _Names) -> Iterator[str]:
+    who = entry.sender or "the ledger"
+    yield f'{day} * "{_quoted(who)}" "{entry.type}"'
+    yield f"  height: {entry.height}"
+    yield f"  position: {entry.position}"
+    for account, asset, partition, delta in entry.postings:
+        yield names.posting((account, asset, partition), delta)
+    for asset, amount in entry.minted:
+        yield f"  {ISSUED}  {names.amount(asset, -amount)}"
+
+
+def _withholding(owed: Taxed, names: _Names) -> Iterator[str]:
+    """A ``custom`` entry with the gross, tax and net of one holder's coupon or redemption."""
+    subject = (owed.kind, owed.series, owed.reference, owed.creditor)
+    yield f"{owed.due_date} custom " + " ".join(f'"{_quoted(it)}"' for it in subject)
+    yield f'  outcome: "{_quoted(owed.outcome)}"'
+    for name, minor in (("gross", owed.amount), ("tax", owed.tax), ("net", owed.net)):
+        yield f"  {name}: {names.amount(owed.currency, minor)}"
+
+
+class _Names:
+    """Maps account and asset ids to names in beancount's restricted alphabet."""
+
+    def __init__(self, chain: Chain, places: dict[str, int]) -> None:
+        self._places = places
+        self.keys = {*chain.balances, *chain.opening()}
+        for entry in chain.entries:
+            self.keys.update((account, asset, part) for account, asset, part, _ in entry.postings)
+        assets = sorted({asset for _, asset, _ in self.keys} | {it.currency for it in chain.taxed})
+        self._commodities = _unique(assets, _commodity, _MAX_COMMODITY_LENGTH)
+        self._accounts = _unique(sorted({account for account, _, _ in self.keys}), _account)
+
+    def accounts(self) -> list[str]:
+        """All account names, including the two equity accounts."""
+        return [ISSUED, OPENING, *sorted({self.account(key) for key in self.keys})]
+
+    def account(self, key: tuple[str, str, str]) -> str:
+        """The name of (account, asset, partition), such as ``Assets:Exchange-a:Bonds:Free``."""
+        account, _, partition = key
+        return f"Assets:{self._accounts[account]}:{partition.capitalize()}"
+
+    def amount(self, asset: str, minor: int) -> str:
+        """Formats an amount with its commodity; currencies get their decimals."""
+        return " ".join(self.parts(asset, minor))
+
+    def parts(self, asset: str, minor: int) -> tuple[str, str]:
+        return f"{Decimal(minor).scaleb(-self._places.get(asset, 0)):f}", self._commodities[asset]
+
+    def posting(self, key: tuple[str, str, str], delta: int) -> str:
+        return f"  {self.account(key)}  {self.amount(key[1], delta)}"
+
+
+def _commodity(asset: str) -> str:
+    """A valid commodity name: capitals, digits and ``'._-``, from a letter to a letter or digit."""
+    name = re.sub(r"[^A-Z0-9'._-]", "-", asset.upper())
+    if not name[:1].isalpha() or name in _KEYWORDS:
+        name = f"A{name}"
+    return name[:_MAX_COMMODITY_LENGTH].rstrip("'._-").ljust(2, "X")
+
+
+def _account(account: str) -> str:
+    """A valid account name: each component has letters, digits and hyphens, and is capitalised.
+
+    A component named like a partition gets a suffix. Otherwise the account ``a/free`` would count
+    towards the free balance of ``a``.
+    """
+    parts = [re.sub(r"[^A-Za-z0-9-]", "-", part) for part in account.split("/")]
+    parts = [part[:1].upper() + part[1:] if part[:1].isalnum() else f"X{part}" for part in parts]
+    return ":".join(f"{part}-" if part in _PARTITIONS else part for part in parts)
+
+
+def _unique(
+    names: Iterable[str], convert: Callable[[str], str], longest: int | None = None
+) -> dict[str, str]:
+    """Maps each name to ``convert(name)``, with a numeric suffix where results collide."""
+    found: dict[str, str] = {}
+    taken: set[str] = set()
+    for name in names:
+        word = convert(name)
+        count = 1
+        while word in taken:
+            count += 1
+            end = f"-{count}"
+            word = convert(name)[: longest and longest - len(end)] + end
+        taken.add(word)
+        found[name] = word
+    return found
+
+
+def _quoted(text: str) -> str:
+    text = harmless(text)
+    return text.replace("\\", "\\\\").replace('"', '\\"')

@@ -1,0 +1,185 @@
+"""Derives anti-money-laundering reports for the Financial Monitoring Unit from a chain.
+
+A firm reports on its own and its clients' accounts. It files a currency transaction report (CTR)
+for each ``physical`` CASH_MINT or CASH_BURN that reaches the threshold. It files a suspicious
+transaction report (STR) when smaller ones on one account reach that sum within a business day
+(structuring).
+
+Reports go to ``private/fmu/`` beside the run folder, readable only by their owner. No block, trace,
+summary, HTML report or ``chain.sqlite`` reveals that they exist. The rules are this simulator's;
+the format is goAML's (``goaml_xml``).
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterable
+from functools import partial
+from pathlib import Path
+from typing import Final
+from urllib.parse import quote
+
+import msgspec
+
+from chainsim.chain.entries import Chain, Entry
+from chainsim.chain.export.goaml_settings import Settings, decimals
+from chainsim.support.exit_codes import Refused
+from chainsim.support.output_files import write_private
+from nodes.ledger.calendar import ONE_DAY
+from nodes.ledger.genesis import Genesis
+from nodes.ledger.records import UNKNOWN_COUNTRY
+
+PHYSICAL: Final = ("CASH_MINT", "CASH_BURN")
+_BANKS: Final = ("dealer", "sbp")
+PRIVATE: Final = Path("private") / "fmu"
+
+
+class Client(msgspec.Struct, frozen=True):
+    """An account that a report is about, its owner, and the firm that keeps it."""
+
+    account: str
+    owner: str
+    firm: str
+    firm_number: int
+    """The firm's position in the list of all parties, from 1."""
+    opened: str
+    is_person: bool = False
+    country: str = "PK"
+    at_bank: bool = True
+
+
+class Report(msgspec.Struct, frozen=True):
+    """A currency (CTR) or suspicious (STR) transaction report on one account's cash for one day."""
+
+    client: Client
+    code: str
+    day: str
+    entries: tuple[Entry, ...]
+    balance: int
+    """The account's balance in minor units after the last reported transaction."""
+    currency: str = "PKR"
+    decimals: int = 2
+    settings: Settings = Settings()
+
+    @property
+    def firm_number(self) -> int:
+        return self.settings.firms.get(self.client.firm, self.client.firm_number)
+
+    @property
+    def firm(self) -> str:
+        return self.client.firm
+
+    @property
+    def name(self) -> str:
+        first = self.entries[0]
+        return f"{self.code}-{self.day or 'before'}-{first.height}-{first.position}.xml"
+
+
+def reports(chain: Chain, genesis: Genesis, settings: Settings | None = None) -> list[Report]:
+    """The reports due: large cash (CTR) first, then suspicious (STR). Raises ``Refused``."""
+    settings = settings or Settings()
+    currency = settings.currency or genesis.currency
+    if currency not in genesis.currencies:
+        raise Refused(f"the run has no {currency}, only {', '.join(genesis.currencies)}")
+    if currency not in cash_currencies(chain):
+        return []
+    places = decimals(currency, genesis)
+    threshold = settings.threshold_in(currency).scaleb(places)
+    new = partial(Report, currency=currency, decimals=places, settings=settings)
+    clients = _Clients(genesis)
+    balances = Counter(_cash(chain.opening().items(), currency))
+    small: dict[tuple[str, str], Report] = {}
+    found = []
+    for entry in chain.entries:
+        clients.read(entry)
+        balances.update(_cash((((p[0], p[1], p[2]), p[3]) for p in entry.postings), currency))
+        if _cash_currency(entry) != currency:
+            continue
+        account = str(entry.body["account"])
+        client, balance = clients.of(account), balances[account]
+        if minor_units(entry) >= threshold:
+            found.append(new(client, "CTR", entry.day, (entry,), balance))
+        else:
+            before = small.get((account, entry.day))
+            entries = (*(before.entries if before else ()), entry)
+            small[account, entry.day] = new(client, "STR", entry.day, entries, balance)
+    for report in small.values():
+        if len(report.entries) > 1 and sum(map(minor_units, report.entries)) >= threshold:
+            found.append(report)
+    return found
+
+
+def cash_currencies(chain: Chain) -> set[str]:
+    """The currencies in which banknotes were paid in or out."""
+    return set(map(_cash_currency, chain.entries)) - {""}
+
+
+def _cash_currency(entry: Entry) -> str:
+    """The currency of a banknote deposit or withdrawal; "" for any other entry."""
+    amount = entry.body.get("amount")
+    is_cash = entry.type in PHYSICAL and entry.code == "OK" and entry.body.get("physical") is True
+    return str(amount["asset"]) if is_cash and isinstance(amount, dict) else ""
+
+
+def minor_units(entry: Entry) -> int:
+    """The amount of a cash deposit or withdrawal, in minor units."""
+    return int(entry.body["amount"]["amount"])
+
+
+def _cash(amounts: Iterable[tuple[tuple[str, str, str], int]], currency: str) -> dict[str, int]:
+    """The cash in minor units by account, summed over all partitions."""
+    found: Counter[str] = Counter()
+    for (account, asset, _), amount in amounts:
+        if asset == currency:
+            found[account] += amount
+    return found
+
+
+class _Clients:
+    """Tracks the owner and custodian of each account while the chain is read."""
+
+    def __init__(self, genesis: Genesis) -> None:
+        self._parties = {
+            p.id: (p.role == "investor", "-" if p.country == UNKNOWN_COUNTRY else p.country)
+            for p in genesis.parties
+        }
+        self._banks = {p.id for p in genesis.parties if p.role in _BANKS}
+        self._before = (genesis.first_business_day - ONE_DAY).isoformat()
+        self._accounts = {
+            account.id: (account.owner, account.custodian or account.owner, self._before)
+            for account in genesis.accounts
+        }
+
+    def read(self, entry: Entry) -> None:
+        """Records the party or account that an entry creates, if any."""
+        body = entry.body
+        if (entry.type, entry.code) == ("PARTY_REGISTER", "OK"):
+            country = str(body.get("country", "PK"))
+            self._parties[str(body["id"])] = (body["role"] == "investor", country)
+            if body["role"] in _BANKS:
+                self._banks.add(str(body["id"]))
+        elif (entry.type, entry.code) == ("ACCOUNT_OPEN", "OK"):
+            opened = entry.day or self._before
+            self._accounts[str(body["id"])] = (str(body["owner"]), entry.sender, opened)
+
+    def of(self, account: str) -> Client:
+        """The owner, custodian and opening date of an account."""
+        owner, firm, opened = self._accounts[account]
+        number = list(self._parties).index(firm) + 1
+        return Client(
+            account, owner, firm, number, opened, *self._parties[owner], firm in self._banks
+        )
+
+
+def write_reports(
+    found: list[Report], folder: Path, as_xml: Callable[[Report], bytes]
+) -> list[Path]:
+    """Write each goAML report into its firm's folder, with mode 0600. Raises ``OSError``."""
+    written = []
+    for report in found:
+        store = folder / quote(report.firm, safe="")  # a party may be called "a/../b"
+        store.mkdir(parents=True, exist_ok=True, mode=0o700)
+        path = store / report.name
+        write_private(path, as_xml(report))
+        written.append(path)
+    return written

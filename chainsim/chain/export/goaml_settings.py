@@ -1,0 +1,82 @@
+"""The settings of a goAML export: the threshold and the receiving authority's codes."""
+
+from __future__ import annotations
+
+import tomllib
+from decimal import Decimal
+from pathlib import Path
+from typing import Annotated, Final
+
+import msgspec
+
+from chainsim.support.exit_codes import Refused
+from nodes.ledger.genesis import Genesis
+from scenarios.units import places_of
+
+THRESHOLDS: Final = {"PKR": 2_000_000, "USD": 10_000, "EUR": 10_000}
+"""The default reporting thresholds, in major units."""
+
+Code = Annotated[str, msgspec.Meta(min_length=1, max_length=50)]
+UNKNOWN_CODE: Final = "-"
+
+
+class Codes(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """Values from the code lists that each financial intelligence unit defines for itself."""
+
+    cash_report: Code = "CTR"
+    suspicious_report: Code = "STR"
+    cash_indicators: Annotated[tuple[Code, ...], msgspec.Meta(min_length=1)] = (UNKNOWN_CODE,)
+    suspicious_indicators: Annotated[tuple[Code, ...], msgspec.Meta(min_length=1)] = (UNKNOWN_CODE,)
+    submission: Code = "E"
+    funds: Code = "CASH"
+    transaction_mode: Code = UNKNOWN_CODE
+    account_type: Code = UNKNOWN_CODE
+    account_status: Code = "A"
+    signatory_role: Code = UNKNOWN_CODE
+    gender: Code = UNKNOWN_CODE
+    identification: Code = UNKNOWN_CODE
+
+
+class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """The content of the file that ``export --settings`` names."""
+
+    currency: str | None = None
+    """The currency to report on. Left out: the chain's home currency."""
+    threshold: Decimal | None = None
+    """The smallest reportable amount, in major units."""
+    firms: dict[str, Annotated[int, msgspec.Meta(ge=1, lt=2**31)]] = {}
+    """The number under which each reporting party is registered with the authority."""
+    codes: Codes = Codes()
+
+    def threshold_in(self, currency: str) -> Decimal:
+        """The threshold in major units. Raises ``Refused`` if there is no default for it."""
+        if self.threshold is not None:
+            return self.threshold
+        if currency not in THRESHOLDS:
+            raise Refused(
+                f"the reporting threshold for {currency} is unknown: write it in a file, like "
+                "threshold = 10000, and add --settings FILE"
+            )
+        return Decimal(THRESHOLDS[currency])
+
+
+def decimals(currency: str, genesis: Genesis) -> int:
+    """The decimal places of a currency; under rules version 1, every currency has two."""
+    return places_of(currency, dict(genesis.decimals)) if genesis.rules.currency_decimals else 2
+
+
+def read_settings(path: Path) -> Settings:
+    """Load goAML settings from a TOML file. Raises ``Refused``."""
+    try:
+        document = tomllib.loads(path.read_text("utf-8-sig"), parse_float=Decimal)
+        settings = msgspec.convert(document, Settings)
+    except OSError as error:
+        raise Refused(f"can't read {path}: {error.strerror}") from None
+    except (ValueError, RecursionError, msgspec.MsgspecError) as error:
+        fields = ", ".join((*Settings.__struct_fields__[:-1], "and under [codes]"))
+        codes = ", ".join(Codes.__struct_fields__)
+        raise Refused(f"{path}: {error}; the settings are {fields} {codes}") from None
+    threshold = settings.threshold
+    if threshold is not None and not (threshold.is_finite() and 0 < threshold < 10**18):
+        raise Refused(f"{path}: threshold: expected an amount above zero, got {threshold}")
+    return settings

@@ -1,0 +1,65 @@
+"""The tables of a run's ``chain.sqlite`` as CSV files, for programs and statistics."""
+
+from __future__ import annotations
+
+import csv
+from collections.abc import Iterator
+from contextlib import ExitStack
+from pathlib import Path
+from typing import Final
+
+from chainsim.chain.database import Database, opened
+from chainsim.chain.schema import RUN_TABLES, Row
+from chainsim.support.output_files import replacing
+from chainsim.support.text.foreign import as_cell
+
+TABLES: Final = (
+    "blocks",
+    "transactions",
+    "receipts",
+    "postings",
+    "balances",
+    "votes",
+    "obligations",
+    "log",
+    "requests",
+    "service",
+    "settlements",
+    "liquidity",
+    "credit",
+    "party_names",
+)
+
+
+def tables(database: Database) -> Iterator[tuple[str, tuple[str, ...], Iterator[Row]]]:
+    """The name, header and rows of each table that a chain is exported as."""
+    for name in TABLES:
+        header = database.columns(name)
+        if header or name not in ("obligations", *RUN_TABLES):  # not every run has those
+            yield name, header, database.rows(name)
+
+
+def write_tables(chain: Path | None, folder: Path) -> list[Path]:
+    """Writes one CSV file per table, with a header. Raises ``Unreadable`` and ``OSError``.
+
+    Excel needs a byte-order mark to read UTF-8, but some programs treat it as part of the first
+    column's name. So only files with non-ASCII characters get the mark.
+    """
+    written = []
+    with opened(chain) as database, ExitStack() as drafts:
+        plain = {name for name, _, rows in tables(database) if all(map(_is_ascii, rows))}
+        folder.mkdir(parents=True, exist_ok=True)
+        for name, header, rows in tables(database):
+            path = folder / f"{name}.csv"
+            encoding = "utf-8" if name in plain else "utf-8-sig"
+            draft = drafts.enter_context(replacing(path))
+            with draft.open("w", encoding=encoding, newline="") as file:
+                writer = csv.writer(file)
+                writer.writerow(header)
+                writer.writerows(map(as_cell, row) for row in rows)
+            written.append(path)
+    return written
+
+
+def _is_ascii(row: tuple[object, ...]) -> bool:
+    return all(str(value).isascii() for value in row)

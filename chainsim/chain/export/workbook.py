@@ -1,0 +1,95 @@
+"""Exports a run's ``chain.sqlite`` as an Excel workbook with a sheet for each table.
+
+Unlike CSV, a workbook has typed cells, so an account called ``3-4`` isn't read as a date.
+"""
+
+from __future__ import annotations
+
+import datetime
+from collections.abc import Iterable, Iterator
+from io import BytesIO
+from itertools import chain, islice
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any, Final
+
+from chainsim.chain.database import Database, opened
+from chainsim.chain.export.tables import tables
+from chainsim.support.output_files import replacing
+from chainsim.support.text.foreign import harmless
+
+MAX_ROWS: Final = 1 << 20
+"""Rows per sheet, including the header. Longer tables continue on another sheet."""
+MAX_TEXT_LENGTH: Final = 32_767
+"""Characters in a cell; longer text is cut and ends with three dots."""
+MAX_EXACT: Final = 10**15
+"""Spreadsheets round numbers from this size on, so these are written as text."""
+
+_CREATED: Final = datetime.datetime(2000, 1, 1, tzinfo=datetime.UTC)
+"""A fixed creation time, so that one run always exports the same bytes."""
+
+
+class _OpenBuffer(BytesIO):
+    """A buffer that stays open. After an error, XlsxWriter leaves its archive to the garbage
+    collector, which would print a traceback if it had closed the buffer first."""
+
+    def close(self) -> None:
+        pass
+
+
+def write_workbook(source: Path | None, path: Path) -> list[Path]:
+    """Export a chain's tables as one Excel workbook. Raises ``Unreadable`` and ``OSError``."""
+    with opened(source) as database:
+        path.parent.mkdir(parents=True, exist_ok=True)
+        with replacing(path) as draft:
+            draft.write_bytes(_packed(database))
+    return [path]
+
+
+def _packed(database: Database) -> memoryview:
+    """The content of the workbook's file."""
+    from xlsxwriter import Workbook
+    from xlsxwriter.exceptions import FileCreateError
+
+    packed = _OpenBuffer()
+    # After an error, XlsxWriter leaves files open, which Windows can't remove.
+    with TemporaryDirectory(ignore_cleanup_errors=True) as scratch:
+        options = {"constant_memory": True, "use_zip64": True, "tmpdir": scratch}
+        try:
+            with Workbook(packed, options) as book:
+                book.set_properties({"created": _CREATED})
+                for table, header, rows in tables(database):
+                    for part, some in enumerate(_pages(rows), 1):
+                        sheet = book.add_worksheet(table if part == 1 else f"{table} {part}")
+                        _write_sheet(sheet, chain([header], some))
+        except FileCreateError as error:
+            raise error.args[0] from None  # the OSError that it wraps
+    return packed.getbuffer()
+
+
+def _pages(rows: Iterator[tuple[object, ...]]) -> Iterator[Iterable[tuple[object, ...]]]:
+    """Splits rows into sheet-sized pages; yields at least one page."""
+    yield islice(rows, MAX_ROWS - 1)
+    for first in rows:
+        yield chain([first], islice(rows, MAX_ROWS - 2))
+
+
+def _write_sheet(sheet: Any, rows: Iterable[tuple[object, ...]]) -> None:
+    """Writes typed cells: XlsxWriter's ``write`` would turn text into formulas and links."""
+    sheet.freeze_panes(1, 0)
+    for line, row in enumerate(rows):
+        for column, value in enumerate(row):
+            if isinstance(value, int | float) and abs(value) < MAX_EXACT:
+                sheet.write_number(line, column, value)
+            elif value is not None:
+                _write_text(sheet, line, column, harmless(str(value)))
+
+
+def _write_text(sheet: Any, line: int, column: int, text: str) -> None:
+    if len(text) > MAX_TEXT_LENGTH:
+        text = text[: MAX_TEXT_LENGTH - 3] + "..."
+    if text.startswith("<r>") and text.endswith("</r>"):
+        # XlsxWriter would copy such text into the sheet as markup; in parts, it is escaped.
+        sheet.write_rich_string(line, column, text[0], text[1], text[2:])
+    else:
+        sheet.write_string(line, column, text)

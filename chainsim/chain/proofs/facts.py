@@ -1,0 +1,299 @@
+"""Reads what verified receipts and a verified state say about a proof's claim.
+
+Owners and units come from the genesis or from that state. A proof carries exactly the entries
+that this module looks up, so requiring others would invalidate released proofs.
+"""
+
+from __future__ import annotations
+
+import datetime
+from collections import Counter
+from collections.abc import Callable, Sequence
+from typing import Any, Final, NamedTuple
+
+import msgspec
+from msgspec.structs import asdict, replace
+
+from chainsim.chain.proofs.file import Claim
+from chainsim.chain.proofs.names import ACCOUNT_FIELDS, FREE_FIELDS, is_id, named, texts_of
+from chainsim.support.text.amounts import Units, unit_of
+from chainsim.support.text.refusals import refusal
+from chainsim.support.text.transactions import (
+    LINES,
+    SYSTEM_LINES,
+    Subjects,
+    refusal_line,
+    system_line,
+    transaction_line,
+)
+from consensus.messages import Request
+from nodes.ledger import deals, kinds
+from nodes.ledger import transactions as tx
+from nodes.ledger.codes import E_CHAIN, E_SIG, OK
+from nodes.ledger.genesis import Genesis
+from nodes.ledger.market_records import BidEntry, Instruction, Payment
+from nodes.ledger.receipts import Receipt
+from nodes.ledger.records import NO_BALANCE, PARTITIONS, Supply
+from nodes.ledger.references import shown_code
+
+Lookup = Callable[[kinds.Key], Any]
+"""Returns the value of a key in the verified state, or None if the state has no such entry."""
+
+UNAUTHENTICATED: Final = (E_CHAIN, E_SIG)
+"""The codes of requests that anyone could have sent under any name."""
+_QUEUEING: Final = deals.types_of("payment", effect="opens")
+
+
+class Unproven(Exception):
+    """A proof is readable, but does not prove its claim."""
+
+
+class Executed(NamedTuple):
+    """A verified receipt with its request, which a system receipt lacks."""
+
+    receipt: Receipt
+    request: Request | None
+
+
+class Amount(msgspec.Struct, frozen=True):
+    """An account's balance of an asset, or a change of it, in minor units."""
+
+    account: str
+    asset: str
+    minor: int
+    owner: str | None = None
+    partitions: dict[str, int] = {}
+    is_frozen: bool = False
+    """Whether an order freezes the whole account or its owner, which no partition shows."""
+    is_barred: bool = False
+
+
+class ProvenTransaction(msgspec.Struct, frozen=True, kw_only=True):
+    """A transaction, or an action of the ledger itself, whose ``id`` is empty."""
+
+    id: str
+    reference: str | None
+    height: int
+    type: str
+    asset: str
+    line: str
+    code: str
+    reason: str
+    changes: tuple[Amount, ...]
+    """The net postings of its own receipt."""
+    deal: Payment | Instruction | BidEntry | None
+    """The queued payment, trade or bid that it belongs to, as of the checkpoint."""
+    ended_height: int | None
+    """The block in which the payment that it queued left the queue."""
+    proven_line: str | None
+    """``line`` without free text; None if it needs a name that is not proven."""
+    proven_reason: str
+    """``reason`` without the ledger's detail, which may repeat the sender's words."""
+    free_text: dict[str, str]
+    """The sender's free texts, which the ledger did not check, by field."""
+
+
+class Fact(msgspec.Struct, frozen=True):
+    """A proven transaction or proven holdings, as of a checkpoint."""
+
+    transaction: ProvenTransaction | None
+    holdings: tuple[Amount, ...]
+    business_day: datetime.date | None
+    units: Units
+    supply: int | None
+    """The supply of the holdings' asset, which they add up to; None if they may be incomplete."""
+    owners: dict[str, str | None]
+    """The owners of a transaction's accounts; None where the proof doesn't show one."""
+
+
+def _decoded(executed: Executed) -> tx.Transaction | None:
+    transaction = tx.decode(executed.request.operation) if executed.request else None
+    # The chain's rules may have been too old to read the operation.
+    return transaction if transaction and transaction.type == executed.receipt.type else None
+
+
+def deal_key(executed: Executed) -> kinds.Key | None:
+    """The state's key of the queued payment, trade or bid that an accepted receipt belongs to."""
+    receipt, transaction = executed.receipt, _decoded(executed)
+    if receipt.code != OK:
+        return None
+    return deals.state_key(
+        receipt.type, dict(receipt.data), transaction.body if transaction else None
+    )
+
+
+def ends_payment(later: Receipt, queued: Executed) -> bool:
+    """Whether ``later`` takes the payment that ``queued`` entered out of the queue."""
+    if (
+        queued.receipt.type not in _QUEUEING
+        or deals.step_of(later.type).effect not in deals.ENDINGS
+    ):
+        return False
+    key = deal_key(queued)
+    return key is not None and key == deal_key(Executed(later, None))
+
+
+class _ProvenSubjects(Subjects):
+    """The subjects of the genesis, and later ones as far as they were looked up in the state."""
+
+    def __init__(self, genesis: Genesis, lookup: Lookup, optional: Lookup) -> None:
+        first = Subjects.of(genesis)
+        super().__init__(first.units, first.owners)
+        self.assets: Final = {*genesis.currencies, *first.units.series}
+        self.mentioned: Final[dict[str, str | None]] = {}
+        self._parties: Final = genesis.roles
+        self._lookup: Final = lookup
+        self._optional: Final = optional
+
+    def mention(self, *accounts: str) -> None:
+        """Notes the owners of ``accounts``, as far as the proof shows them."""
+        for id_ in accounts:
+            if id_ not in self.owners and (account := self._optional((kinds.ACCOUNT, id_))):
+                self.owners[id_] = account.owner
+            self.mentioned[id_] = self.owners.get(id_)
+
+    def can_name(self, field: str, text: str, *, is_accepted: bool) -> bool:
+        """Whether a field's text may appear in a verified sentence."""
+        if field in ACCOUNT_FIELDS:
+            return is_id(text) and is_id(self.owners.get(text, ""))
+        if field == "asset":
+            return is_id(text) and text in self.assets
+        # The ledger has checked the ids of an accepted request, but a refused one can invent them.
+        known = {"series": self.assets, "auction": self._auctioned}
+        return is_id(text) and (is_accepted or text in known.get(field, self._parties))
+
+    def add_account(self, id_: object) -> None:
+        is_new = isinstance(id_, str) and id_ not in self.owners
+        if is_new and (account := self._lookup((kinds.ACCOUNT, str(id_)))):
+            self.owners[account.id] = account.owner
+
+    def add_asset(self, id_: str) -> None:
+        if id_ and id_ not in self.assets and (series := self._lookup((kinds.SERIES, id_))):
+            self._series[id_] = unit_of(series)
+            self.assets.add(id_)
+
+    def add_body(self, body: tx.Body) -> None:
+        id_ = getattr(body, "auction", "")
+        if id_ and (auction := self._lookup((kinds.AUCTION, id_))):
+            self._auctioned[id_] = auction.series
+        self.add_asset(self.asset_of(body))
+        legs = (body.delivery, body.payment) if isinstance(body, tx.DvpPropose) else ()
+        for part in (body, *legs):
+            for field in ("source", "target", "securities_account"):
+                self.add_account(getattr(part, field, None))
+
+
+def read_fact(
+    claim: Claim, receipts: Sequence[Executed], genesis: Genesis, lookup: Lookup, optional: Lookup
+) -> Fact:
+    """``optional`` looks up entries that a proof may lack. Raises ``Unproven`` if the receipts and
+    the state don't support the claim."""
+    first = receipts[0].receipt.digest if receipts else None
+    if claim.receipt != first or bool(receipts) == bool(claim.holdings):
+        raise Unproven("its content is not what it claims to prove")
+    subjects = _ProvenSubjects(genesis, lookup, optional)
+    # A holding that is claimed twice must not read as twice the amount.
+    holdings = tuple(_holding(*pair, subjects, lookup) for pair in sorted(set(claim.holdings)))
+    supply = None if claim.asset is None else _supply(claim.asset, holdings, lookup)
+    transaction = _transaction(receipts, subjects, lookup) if receipts else None
+    day = lookup(kinds.DAY)
+    date = day.date if day else None
+    return Fact(transaction, holdings, date, subjects.units, supply, subjects.mentioned)
+
+
+def _holding(account: str, asset: str, subjects: _ProvenSubjects, lookup: Lookup) -> Amount:
+    subjects.add_account(account)
+    subjects.add_asset(asset)
+    # Anyone can prove the absence of a key with any text in it.
+    if account not in subjects.owners or asset not in subjects.assets:
+        raise Unproven("it names an account or an asset that did not exist at its block")
+    balance = lookup((kinds.BALANCE, account, asset)) or NO_BALANCE
+    parts = dict(zip(PARTITIONS, balance.parts, strict=True))
+    owner = subjects.owners[account]
+    scopes = ("account", account), ("party", owner)
+    is_frozen = any(lookup((kinds.FROZEN, *scope)) is not None for scope in scopes)
+    is_barred = lookup((kinds.BARRED, owner)) is not None
+    return Amount(account, asset, balance.total, owner, parts, is_frozen, is_barred)
+
+
+def _supply(asset: str, holdings: Sequence[Amount], lookup: Lookup) -> int:
+    """No balance is negative, so holdings that add up to the supply leave no other holder."""
+    supply = lookup((kinds.SUPPLY, asset)) or Supply()
+    held = sum(holding.minor for holding in holdings)
+    if {holding.asset for holding in holdings} != {
+        asset
+    } or held != supply.issued - supply.redeemed:
+        raise Unproven(f"its holdings don't add up to the supply of {named(asset)}")
+    return held
+
+
+def _transaction(
+    receipts: Sequence[Executed], subjects: _ProvenSubjects, lookup: Lookup
+) -> ProvenTransaction:
+    own, *later = receipts
+    receipt, sent, key = own.receipt, _decoded(own), deal_key(own)
+    body = sent.body if sent else None
+    if body is not None:
+        subjects.add_body(body)
+    # Only the state can show that a payment still waits: a receipt of its end could be withheld.
+    deal = lookup(key) if key else None
+    if isinstance(deal, Instruction):
+        for leg in deal.legs:
+            subjects.add_asset(leg.asset)
+            subjects.mention(leg.source, leg.target)
+    elif isinstance(deal, Payment):
+        subjects.mention(deal.lot.source, deal.lot.target)
+    elif isinstance(deal, BidEntry):
+        subjects.mention(deal.securities_account)
+    end = next((each.receipt for each in later if ends_payment(each.receipt, own)), None)
+    if receipt.type in _QUEUEING and deal and deal.status in deals.ENDED and end is None:
+        raise Unproven("it lacks the receipt with which the payment left the queue")
+    moved: Counter[tuple[str, str]] = Counter()
+    for posting in receipt.postings:
+        subjects.add_asset(posting.asset)
+        subjects.mention(posting.account)
+        moved[posting.account, posting.asset] += posting.delta
+    free_text = dict(texts_of({field: getattr(body, field, "") for field in FREE_FIELDS}))
+    bare = replace(body, **dict.fromkeys(free_text, "")) if body else None
+    proven_line = _proven_line(own, bare, subjects)
+    if sent and sent.reference:
+        free_text["reference"] = sent.reference
+    code = shown_code(receipt.code, receipt.detail)
+    return ProvenTransaction(
+        id=f"{receipt.client}#{receipt.number}" if own.request else "",
+        reference=sent.reference if sent and sent.reference else None,
+        height=receipt.height,
+        type=receipt.type,
+        asset=subjects.asset_of(body),
+        line=_line(own, body, subjects),
+        code=receipt.code,
+        reason=refusal_line(receipt.code, receipt.detail, body, subjects),
+        changes=tuple(Amount(*holding, delta) for holding, delta in moved.items() if delta),
+        deal=deal,
+        ended_height=end.height if end else None,
+        proven_line=proven_line,
+        proven_reason="" if code == OK else refusal(code, ""),
+        free_text=free_text,
+    )
+
+
+def _line(own: Executed, body: tx.Body | None, subjects: Subjects) -> str:
+    receipt = own.receipt
+    if own.request is None:
+        return system_line(receipt.type, dict(receipt.data), subjects)
+    return transaction_line(receipt.client, body, subjects, is_accepted=receipt.code == OK)
+
+
+def _proven_line(own: Executed, body: tx.Body | None, subjects: _ProvenSubjects) -> str | None:
+    """The line of a receipt, if every text that its template takes is a proven name."""
+    receipt = own.receipt
+    if receipt.code in UNAUTHENTICATED:
+        return None
+    template = (LINES if own.request else SYSTEM_LINES).get(receipt.type, "")
+    fields = asdict(body) if body else dict(receipt.data)
+    used = {field: value for field, value in fields.items() if "{" + field in template}
+    texts = list(texts_of({**used, "sender": receipt.client, "asset": subjects.asset_of(body)}))
+    subjects.mention(*(text for field, text in texts if field in ACCOUNT_FIELDS))
+    if all(subjects.can_name(*each, is_accepted=receipt.code == OK) for each in texts):
+        return _line(own, body, subjects)
+    return None

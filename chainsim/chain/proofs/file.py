@@ -1,0 +1,103 @@
+"""The JSON file of a proof, in which bytes are base64. Nothing in it is trusted."""
+
+from __future__ import annotations
+
+import os
+import re
+from pathlib import Path
+from typing import Final
+
+import msgspec
+
+from chainsim.support.exit_codes import Refused
+from chainsim.support.text.json_input import decode_json
+from consensus.messages import CertifiedState, ReceiptEvidence
+from consensus.types import Digest
+from nodes import state_tree
+from nodes.ledger.kinds import Key
+
+FORMAT: Final = "chainsim-proof"
+VERSION: Final = 1
+MAX_BYTES: Final = 1 << 26
+_MARK: Final = re.compile(rf'"format"\s*:\s*"{FORMAT}"'.encode())
+"""Recognises a proof even if it was cut short or formatted again."""
+
+
+class Segment(msgspec.Struct, frozen=True):
+    """A checkpoint, consecutive headers that end with its block, and receipts of those blocks."""
+
+    checkpoint: CertifiedState
+    headers: tuple[bytes, ...]
+    receipts: tuple[ReceiptEvidence, ...]
+
+
+class StateEntry(msgspec.Struct, frozen=True):
+    """An entry of the ledger's state with its Merkle path; a value of None shows its absence."""
+
+    key: Key
+    value: bytes | None
+    path: state_tree.Proof
+
+
+class Claim(msgspec.Struct, frozen=True):
+    """The subject of a proof, so that a proof that lost a part fails instead of saying less."""
+
+    receipt: Digest | None = None
+    holdings: tuple[tuple[str, str], ...] = ()
+    """(account, asset)."""
+    asset: str | None = None
+    """The asset of which ``holdings`` lists every holder."""
+
+
+class _Head(msgspec.Struct, frozen=True):
+    format: str
+    version: int
+
+
+class Proof(_Head, frozen=True):
+    """The content of a proof's file."""
+
+    chain: Digest
+    claim: Claim
+    segments: tuple[Segment, ...]
+    """In ascending order, including the last checkpoint of each earlier validator set."""
+    entries: tuple[StateEntry, ...]
+    """Entries of the state at the last segment's checkpoint."""
+
+
+def encoded(proof: Proof) -> bytes:
+    """The file of a proof. Raises ``Refused`` if no reader would accept its size."""
+    content = msgspec.json.encode(proof) + b"\n"
+    if len(content) > MAX_BYTES:
+        raise Refused(f"the proof would exceed {MAX_BYTES:,} bytes; prove one account's holdings")
+    return content
+
+
+def _content(path: Path) -> bytes:
+    try:
+        with path.open("rb") as file:
+            return file.read(MAX_BYTES + 1)
+    except OSError as error:
+        raise Refused(f"can't read {path}: {error.strerror}") from None
+
+
+def is_proof(path: Path) -> bool:
+    """Whether a regular file calls itself a proof. Raises ``Refused`` if it can't be read."""
+    # Unlike Path.is_file, this doesn't raise for a name that is too long.
+    return os.path.isfile(path) and bool(_MARK.search(_content(path)))  # noqa: PTH113
+
+
+def read_proof(path: Path) -> Proof | None:
+    """The unverified proof in a file; None if it has something else. Raises ``Refused``."""
+    content = _content(path)
+    if not _MARK.search(content):
+        return None
+    if len(content) > MAX_BYTES:
+        raise Refused(f"{path} is larger than {MAX_BYTES:,} bytes, the limit for a proof")
+    try:
+        version = decode_json(content, _Head).version
+        if version != VERSION:
+            raise Refused(f"{path} is a proof of version {version}; it needs a later chainsim")
+        return decode_json(content, Proof)
+    except msgspec.DecodeError as error:
+        raise Refused(f"the proof {path} is damaged ({error}); get another copy") from None

@@ -1,0 +1,231 @@
+"""Collects a proof while a stored chain is verified.
+
+A transaction is proven as of the first checkpoint at which its outcome is final. Holdings, and a
+payment, trade or bid that has not ended, are proven as of the last checkpoint.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from functools import partial
+from typing import Any, Final, NamedTuple
+
+from chainsim.chain.proofs.checking import SignedFact, check_proof
+from chainsim.chain.proofs.facts import Executed, Fact, Unproven, deal_key, ends_payment, read_fact
+from chainsim.chain.proofs.file import FORMAT, VERSION, Claim, Proof, Segment, StateEntry
+from chainsim.chain.rows import all_receipts
+from chainsim.chain.source import BlockSource
+from chainsim.chain.walk import Progress, Walk
+from chainsim.support.exit_codes import Refused
+from chainsim.trace.unsafe_quorum import unsafe_quorum
+from consensus.crypto import Ed25519Scheme
+from consensus.encoding import encode
+from consensus.messages import CertifiedState, ReceiptEvidence
+from consensus.protocol import PROTOCOLS
+from consensus.types import Digest
+from nodes import light_proofs
+from nodes.block import Block
+from nodes.ledger.deals import ENDED
+from nodes.ledger.genesis import Genesis
+from nodes.ledger.kinds import ACCOUNT, BALANCE, SERIES, Key, entry_of
+from nodes.ledger.state import key_bytes
+from nodes.state_tree import StateTree
+
+
+class Subject(NamedTuple):
+    """The subject of a proof: the receipt at a position of a block, some (account, asset), or
+    all holders of an asset."""
+
+    height: int = 0
+    position: int = 0
+    holdings: tuple[tuple[str, str], ...] = ()
+    asset: str | None = None
+
+
+class MadeProof(NamedTuple):
+    """A proof that has passed its own check."""
+
+    proof: Proof
+    signed: SignedFact
+    is_outdated: bool | None
+    """Whether later blocks, whose results no checkpoint signs, changed what it proves; None if
+    the source lacks some of them."""
+
+
+class _Collector:
+    """Keeps the parts of the passing blocks that the proof of a subject needs."""
+
+    def __init__(self, subject: Subject, genesis: Genesis) -> None:
+        self._genesis: Final = genesis
+        self._subject: Final = subject
+        self._segments: Final[list[Segment]] = []
+        self._is_last_needed = True
+        self._receipts: Final[list[Executed]] = []
+        self._evidence: list[ReceiptEvidence] = []
+        self._headers: list[bytes] = []
+        """The receipts since the last checkpoint, and the headers from the first of them on."""
+        self._deal: Key | None = None
+        self.height = 0
+        self.state = StateTree()
+        """The last checkpoint's height and state."""
+
+    def add_block(self, block: Block) -> None:
+        subject = self._subject
+        for position, receipt in enumerate(all_receipts(block)):
+            is_subject = (receipt.height, position) == (subject.height, subject.position)
+            if is_subject or (self._deal and ends_payment(receipt, self._receipts[0])):
+                [evidence] = light_proofs.evidence_at(block, [position])
+                self._evidence.append(evidence)
+                self._receipts.append(Executed(receipt, evidence.request))
+                self._deal = deal_key(self._receipts[0])
+        if self._evidence:
+            self._headers.append(encode(block.header))
+
+    def add_checkpoint(self, block: Block, checkpoint: CertifiedState, state: StateTree) -> None:
+        if not self._is_last_needed:
+            self._segments.pop()
+        headers = self._headers or [encode(block.header)]
+        self._segments.append(Segment(checkpoint, tuple(headers), tuple(self._evidence)))
+        self._is_last_needed = bool(self._evidence) or checkpoint.state.epoch != block.header.epoch
+        self._evidence, self._headers = [], []
+        self.height, self.state = checkpoint.sequence, state
+
+    def is_final(self) -> bool:
+        """Whether no later checkpoint could prove more than the one just added."""
+        if self._deal is not None:
+            return _value(self.state, self._deal).status in ENDED
+        return bool(self._receipts)
+
+    def claim_in(self, state: StateTree) -> Claim:
+        """The claim about the subject in ``state``, whose holders, accounts and series may differ
+        from those at the chain's end."""
+        subject = self._subject
+        if subject.asset is not None:
+            keys = (entry_of(key, None)[0] for key, _ in state.items())
+            holders = sorted(
+                key[1] for key in keys if key[0] == BALANCE and key[2] == subject.asset
+            )
+            return Claim(None, tuple((id_, subject.asset) for id_ in holders), subject.asset)
+        holdings = tuple(
+            (account, asset)
+            for account, asset in subject.holdings
+            if _value(state, (ACCOUNT, account))
+            and (asset in self._genesis.currencies or _value(state, (SERIES, asset)))
+        )
+        return Claim(self._receipts[0].receipt.digest if self._receipts else None, holdings)
+
+    def fact_in(self, state: StateTree) -> Fact | None:
+        """The facts of a proof if ``state`` were signed; None if nothing is left to prove."""
+        lookup = partial(_value, state)
+        try:
+            return read_fact(self.claim_in(state), self._receipts, self._genesis, lookup, lookup)
+        except Unproven:
+            return None
+
+    def proof(self, claim: Claim) -> Proof:
+        entries = {}
+
+        def lookup(key: Key) -> object:
+            name = key_bytes(key)
+            entries[key] = StateEntry(key, self.state.get(name), self.state.prove(name))
+            return _value(self.state, key)
+
+        genesis = self._genesis
+        read_fact(claim, self._receipts, genesis, lookup, lookup)  # finds what a check reads
+        segments = tuple(self._segments)
+        return Proof(FORMAT, VERSION, genesis.hash, claim, segments, tuple(entries.values()))
+
+
+def _value(state: StateTree, key: Key) -> Any:
+    return entry_of(key_bytes(key), state.get(key_bytes(key)))[1]
+
+
+def make_proof(
+    source: BlockSource,
+    subject: Subject,
+    further: Mapping[Digest, CertifiedState],
+    progress: Progress | None = None,
+) -> MadeProof:
+    """``further`` has checkpoints that the source lacks, by the hash of their block. Raises
+    ``Refused`` and ``Damage``."""
+    _require_signed_results(source)
+    genesis = source.origin.genesis
+    walk, collector = Walk(source), _Collector(subject, genesis)
+    for block, stored in walk.blocks(progress):
+        collector.add_block(block)
+        checkpoint = stored or further.get(block.header.hash)
+        if checkpoint is not None and walk.ledger is not None:
+            collector.add_checkpoint(block, checkpoint, walk.ledger.trees[0])
+            if collector.is_final():
+                break
+    needed = max(subject.height, 1)
+    if collector.height < needed and not walk.gaps:
+        signed = f"the last is at block {collector.height:,}" if collector.height else "none exists"
+        what = f"block {needed:,}" if subject.height else "the holding"
+        raise Refused(
+            f"{what} has no proof: only checkpoints sign results, and {signed}. "
+            f"{checkpoint_remedy(source, needed)}"
+        )
+    claim = collector.claim_in(collector.state)
+    if not (subject.height or claim.holdings or walk.gaps):
+        is_later = walk.ledger is not None and collector.claim_in(walk.ledger.trees[0]).holdings
+        remedy = checkpoint_remedy(source, source.height) if is_later else "Name an account."
+        raise Refused(
+            f"it has no holdings to prove at block {collector.height:,}, the last whose results a "
+            f"checkpoint signs. {remedy}"
+        )
+    try:
+        proof = collector.proof(claim)
+        signed_fact = check_proof(proof, genesis)
+    except Unproven as error:
+        reason = walk.gap_message() if walk.gaps else error
+        raise Refused(
+            f"this folder gives no valid proof: {reason}. Use another validator's folder."
+        ) from None
+    if walk.ledger is None:
+        return MadeProof(proof, signed_fact, None)
+    is_outdated = collector.fact_in(walk.ledger.trees[0]) != signed_fact.fact
+    return MadeProof(proof, signed_fact, is_outdated)
+
+
+def checkpoint_remedy(source: BlockSource, height: int) -> str:
+    """Says how to get a checkpoint that covers the block at ``height``."""
+    interval = source.origin.genesis.checkpoint_interval
+    due = height + -height % interval
+    if not source.origin.is_seeded:
+        return f"Try again once the validators have signed the checkpoint of block {due:,}."
+    if due <= source.height:
+        return (
+            f"No quorum signed the checkpoint of block {due:,} before the run ended. Run it "
+            "again without the faults that last to its end, or with a longer duration."
+        )
+    return (
+        f"The next checkpoint would be at block {due:,}. Run the scenario again with "
+        "--set consensus.checkpoint_interval=1."
+    )
+
+
+def _require_signed_results(source: BlockSource) -> None:
+    """Names every obstacle at once, so that one more run is enough."""
+    origin = source.origin
+    reasons, settings = [], []
+    first = next(source.slots(), None)
+    if first is None:
+        raise Refused("the chain has no blocks, so its validators have signed nothing")
+    if first.block is not None and first.block.batch is None:
+        reasons.append("releases before 0.12.0 stored no checkpoints")
+    if origin.protocol not in PROTOCOLS or not origin.vote_type:
+        reasons.append(f"proofs need the checkpoints of pbft or qbft, not {origin.protocol}")
+        settings.append("--set consensus.protocol=pbft")
+    if origin.signatures != Ed25519Scheme.name:
+        reasons.append(f'"{origin.signatures}" signatures can\'t be checked without their secrets')
+        settings.append("--set consensus.signatures=ed25519")
+    if unsafe := unsafe_quorum([origin.genesis.committee]):
+        reasons.append(unsafe.blame)
+        settings.append("--set consensus.quorum=n-f")
+    if not reasons:
+        return
+    remedy = "Run its scenario again" + (f" with {' '.join(settings)}" if settings else "")
+    if not origin.is_seeded:
+        remedy = "Use verify FOLDER to check it" if settings else "Use a validator's folder"
+    raise Refused(f"this chain gives no proofs: {', and '.join(reasons)}. {remedy}.")

@@ -1,0 +1,150 @@
+"""Words a proven fact, and the limits of a proof."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from chainsim.chain.proofs.checking import SignedFact
+from chainsim.chain.proofs.facts import UNAUTHENTICATED, Amount, Fact, ProvenTransaction
+from chainsim.chain.proofs.names import named, quoted
+from chainsim.support.text.accounts import account_label
+from chainsim.support.text.amounts import Units
+from chainsim.support.text.foreign import one_line
+from chainsim.support.text.prose import listed
+from chainsim.support.text.quantities import plural
+from nodes.ledger.codes import OK
+from nodes.ledger.deals import types_of
+from nodes.ledger.market_records import BidEntry, Instruction, Lot
+
+DEMONSTRATION: Final = (
+    "A proof from a simulated or --real run is only a demonstration: its keys derive from the seed."
+)
+ORIGIN_UNKNOWN: Final = (
+    "A genesis doesn't show where its keys come from. Those of chainsim deploy are secret. If it "
+    "comes from chainsim run, they derive from the seed, and the proof is only a demonstration."
+)
+DISCLOSURE: Final = "The genesis reveals all opening balances."
+ASSUMPTION: Final = (
+    "A proof says nothing of later blocks. It holds unless a third or more of a validator set, "
+    "present or past, cheated or leaked their keys."
+)
+MAX_AMOUNTS: Final = 12
+"""The number of holdings or postings that are printed."""
+
+_STATUS: Final = {
+    "QUEUED": "was still queued",
+    "SETTLED": "had settled",
+    "CANCELLED": "had been cancelled",
+    "EXPIRED": "had expired",
+    "LAPSED": "had lapsed",
+    "TAKEN": "had no allotment",
+}
+_ORDERS: Final = types_of("bid", "order")
+
+
+def sentence(signed: SignedFact) -> str:
+    """Says what is proven, as of which block, who signed, and whether a list is complete."""
+    fact = signed.fact
+    if fact.transaction is not None:
+        what = _transaction(fact.transaction, fact)
+    else:
+        what = _cut([_holding(holding, fact.units) for holding in fact.holdings])
+    day = f" (business day {fact.business_day})" if fact.business_day else ""
+    share = f"{len(signed.signers)} of {plural(len(signed.validators), 'validator')}"
+    if signed.epoch:
+        share += f", after {plural(signed.epoch, 'change')} of the validator set"
+    return _visible(
+        f"As of block {signed.height:,} of chain {signed.chain[:8]}{day}, {what}, as signed by "
+        f"{listed([named(id_) for id_ in signed.signers])} ({share}).{_extent(fact)}"
+    )
+
+
+def _visible(text: str) -> str:
+    """An id may end with a line break, and must not pass for the id without it."""
+    return one_line(text.replace("\n", "\\n"))
+
+
+def _extent(fact: Fact) -> str:
+    if fact.supply is not None:
+        supply = fact.units.text(fact.supply, fact.holdings[0].asset)
+        return f" The list of holders is complete: it adds up to the supply of {supply}."
+    return " The list may be incomplete: other holdings are not ruled out." if fact.holdings else ""
+
+
+def details(signed: SignedFact) -> Iterator[str]:
+    """Yields what a transaction moved or that it may not have settled, and quotes its sender."""
+    fact, transaction = signed.fact, signed.fact.transaction
+    if transaction is None:
+        return
+    if transaction.code == OK and transaction.type in _ORDERS and transaction.deal is None:
+        yield "This does not show that it was filled; prove the settlement or the holding for that."
+    if transaction.code == OK and transaction.changes and transaction.deal is None:
+        moves = []
+        for change in transaction.changes:
+            verb = "received" if change.minor > 0 else "gave"
+            amount = fact.units.text(abs(change.minor), change.asset)
+            moves.append(f"{_account(change.account, fact)} {verb} {amount}")
+        yield _visible(f"By its receipt, {_cut(moves)}.")
+    if transaction.id and transaction.proven_line is None:
+        yield f"Not verified: the sender's request reads {quoted(transaction.line)}."
+    if transaction.reason != transaction.proven_reason:
+        yield f"The full reason, which may repeat the sender's words: {quoted(transaction.reason)}."
+    for field, text in transaction.free_text.items():
+        yield f"Not verified: its sender wrote the {field} {quoted(text)}."
+
+
+def _cut(items: list[str]) -> str:
+    if len(items) > MAX_AMOUNTS:
+        items = [*items[:MAX_AMOUNTS], f"--json lists {len(items) - MAX_AMOUNTS:,} more"]
+    return listed(items)
+
+
+def _holding(holding: Amount, units: Units) -> str:
+    text = f"{holding.account} of {holding.owner} held {units.text(holding.minor, holding.asset)}"
+    bound = [
+        f"{units.text(minor, holding.asset)} {partition}"
+        for partition, minor in holding.partitions.items()
+        if minor and partition != "free"
+    ]
+    remarks = [f"including {listed(bound)}"] if bound else []
+    if holding.is_frozen:
+        remarks.append("the whole account was frozen")
+    if holding.is_barred:
+        remarks.append("its owner was barred")
+    return f"{text} ({'; '.join(remarks)})" if remarks else text
+
+
+def _transaction(transaction: ProvenTransaction, fact: Fact) -> str:
+    name, deal = transaction.id or "an automatic action", transaction.deal
+    if transaction.code in UNAUTHENTICATED:
+        name = "a request"
+    line = transaction.proven_line or f"of type {transaction.type}"
+    what = f"{name} in block {transaction.height:,} ({line})"
+    if transaction.code != OK:
+        return f"the ledger had refused {what} with the reason ({transaction.proven_reason})"
+    if deal is None:
+        return f"the ledger had {'accepted' if transaction.type in _ORDERS else 'executed'} {what}"
+    status = _STATUS.get(deal.status, "had not settled")
+    if transaction.ended_height is not None:
+        status = "had been paid" if deal.status == "SETTLED" else status
+        status += f" in block {transaction.ended_height:,}"
+    if isinstance(deal, Instruction):
+        terms = f"trade of {_lot(deal.delivery, fact)} against {_lot(deal.payment, fact)}"
+    elif isinstance(deal, BidEntry):
+        allotted = fact.units.text(deal.allotted, transaction.asset)
+        terms = f"allotment of {allotted} to" if deal.allotted else "bid for"
+        terms += f" {_account(deal.securities_account, fact)}"
+    else:
+        terms = f"payment of {_lot(deal.lot, fact)}"
+    return f"the {terms} {status}, following {what}"
+
+
+def _lot(lot: Lot, fact: Fact) -> str:
+    source, target = _account(lot.source, fact), _account(lot.target, fact)
+    return f"{fact.units.text(lot.amount, lot.asset)} from {source} to {target}"
+
+
+def _account(id_: str, fact: Fact) -> str:
+    owner = fact.owners[id_]
+    return account_label(id_, {id_: owner}) if owner else f"{id_} (owner unknown)"

@@ -1,0 +1,152 @@
+"""Rules for execution, checkpoints, state transfer and replies (3, 6, 7, 9, 10, 22, 27 to 31).
+
+Each rule returns the reason why a step is forbidden, or "" if it is allowed.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import NamedTuple
+
+from chainsim.checks.pbft_specification.facts import CHECKPOINT, COMMIT, Facts, Validator, Vote
+
+UNUSED = frozenset({"E_SIG", "E_NONCE", "E_CHAIN", "E_EXPIRED", "E_SCHEMA"})
+"""Receipt codes of ordered requests that did not consume their request number."""
+
+
+class Request(NamedTuple):
+    """An ordered request with its receipt code."""
+
+    client: str
+    number: int
+    code: str
+    of_honest: bool
+    submitted: bool
+
+
+class Block(NamedTuple):
+    """A block that a validator executed."""
+
+    sequence: int
+    parent: bytes
+    batch: bytes
+    """Digest of the ordered batch."""
+    header: bytes
+    state: bytes
+    replies: bytes
+    votes: tuple[Vote, ...]
+    """The block's commit certificate."""
+    view: int
+    requests: tuple[Request, ...] = ()
+    schedules: bool = False
+    """Whether the block schedules a reconfiguration."""
+    successors: tuple[str, ...] = ()
+    """Members of the next epoch, if this block ends an epoch."""
+
+
+def may_execute(facts: Facts, node: Validator, block: Block) -> str:
+    """Rules 5 to 7: a block must be next in order, have Q COMMITs, and be deterministic."""
+    if node.executed is not None and block.sequence != node.executed + 1:
+        return f"rule 6: executed {block.sequence} after {node.executed}"
+    era = facts.era_at(block.sequence)
+    if facts.scheduled is not None and block.sequence > facts.scheduled:
+        return f"rule 27: executed {block.sequence} before the epoch ended at {facts.scheduled}"
+    vote = (COMMIT, era.epoch, block.view, block.sequence, block.batch)
+    signers = facts.certifiers(node, block.votes, vote, era)
+    if len(signers) < era.quorum:
+        return (
+            f"rule 5: executed {block.sequence} on {len(signers)} COMMITs of distinct members, "
+            f"{era.quorum} are needed"
+        )
+    return result_fault(facts, block) or _requests_fault(facts, block)
+
+
+def result_fault(facts: Facts, block: Block) -> str:
+    """Report a block whose result differs from another execution of the same batch on the same
+    parent (rule 7); "" if the results agree."""
+    found = (block.header, block.state, block.replies)
+    if facts.results.get((block.parent, block.batch), found) != found:
+        return f"rule 7: its result for block {block.sequence} differs from another validator's"
+    return ""
+
+
+def _requests_fault(facts: Facts, block: Block) -> str:
+    """Report a request that took effect unsigned (rule 3) or twice (rule 30); else ""."""
+    for index, request in enumerate(block.requests):
+        if request.code in UNUSED:
+            continue
+        who = f"request {request.number} of {request.client}"
+        if request.of_honest and not request.submitted:
+            return f"rule 3: {who} took effect, although the client never signed it"
+        here = (block.sequence, index)
+        first = facts.effective.get((request.client, request.number), here)
+        if first != here and not facts.beyond_f:
+            return f"rule 30: {who} took effect at {first[0]} and again at {block.sequence}"
+    return ""
+
+
+def may_install(
+    facts: Facts, node: Validator, sequence: int, header: bytes, roots: tuple[bytes, bytes]
+) -> str:
+    """Rule 22: a fetched state must equal one that an honest validator reached by execution."""
+    if node.executed is not None and sequence < node.executed:
+        return f"rule 22: state transfer went back from block {node.executed} to {sequence}"
+    known = facts.states.get(header)
+    if known is None:
+        return "" if facts.beyond_f else f"rule 22: installed an unknown state at {sequence}"
+    if known != roots:
+        return f"rule 22: installed a state at {sequence} that doesn't match its header"
+    return ""
+
+
+def may_stabilise(facts: Facts, node: Validator, sequence: int, digest: bytes) -> str:
+    """Rule 10: a stable checkpoint needs Q matching CHECKPOINTs, at an executed height."""
+    if sequence % facts.interval:
+        return f"rule 9: stable checkpoint {sequence} is not a multiple of {facts.interval}"
+    if sequence > node.max_executed:
+        return f"rule 10: checkpoint {sequence} is stable, but it executed only {node.max_executed}"
+    era = facts.era_at(sequence)
+    signers = facts.backers(node, (CHECKPOINT, era.epoch, 0, sequence, digest))
+    if sequence in node.self_executed:
+        signers.add(node.name)
+    signers.intersection_update(era.members)
+    if len(signers) < era.quorum:
+        return (
+            f"rule 10: stable at {sequence} with {len(signers)} CHECKPOINTs of distinct members, "
+            f"{era.quorum} are needed"
+        )
+    return ""
+
+
+def may_change_epoch(facts: Facts, node: Validator, sequence: int) -> str:
+    """Rule 27: an epoch begins where the last one ended, at a stable checkpoint."""
+    era = facts.era_at(sequence + 1)
+    if era.epoch == 0:
+        return f"rule 27: an epoch began at block {sequence}, where no epoch ended"
+    if node.place is not None and era.epoch <= node.place[0]:
+        return f"rule 27: epoch {era.epoch} began in epoch {node.place[0]}"
+    if sequence > node.max_executed:
+        return f"rule 27: epoch {era.epoch} began at {sequence}, executed {node.max_executed}"
+    return ""
+
+
+def boundary(facts: Facts, ordered: int) -> int:
+    """The last sequence number of an epoch whose reconfiguration was ordered at ``ordered``: the
+    first checkpoint at or after ``ordered`` + log window - 1 (rule 27)."""
+    return -(-(ordered + facts.window - 1) // facts.interval) * facts.interval
+
+
+def may_end_epoch(facts: Facts, sequence: int) -> str:
+    """Rule 27: an epoch may end only at its scheduled boundary B."""
+    if facts.scheduled != sequence:
+        return f"rule 27: an epoch ended at {sequence}, not at {facts.scheduled}"
+    return ""
+
+
+def may_confirm(facts: Facts, answered: Iterable[str], number: int) -> str:
+    """Rule 31: a client may accept a result only on f+1 matching replies of distinct validators."""
+    distinct = set(answered)
+    members = [len(distinct.intersection(era.members)) for era in facts.eras]
+    if not any(n >= era.weak_quorum for n, era in zip(members, facts.eras, strict=True)):
+        return f"rule 31: accepted the result of request {number} on {max(members)} equal replies"
+    return ""

@@ -1,0 +1,152 @@
+"""Liveness rules: actions that a validator must take after repeated requests (rules 12, 14, 16, 17,
+19 and 21).
+
+A *reminder* is an intact message of an honest node that a validator processed and that requires an
+action, its *duty*. The duty is missed after ``REMINDERS`` reminders without the action. A reminder
+counts only if, since the last one that counted,
+
+- half a status interval has passed on the validator's own clock (the rate limit of rule 32), and
+- the writes pending then have become durable, so that an answer would have been sent (rule 23).
+
+Virtual time plays no part, so pauses, queues and slow machines cannot cause a miss. Each ``owes_``
+function takes one reminder and describes the missed duty, or returns "".
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from chainsim.checks.pbft_specification.facts import (
+    NEW_VIEW,
+    VIEW_CHANGE,
+    Duty,
+    Facts,
+    Moment,
+    Validator,
+    ViewChange,
+)
+
+EXECUTE: Final = "execute"
+FORWARD: Final = "forward"
+JOIN: Final = "join"
+OPEN: Final = "open"
+
+REMINDERS: Final = 6
+"""Reminders after which a duty is missed. They span two status intervals and one more reminder: the
+rules let a validator wait for a second STATUS, and forward a request only once per interval."""
+
+
+def discharge(node: Validator, action: str, peer: str | None = None) -> None:
+    """Note that a validator has done the required ``action`` for ``peer`` (None: for all peers)."""
+    if not node.owes:
+        return
+    for duty in [duty for duty in node.owes if duty.action == action and peer in (None, duty.peer)]:
+        del node.owes[duty]
+
+
+def _remind(facts: Facts, node: Validator, duty: Duty, now: Moment) -> int:
+    """Count a peer's repeated request for ``duty``, unless too soon; return the count so far."""
+    if node.stopped or facts.beyond_f:
+        node.owes.clear()
+        return 0
+    count, last = node.owes.get(duty, (0, now))
+    spaced = now.clock_us - last.clock_us >= facts.status_us // 2
+    if not count or (spaced and now.durable >= last.written):
+        count += 1
+        node.owes[duty] = (count, now)
+    return count
+
+
+def owes_execution(facts: Facts, node: Validator, sequence: int, now: Moment) -> str:
+    """Rule 12: a certified batch that is next in order must be executed, in any view, once the
+    validator has entered the batch's epoch (rule 27)."""
+    if node.executed != sequence - 1 or (facts.era_at(sequence).epoch, 0) not in node.entered:
+        return ""
+    if _remind(facts, node, Duty(EXECUTE, "", (sequence,)), now) < REMINDERS:
+        return ""
+    return f"rule 12: did not execute {sequence} after {REMINDERS} valid certificates"
+
+
+def owes_view_change(facts: Facts, node: Validator, asker: str, view: int, now: Moment) -> str:
+    """Rule 17: a validator that waits for ``view`` must resend its VIEW-CHANGE to a peer whose
+    STATUS reports it missing."""
+    if node.place != (*node.left, False) or node.left[1] != view:
+        return ""
+    if _remind(facts, node, Duty(VIEW_CHANGE, asker, node.left), now) < REMINDERS:
+        return ""
+    return f"rule 17: did not resend its VIEW-CHANGE for {view}, which {asker} keeps asking for"
+
+
+def owes_new_view(
+    facts: Facts, node: Validator, asker: str, view: int, executed: int, now: Moment
+) -> str:
+    """Rule 16: a validator in an active view must send the NEW-VIEW to a peer that is stuck at
+    ``executed``, waiting for ``view``. Members take turns: f+1 answer each STATUS (rule 17)."""
+    place = node.place
+    if place is None or not place[2] or not 0 < view <= place[1]:
+        return ""
+    era = facts.eras[place[0]]
+    turns = len(era.members) - era.weak_quorum
+    duty = Duty(NEW_VIEW, asker, (*place, view, executed))
+    if _remind(facts, node, duty, now) < REMINDERS + turns:
+        return ""
+    return f"rule 16: did not send the NEW-VIEW for {place[1]}, which {asker} keeps asking for"
+
+
+def owes_joining(facts: Facts, node: Validator, message: ViewChange, now: Moment) -> str:
+    """Rule 19: a validator must join a view change once f+1 others request a higher view."""
+    place = node.place
+    if place is None or message.epoch != place[0] or message.view <= place[1]:
+        return ""
+    era = facts.eras[message.epoch]
+    peers = _ignored_peers(facts, node, Duty(JOIN, message.sender, place), now)
+    if node.name not in era.names or len(peers) < era.weak_quorum:
+        return ""
+    return f"rule 19: did not join {len(peers)} others that keep requesting a higher view"
+
+
+def owes_opening(facts: Facts, node: Validator, message: ViewChange, now: Moment) -> str:
+    """Check that a view's primary sends NEW-VIEW once a quorum, itself included, keeps requesting
+    that view (PBFT rule 14). Return the violation's message, or an empty string."""
+    epoch, view = message.epoch, message.view
+    if _place(facts, node) != (epoch, view, False):
+        return ""
+    era = facts.eras[epoch]
+    if era.primary(view) != node.name or (NEW_VIEW, epoch, view, 0) in node.signed_digests:
+        return ""
+    peers = _ignored_peers(facts, node, Duty(OPEN, message.sender, (epoch, view)), now)
+    waiting = sum(node.wanted.get(epoch, {}).get(peer) == view for peer in peers)
+    if waiting + 1 < era.quorum:
+        return ""
+    return f"rule 14: did not open view {view}, which {waiting} others keep requesting"
+
+
+def owes_forwarding(facts: Facts, node: Validator, client: str, now: Moment) -> str:
+    """Rule 21: a backup must answer a client's valid request or forward it to the primary."""
+    place = node.place
+    if place is None or not place[2]:
+        return ""
+    era = facts.eras[place[0]]
+    if node.name not in era.names or era.primary(place[1]) == node.name:
+        return ""
+    if _remind(facts, node, Duty(FORWARD, client, place), now) < REMINDERS:
+        return ""
+    return f"rule 21: neither answered nor forwarded {REMINDERS} requests of {client}"
+
+
+def _place(facts: Facts, node: Validator) -> tuple[int, int, bool] | None:
+    """The validator's (epoch, view, active). After a restart it follows from the last VIEW-CHANGE,
+    which is durable (rule 16), unless a later view or epoch has begun."""
+    if node.place is None and node.left > max(node.entered):
+        return (*node.left, False) if node.left[0] == facts.eras[-1].epoch else None
+    return node.place
+
+
+def _ignored_peers(facts: Facts, node: Validator, duty: Duty, now: Moment) -> list[str]:
+    """Count one request for ``duty``; return the peers whose repeated requests went unanswered."""
+    _remind(facts, node, duty, now)
+    return [
+        other.peer
+        for other, (count, _) in node.owes.items()
+        if (other.action, other.scope) == (duty.action, duty.scope) and count >= REMINDERS
+    ]

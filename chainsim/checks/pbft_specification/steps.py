@@ -1,0 +1,317 @@
+"""The specification as a state machine that accepts or rejects each step of an honest validator.
+
+A step is validated by the rules in ``votes``, ``views`` and ``chain``, then added to the facts.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from chainsim.checks.pbft_specification.chain import (
+    UNUSED,
+    Block,
+    boundary,
+    may_change_epoch,
+    may_confirm,
+    may_end_epoch,
+    may_execute,
+    may_install,
+    may_stabilise,
+    result_fault,
+)
+from chainsim.checks.pbft_specification.duties import EXECUTE, discharge
+from chainsim.checks.pbft_specification.facts import (
+    CHECKPOINT,
+    COMMIT,
+    NEW_VIEW,
+    PREPARE,
+    PROPOSAL,
+    VIEW_CHANGE,
+    Era,
+    Facts,
+    NewView,
+    Statement,
+    Validator,
+    ViewChange,
+)
+from chainsim.checks.pbft_specification.views import (
+    may_enter,
+    may_leave,
+    may_send_view_change,
+    new_view_fault,
+    view_change_fault,
+)
+from chainsim.checks.pbft_specification.votes import (
+    guard_key,
+    may_accept,
+    may_commit,
+    may_prepare,
+    may_send,
+)
+
+GUARDED: Final = frozenset((PROPOSAL, PREPARE, COMMIT, CHECKPOINT, VIEW_CHANGE, NEW_VIEW))
+"""Message types of which an honest validator signs one digest per slot (rule 24)."""
+DEADLINES: Final = ("request", "new-view")
+"""Timers that are a reason to leave a view (rules 18 and 20)."""
+
+
+class Specification:
+    """Validates steps: each method returns the broken rule, or records its step and returns ""."""
+
+    def __init__(self, facts: Facts) -> None:
+        self.facts: Final = facts
+        self._validated: Final[set[bytes]] = set()
+        """Digests of the sent VIEW-CHANGEs and NEW-VIEWs that are already validated."""
+
+    # State transitions
+
+    def accepts(self, node: Validator, view: int, sequence: int, digest: bytes) -> str:
+        """Validate that ``node`` accepts a proposal into its log."""
+        facts = self.facts
+        fault = may_accept(facts, node, view, sequence, digest)
+        if fault:
+            return fault
+        era = facts.era_at(sequence)
+        node.place = (era.epoch, view, True)
+        node.accepted[era.epoch, view, sequence] = digest
+        kind = PROPOSAL if node.name == era.primary(view) else PREPARE
+        facts.justified[node.name].add((kind, era.epoch, view, sequence, digest))
+        return ""
+
+    def prepares(self, node: Validator, view: int, sequence: int, digest: bytes) -> str:
+        """Validate that ``node`` considers a batch prepared."""
+        fault = may_prepare(self.facts, node, view, sequence, digest)
+        if not fault:
+            epoch = self.facts.era_at(sequence).epoch
+            self.facts.justified[node.name].add((COMMIT, epoch, view, sequence, digest))
+        return fault
+
+    def commits(self, node: Validator, view: int, sequence: int, digest: bytes) -> str:
+        """Validate that ``node`` considers a batch committed."""
+        return may_commit(self.facts, node, view, sequence, digest)
+
+    def leaves(self, node: Validator, view: int) -> str:
+        """Validate that ``node`` starts a view change to ``view``."""
+        fault = may_leave(self.facts, node, view)
+        if fault:
+            return fault
+        node.timer = node.resuming = False
+        if node.place is not None:
+            node.place = (node.place[0], view, False)
+        elif len(self.facts.eras) == 1:
+            node.place = (0, view, False)
+        return ""
+
+    def enters(self, node: Validator, view: int) -> str:
+        """Validate that ``node`` enters ``view``."""
+        fault, ways = may_enter(self.facts, node, view)
+        node.resuming = False
+        for entry in ways:
+            here = (entry.epoch, entry.view)
+            node.entered.add(here)
+            if entry.order is not None:
+                node.prescribed.setdefault(here, []).append(entry.order)
+        if len({entry.epoch for entry in ways}) == 1:
+            node.place = (ways[0].epoch, view, True)
+        return fault
+
+    def stabilises(self, node: Validator, sequence: int, digest: bytes) -> str:
+        """Validate that ``node`` considers a checkpoint stable."""
+        facts = self.facts
+        fault = may_stabilise(facts, node, sequence, digest)
+        if fault:
+            return fault
+        node.stable = sequence
+        node.max_stable = max(node.max_stable, sequence)
+        if sequence in node.self_executed:
+            epoch = facts.era_at(sequence).epoch
+            facts.justified[node.name].add((CHECKPOINT, epoch, 0, sequence, digest))
+        return ""
+
+    def changes_epoch(self, node: Validator, sequence: int) -> str:
+        """Validate that ``node`` enters the epoch that follows ``sequence``."""
+        fault = may_change_epoch(self.facts, node, sequence)
+        if fault:
+            return fault
+        epoch = self.facts.era_at(sequence + 1).epoch
+        node.place = (epoch, 0, True)
+        node.entered.add((epoch, 0))
+        node.timer = False
+        early, node.early = node.early, []
+        for message in early:
+            self.receives_view_change(node, message)
+        return ""
+
+    def executes(self, node: Validator, block: Block, replayed: bool) -> str:
+        """Validate that ``node`` executes a block, or replays it from its own disk."""
+        facts = self.facts
+        fault = result_fault(facts, block) if replayed else may_execute(facts, node, block)
+        if fault:
+            return fault
+        node.executed = block.sequence
+        node.max_executed = max(node.max_executed, block.sequence)
+        node.self_executed.add(block.sequence)
+        found = (block.header, block.state, block.replies)
+        facts.results.setdefault((block.parent, block.batch), found)
+        facts.states.setdefault(block.header, (block.state, block.replies))
+        discharge(node, EXECUTE)
+        for index, request in enumerate(block.requests):
+            if request.code not in UNUSED:
+                key = (request.client, request.number)
+                facts.effective.setdefault(key, (block.sequence, index))
+        if block.schedules:
+            self._schedules(block.sequence)
+        return self._ends_epoch(block.sequence, block.successors) if block.successors else ""
+
+    def _schedules(self, sequence: int) -> None:
+        """Record the epoch boundary of a reconfiguration ordered at ``sequence``."""
+        if self.facts.scheduled is None and sequence >= self.facts.eras[-1].first:
+            self.facts.scheduled = boundary(self.facts, sequence)
+
+    def _ends_epoch(self, sequence: int, members: tuple[str, ...]) -> str:
+        """Validate that an epoch ends at ``sequence``, and record the next epoch's members."""
+        facts = self.facts
+        if sequence < facts.eras[-1].first:
+            return ""  # known already: others have executed it
+        fault = may_end_epoch(facts, sequence)
+        if not fault:
+            facts.scheduled = None
+            facts.eras.append(Era(facts.eras[-1].epoch + 1, sequence + 1, members))
+        return fault
+
+    def installs(
+        self, node: Validator, sequence: int, header: bytes, roots: tuple[bytes, bytes]
+    ) -> str:
+        """Validate that ``node`` installs a fetched state."""
+        fault = may_install(self.facts, node, sequence, header, roots)
+        if not fault:
+            node.executed = sequence
+            node.max_executed = max(node.max_executed, sequence)
+        return fault
+
+    def timer(self, node: Validator, key: str) -> None:
+        """Record the expiry of a timer, which may justify a view change."""
+        if key.startswith(DEADLINES):
+            node.timer = True
+
+    def accuses(self, culprit: str) -> str:
+        """Rule 33: an honest validator must never be accused of misbehaviour."""
+        honest = culprit in self.facts.validators
+        return f"rule 33: accused {culprit}, which is honest" if honest else ""
+
+    def halts(self, node: Validator, cause: str, *, amnesia: bool = False) -> str:
+        """Rules 11 and 33: a validator may halt only after losing its disk (rule 25), or if more
+        than f validators are Byzantine."""
+        node.stopped = True
+        if self.facts.beyond_f or amnesia:
+            return ""
+        return f"rules 11 and 33: halted with at most f Byzantine validators: {cause}"
+
+    def confirms(self, client: str, number: int, result: bytes) -> str:
+        """Validate that a client accepts a result as final."""
+        answered = self.facts.replies.get((client, number, result), ())
+        return may_confirm(self.facts, answered, number)
+
+    # Sent messages
+
+    def sends(
+        self, node: Validator, kind: str, epoch: int, view: int, sequence: int, digest: bytes
+    ) -> str:
+        """Validate that ``node`` sends a signed message."""
+        if kind not in GUARDED:
+            return ""
+        facts = self.facts
+        node.resuming = node.resuming and kind in (PREPARE, COMMIT, CHECKPOINT)
+        key = guard_key(kind, epoch, view, sequence)
+        known = node.signed_digests.get(key)
+        fault = may_send(facts, node, (kind, epoch, view, sequence, digest), known)
+        if fault:
+            return fault
+        if known is None:
+            node.signed_digests[key] = digest
+        if kind == CHECKPOINT:
+            facts.checkpoints.setdefault(sequence, digest)
+            facts.justified[node.name].add((kind, epoch, 0, sequence, digest))
+        elif kind == COMMIT:
+            here = (epoch, view, digest)
+            if here[:2] >= node.committed_out.get(sequence, here)[:2]:
+                node.committed_out[sequence] = here
+        elif kind == VIEW_CHANGE:
+            node.left = max(node.left, (epoch, view))
+        return ""
+
+    def sends_view_change(self, node: Validator, message: ViewChange) -> str:
+        """Validate the content of a VIEW-CHANGE that ``node`` signed."""
+        if message.name in self._validated:
+            return ""
+        fault = may_send_view_change(self.facts, node, message)
+        if not fault:
+            self._validated.add(message.name)
+            self.facts.validated.add(message.name)
+            node.view_changes[message.sender, message.name] = message
+        return fault
+
+    def sends_new_view(self, node: Validator, message: NewView) -> str:
+        """Validate the content of a NEW-VIEW that ``node`` signed."""
+        if message.name in self._validated:
+            return ""
+        own = next((entry for entry in message.named if entry[0] == node.name), None)
+        if own is None or own in node.view_changes:
+            fault, order = new_view_fault(self.facts, message, node.view_changes)
+            fault = fault or self._contradicted_order(node, message, order)
+            if fault:
+                return fault
+            node.prescribed.setdefault((message.epoch, message.view), []).append(order)
+        # Otherwise a crash kept its VIEW-CHANGE from being sent; receivers validate both later.
+        self._validated.add(message.name)
+        justified = self.facts.justified[node.name]
+        justified.update((PROPOSAL, message.epoch, v, n, d) for _, v, n, d in message.proposals)
+        return ""
+
+    def _contradicted_order(
+        self, node: Validator, message: NewView, order: dict[int, frozenset[bytes]]
+    ) -> str:
+        for sequence, digests in order.items():
+            done = node.accepted.get((message.epoch, message.view, sequence))
+            if done is not None and done not in digests:
+                return f"rule 14: accepted a digest at {sequence} that differs from its NEW-VIEW"
+        return ""
+
+    # Received messages
+
+    def receives(self, node: Validator, signer: str, statement: Statement) -> None:
+        """Record a received vote or proposal, possibly embedded in another message."""
+        if signer != node.name and self.facts.real(signer, statement):
+            node.heard[statement].add(signer)
+
+    def receives_view_change(self, node: Validator, message: ViewChange) -> None:
+        """Record a received VIEW-CHANGE, unless it is forged."""
+        if message.sender == node.name or not self._is_authentic(message, VIEW_CHANGE):
+            return
+        node.view_changes[message.sender, message.name] = message
+        epoch = self.facts.era_at(message.stable).epoch
+        for signer, sequence, digest in message.proof:
+            self.receives(node, signer, (CHECKPOINT, epoch, 0, sequence, digest))
+        if self.facts.era(message.epoch) is None:
+            node.early.append(message)
+            return
+        if view_change_fault(self.facts, message):
+            return
+        self.facts.validated.add(message.name)
+        wanted = node.wanted.setdefault(message.epoch, {})
+        wanted[message.sender] = max(wanted.get(message.sender, 0), message.view)
+
+    def receives_new_view(self, node: Validator, message: NewView) -> None:
+        """Record a received NEW-VIEW, unless it is forged."""
+        if message.sender == node.name or not self._is_authentic(message, NEW_VIEW):
+            return
+        here = (message.epoch, message.view)
+        node.new_views.setdefault(here, {})[message.name] = message
+        for proposer, view, sequence, digest in message.proposals:
+            self.receives(node, proposer, (PROPOSAL, message.epoch, view, sequence, digest))
+
+    def _is_authentic(self, message: ViewChange | NewView, kind: str) -> bool:
+        signer = self.facts.validators.get(message.sender)
+        return signer is None or (
+            signer.signed_digests.get((kind, message.epoch, message.view, 0)) == message.name
+        )

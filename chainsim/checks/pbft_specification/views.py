@@ -1,0 +1,214 @@
+"""Rules for leaving and entering views, and for VIEW-CHANGE and NEW-VIEW (rules 12 to 20).
+
+Each rule returns the reason why a step is forbidden, or "" if it is allowed.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import NamedTuple
+
+from chainsim.checks.pbft_specification.facts import (
+    CHECKPOINT,
+    PREPARE,
+    PROPOSAL,
+    Certificate,
+    Era,
+    Facts,
+    NewView,
+    Validator,
+    ViewChange,
+)
+
+
+def may_leave(facts: Facts, node: Validator, view: int) -> str:
+    """Rules 15 and 18 to 20: a validator may leave for the next view after a time-out or an invalid
+    NEW-VIEW, and for any higher view that f+1 others request or exceed."""
+    place = node.place
+    if place is not None and view <= place[1]:
+        return f"rule 12: sent a VIEW-CHANGE for view {view} while in view {place[1]}"
+    if node.timer and (place is None or view == place[1] + 1):
+        return ""
+    eras = facts.eras if place is None else facts.eras[place[0] : place[0] + 1]
+    for era in eras:
+        epoch, wanted = era.epoch, node.wanted.get(era.epoch, {})
+        others = [v for name, v in wanted.items() if name != node.name and name in era.members]
+        if sum(v >= view for v in others) >= era.weak_quorum:
+            return ""
+        pending = place is None or (not place[2] and view == place[1] + 1)
+        invalid = (
+            era.primary(view - 1) not in facts.validators and (epoch, view - 1) in node.new_views
+        )
+        if pending and invalid:
+            return ""
+    return (
+        f"rules 18 to 20: left for view {view}, though no timer ran out, fewer than f+1 others "
+        "want it, and no NEW-VIEW was invalid"
+    )
+
+
+def certificate_fault(facts: Facts, era: Era, entry: Certificate) -> str:
+    """Rule 13: a prepared certificate needs the primary's proposal and Q-1 backups' PREPAREs."""
+    where = (era.epoch, entry.view, entry.sequence, entry.digest)
+    primary = era.primary(entry.view)
+    if entry.proposer != primary or not facts.real(primary, (PROPOSAL, *where)):
+        return f"{primary}, the primary of view {entry.view}, never proposed it"
+    vote = (PREPARE, *where)
+    backups = {
+        name
+        for name, statement in entry.votes
+        if statement == vote and name != primary and name in era.members and facts.real(name, vote)
+    }
+    if len(backups) < era.quorum - 1:
+        return f"{len(backups)} distinct backups prepared it, {era.quorum - 1} are needed"
+    return ""
+
+
+def view_change_fault(facts: Facts, message: ViewChange) -> str:
+    """Rule 13: a VIEW-CHANGE must come from a member, with valid certificates and checkpoint."""
+    if message.name in facts.validated:
+        return ""
+    era = facts.era(message.epoch)
+    if era is None or message.sender not in era.members:
+        return f"rule 13: {message.sender} is not a member in epoch {message.epoch}"
+    last = message.stable
+    for entry in message.prepared:
+        if not last < entry.sequence <= message.stable + facts.window:
+            return f"rule 13: prepared entry {entry.sequence} is out of order or out of range"
+        last = entry.sequence
+        if not 0 <= entry.view < message.view:
+            return f"rule 13: a prepared certificate has the invalid view {entry.view}"
+        fault = certificate_fault(facts, era, entry)
+        if fault:
+            return f"rule 13: invalid prepared certificate at sequence {entry.sequence}: {fault}"
+    return _stable_fault(facts, message)
+
+
+def _stable_fault(facts: Facts, message: ViewChange) -> str:
+    if message.stable == 0:
+        return "rule 13: a CHECKPOINT is listed for the genesis" if message.proof else ""
+    # The checkpoint that began this epoch was signed by the committee before (rule 27).
+    era = facts.era_at(message.stable)
+    signers = {
+        signer
+        for signer, sequence, digest in message.proof
+        if sequence == message.stable
+        and digest == message.proof[0][2]
+        and signer in era.members
+        and facts.real(signer, (CHECKPOINT, era.epoch, 0, sequence, digest))
+    }
+    if len(signers) < era.quorum:
+        return (
+            f"rule 13: the VIEW-CHANGE has {len(signers)} CHECKPOINTs for {message.stable}, "
+            f"{era.quorum} are needed"
+        )
+    return ""
+
+
+def may_send_view_change(facts: Facts, node: Validator, message: ViewChange) -> str:
+    """Rules 13 and 23: a VIEW-CHANGE must hold a certificate for each COMMIT that its sender sent
+    above the stable checkpoint."""
+    fault = view_change_fault(facts, message)
+    if fault:
+        return fault
+    shown = {entry.sequence: entry for entry in message.prepared}
+    for sequence, (epoch, view, digest) in node.committed_out.items():
+        if epoch != message.epoch or sequence <= message.stable:
+            continue
+        entry = shown.get(sequence)
+        if entry is None or entry.view < view:
+            return f"rule 13: its VIEW-CHANGE omits {sequence}, which it committed in view {view}"
+        if entry.view == view and entry.digest != digest:
+            return f"rule 13: its VIEW-CHANGE contradicts its COMMIT at sequence {sequence}"
+    return ""
+
+
+def selected(facts: Facts, view_changes: Iterable[ViewChange]) -> dict[int, frozenset[bytes]]:
+    """Rule 14: map each sequence number to the digests that a NEW-VIEW may re-propose for it: those
+    of the certificates with the highest view, or else the null digest."""
+    voters = tuple(view_changes)
+    low = max(message.stable for message in voters)
+    entries = [e for message in voters for e in message.prepared if e.sequence > low]
+    high = max((entry.sequence for entry in entries), default=low)
+    order = {}
+    for sequence in range(low + 1, high + 1):
+        here = [entry for entry in entries if entry.sequence == sequence]
+        highest = max((entry.view for entry in here), default=-1)
+        digests = frozenset(entry.digest for entry in here if entry.view == highest)
+        order[sequence] = digests or frozenset((facts.null,))
+    return order
+
+
+def new_view_fault(
+    facts: Facts, message: NewView, known: Mapping[tuple[str, bytes], ViewChange]
+) -> tuple[str, dict[int, frozenset[bytes]]]:
+    """Validate a NEW-VIEW against the received VIEW-CHANGEs in ``known`` (PBFT rule 15).
+
+    It must come from the primary, cite a quorum of valid VIEW-CHANGEs and propose the batches that
+    they determine. Return an error message (empty if it is valid) and the batch digests by sequence
+    number.
+    """
+    era = facts.era(message.epoch)
+    if era is None or message.sender != era.primary(message.view):
+        return f"rule 15: NEW-VIEW {message.view} is from {message.sender}, not its primary", {}
+    voters: dict[str, ViewChange] = {}
+    for sender, name in message.named:
+        found = known.get((sender, name))
+        if found is None:
+            return f"rule 15: the NEW-VIEW names a VIEW-CHANGE of {sender} that never arrived", {}
+        if (found.epoch, found.view) != (message.epoch, message.view):
+            return f"rule 15: the NEW-VIEW has a VIEW-CHANGE of {sender} for view {found.view}", {}
+        fault = view_change_fault(facts, found)
+        if fault:
+            return f"rule 15: the VIEW-CHANGE of {sender} is invalid: {fault}", {}
+        voters[sender] = found
+    if len(voters) < era.quorum:
+        return f"rule 15: the NEW-VIEW has {len(voters)} of {era.quorum} needed VIEW-CHANGEs", {}
+    order = selected(facts, voters.values())
+    offered = [(sequence, digest) for _, _, sequence, digest in message.proposals]
+    if [sequence for sequence, _ in offered] != list(order):
+        return "rule 14: the NEW-VIEW's sequence numbers don't follow from its VIEW-CHANGEs", {}
+    for sequence, digest in offered:
+        if digest not in order[sequence]:
+            return f"rule 14: the NEW-VIEW has a wrong digest at slot {sequence}", {}
+    return "", {sequence: frozenset((digest,)) for sequence, digest in offered}
+
+
+class ViewEntry(NamedTuple):
+    """A view that may be entered, with the digests that its NEW-VIEW prescribes (rule 14)."""
+
+    epoch: int
+    view: int
+    order: dict[int, frozenset[bytes]] | None
+    """Digests by sequence; None for the primary, whose NEW-VIEW is validated when it is sent."""
+
+
+def may_enter(facts: Facts, node: Validator, view: int) -> tuple[str, list[ViewEntry]]:
+    """Rule 15: entering a view needs a valid NEW-VIEW, and no own VIEW-CHANGE for a higher view.
+
+    Returns the violation or "", and a ``ViewEntry`` for each NEW-VIEW that allows the step.
+    """
+    place = node.place
+    entered = place is not None and view == place[1] and place[2] and not node.resuming
+    if place is not None and (view < place[1] or entered):
+        return f"rule 15: entered view {view} while in view {place[1]}", []
+    entries: list[ViewEntry] = []
+    why = f"rule 15: entered view {view} without a NEW-VIEW for it"
+    for era in facts.eras if place is None else facts.eras[place[0] : place[0] + 1]:
+        here = (era.epoch, view)
+        if here < node.left:
+            why = f"rule 15: entered view {view} after its VIEW-CHANGE for {node.left[1]}"
+        elif era.primary(view) == node.name:
+            wanted = node.wanted.get(era.epoch, {})
+            others = {name for name, v in wanted.items() if v >= view and name in era.members}
+            if len(others | {node.name}) >= era.quorum or here in node.entered:
+                entries.append(ViewEntry(*here, None))
+            else:
+                why = f"rule 14: opened view {view} on {len(others | {node.name})} VIEW-CHANGEs"
+        else:
+            for message in node.new_views.get(here, {}).values():
+                fault, order = new_view_fault(facts, message, node.view_changes)
+                why = fault or why
+                if not fault:
+                    entries.append(ViewEntry(*here, order))
+    return ("" if entries else why), entries

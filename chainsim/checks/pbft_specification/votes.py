@@ -1,0 +1,162 @@
+"""Rules for accepting, preparing, committing and buffering (rules 3 to 5, 12, 24 and 32).
+
+Each rule returns the reason why a step is forbidden, or "" if it is allowed.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Final
+
+from chainsim.checks.pbft_specification.facts import (
+    CHECKPOINT,
+    COMMIT,
+    NEW_VIEW,
+    PREPARE,
+    PROPOSAL,
+    VIEW_CHANGE,
+    Facts,
+    Statement,
+    Validator,
+)
+
+MESSAGES_PER_SLOT: Final = 3
+"""Messages per sender and sequence number: a proposal, a PREPARE and a COMMIT (rule 32)."""
+
+_BUFFERS: Final[dict[str, tuple[str, Callable[[int], int]]]] = {
+    "slots": ("sequence numbers in its log, above h", lambda window: window),
+    "future": (
+        "votes and proposals of one sender for later",
+        # One window of a later view, and the window after it.
+        lambda window: MESSAGES_PER_SLOT * 2 * window,
+    ),
+    "early": (
+        "votes and proposals of one sender for the next epoch",
+        lambda window: MESSAGES_PER_SLOT * window,
+    ),
+}
+"""Buffer name -> (description, capacity as a function of the window L)."""
+
+
+def may_accept(facts: Facts, node: Validator, view: int, sequence: int, digest: bytes) -> str:
+    """Rules 3 and 14: an accepted proposal must come from the active view's primary, lie in the
+    window, be the only one for its slot, and agree with the NEW-VIEW."""
+    era = facts.era_at(sequence)
+    here = (era.epoch, view)
+    if node.place is not None and node.place != (*here, True):
+        epoch, current, active = node.place
+        how = "in" if active else "changing to"
+        return (
+            f"rule 3: accepted a proposal in view {view} while {how} view {current} of epoch "
+            f"{epoch}"
+        )
+    if here not in node.entered:
+        return f"rule 3: accepted a proposal in view {view}, which it never entered"
+    if here < node.left:
+        return (
+            f"rule 12: accepted a proposal in view {view} after its VIEW-CHANGE for {node.left[1]}"
+        )
+    if sequence > node.max_stable + facts.window:
+        return (
+            f"rule 3: accepted a proposal above the high watermark {node.max_stable + facts.window}"
+        )
+    if facts.scheduled is not None and sequence > facts.scheduled:
+        return f"rule 27: accepted a proposal after the epoch's last block, {facts.scheduled}"
+    if node.stable is not None and sequence <= node.stable:
+        return f"rule 3: accepted a proposal at or below the stable checkpoint {node.stable}"
+    known = node.accepted.get((era.epoch, view, sequence))
+    if known is not None and known != digest:
+        return f"rule 3: accepted a second digest at ({view}, {sequence})"
+    orders = node.prescribed.get(here, ())
+    if orders and not any(_follows(order, sequence, digest) for order in orders):
+        return f"rule 15: accepted a digest at {sequence} that NEW-VIEW {view} lacks"
+    primary = era.primary(view)
+    if node.name == primary:
+        return ""
+    if primary not in node.heard.get((PROPOSAL, era.epoch, view, sequence, digest), ()):
+        return f"rule 3: accepted a batch that {primary}, primary of view {view}, never sent it"
+    return ""
+
+
+def _follows(order: Mapping[int, frozenset[bytes]], sequence: int, digest: bytes) -> bool:
+    """Whether a NEW-VIEW's re-proposals allow ``digest`` at ``sequence``, or end before it."""
+    return sequence > max(order, default=0) or digest in order.get(sequence, ())
+
+
+def may_prepare(facts: Facts, node: Validator, view: int, sequence: int, digest: bytes) -> str:
+    """Rule 4: preparing needs the accepted proposal and Q-1 PREPAREs of distinct backups."""
+    era = facts.era_at(sequence)
+    if node.accepted.get((era.epoch, view, sequence)) != digest:
+        return f"rule 4: prepared a digest at ({view}, {sequence}) that it had not accepted"
+    voters = facts.backers(node, (PREPARE, era.epoch, view, sequence, digest))
+    voters.discard(era.primary(view))
+    if len(voters) < era.quorum - 1:
+        return (
+            f"rule 4: prepared at ({view}, {sequence}) with {len(voters)} PREPAREs of distinct "
+            f"backups, {era.quorum - 1} are needed"
+        )
+    return ""
+
+
+def may_commit(facts: Facts, node: Validator, view: int, sequence: int, digest: bytes) -> str:
+    """Rule 5: committing needs a prepared batch and Q COMMITs of distinct members."""
+    era = facts.era_at(sequence)
+    statement = (COMMIT, era.epoch, view, sequence, digest)
+    if statement not in facts.justified[node.name]:
+        return f"rule 5: committed a digest at ({view}, {sequence}) that it had not prepared"
+    voters = facts.backers(node, statement)
+    if len(voters) < era.quorum:
+        return (
+            f"rule 5: committed at ({view}, {sequence}) with {len(voters)} COMMITs of distinct "
+            f"members, {era.quorum} are needed"
+        )
+    return ""
+
+
+def may_send(facts: Facts, node: Validator, statement: Statement, known: bytes | None) -> str:
+    """Rules 4, 5, 9, 12 and 24: a vote must follow from its signer's steps, be for no view that the
+    signer has left, and match ``known``, the digest signed earlier for that slot."""
+    kind, epoch, view, sequence, digest = statement
+    if known is not None and known != digest:
+        return f"rule 24: signed a second {kind} at ({view}, {sequence})"
+    if kind in (VIEW_CHANGE, NEW_VIEW):
+        return ""
+    if epoch != facts.era_at(sequence).epoch:
+        return f"rule 27: {kind} at {sequence} under epoch {epoch}"
+    if kind == CHECKPOINT:
+        return _may_checkpoint(facts, node, sequence, digest)
+    if (epoch, view) < node.left:
+        return f"rule 12: {kind} at ({view}, {sequence}) after its VIEW-CHANGE for {node.left[1]}"
+    if statement not in facts.justified[node.name]:
+        led = {PROPOSAL: "propose", PREPARE: "accept", COMMIT: "prepare"}[kind]
+        return f"rules 4 and 5: {kind} at ({view}, {sequence}) for a batch that it didn't {led}"
+    return ""
+
+
+def guard_key(kind: str, epoch: int, view: int, sequence: int) -> tuple[str, int, int, int]:
+    """The slot for which an honest validator signs at most one digest (rule 24)."""
+    if kind == CHECKPOINT:
+        return kind, 0, 0, sequence
+    if kind in (VIEW_CHANGE, NEW_VIEW):
+        return kind, epoch, view, 0
+    return kind, epoch, view, sequence
+
+
+def _may_checkpoint(facts: Facts, node: Validator, sequence: int, digest: bytes) -> str:
+    if sequence % facts.interval:
+        return f"rule 9: signed a CHECKPOINT at {sequence}, not a multiple of {facts.interval}"
+    if sequence > node.max_executed:
+        return f"rule 9: signed a CHECKPOINT at {sequence}, but executed only {node.max_executed}"
+    if not facts.beyond_f and facts.checkpoints.get(sequence, digest) != digest:
+        return f"rule 9: its CHECKPOINT at {sequence} differs from another honest validator's"
+    return ""
+
+
+def may_keep(facts: Facts, table: str, peak: int) -> str:
+    """Rules 3, 10 and 32: a buffer's peak size must not exceed its capacity. The log covers (h, h +
+    L]; early messages are capped per sender, so that a flood cannot displace others."""
+    what, capacity = _BUFFERS[table]
+    limit = capacity(facts.window)
+    if peak <= limit:
+        return ""
+    return f"rule 32: kept {peak} {what}; {limit} are allowed"

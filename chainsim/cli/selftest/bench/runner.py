@@ -1,0 +1,71 @@
+"""Runs each benchmark row in a subprocess, and encodes and reads saved results."""
+
+from __future__ import annotations
+
+import os
+import platform
+import subprocess
+import sys
+from pathlib import Path
+from typing import Final
+
+import msgspec
+
+from chainsim import __version__
+from chainsim.cli.selftest import ROOT
+from chainsim.cli.selftest.bench.measure import BenchmarkFailed, Row
+from chainsim.support.text.json_input import decode_json
+
+FORMAT: Final = 2
+
+
+class Saved(msgspec.Struct, frozen=True, kw_only=True):
+    """File format of ``bench --save`` and ``bench --compare``."""
+
+    bench: int = FORMAT
+    """Version of this format."""
+    chainsim: str
+    python: str
+    rows: tuple[Row, ...]
+
+
+class NotSaved(Exception):
+    """A file is not a readable result of ``bench --save``."""
+
+
+def measured(name: str) -> Row:
+    """Measures the row ``name`` in a subprocess. Raises ``BenchmarkFailed``."""
+    done = subprocess.run(
+        [sys.executable, "-m", "chainsim.cli.selftest.bench", name],
+        env={**os.environ, "PYTHONPATH": str(ROOT)},
+        capture_output=True,
+        encoding="utf-8",
+        errors="replace",
+        check=False,
+    )
+    if done.returncode:
+        raise BenchmarkFailed(f"row {name}: {done.stderr.strip()[-500:]}")
+    return decode_json(done.stdout, Row)
+
+
+def encoded(rows: tuple[Row, ...]) -> bytes:
+    """Encodes benchmark rows as the JSON of ``bench --save``."""
+    saved = Saved(chainsim=__version__, python=platform.python_version(), rows=rows)
+    return msgspec.json.format(msgspec.json.encode(saved), indent=1) + b"\n"
+
+
+def read(path: Path) -> Saved:
+    """Reads a file written by ``bench --save``. Raises ``NotSaved``."""
+    try:
+        saved = decode_json(path.read_bytes(), Saved)
+    except OSError as error:
+        raise NotSaved(f"{path}: {error.strerror or error}") from error
+    except (msgspec.DecodeError, UnicodeDecodeError) as error:
+        raise NotSaved(
+            f"{path}: no measurements: {error}; chainsim bench --save writes some"
+        ) from error
+    if saved.bench != FORMAT:
+        raise NotSaved(
+            f"{path}: format {saved.bench}, and this version reads {FORMAT}; measure again"
+        )
+    return saved

@@ -1,0 +1,258 @@
+"""The local states of each replica, and the transitions between them.
+
+A transition depends only on the replica's state and the event, so it is computed once and reused in
+every global state.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+from typing import Any, Final
+
+from chainsim.explore.exhaust.bound import Bound, Setting, byzantine_messages
+from chainsim.explore.exhaust.host import Facts, Host
+from chainsim.explore.exhaust.labels import Label, Labels, is_vote, renamed
+from consensus.messages import Message, NewView, ViewChange
+
+WIDTH: Final = 24
+"""Bits per replica in a packed global state; allows 16 million local states."""
+
+Event = int | str
+"""The index of a delivered message, or the name of an expiring timer."""
+
+
+class MessageTable:
+    """A table that assigns an index to each distinct message of the search."""
+
+    def __init__(self, labels: Labels) -> None:
+        self._labels: Final = labels
+        self._numbers: Final[dict[tuple[Label, tuple[str, ...]], int]] = {}
+        self.labels: Final[list[Label]] = []
+        self.messages: Final[list[Message]] = []
+        self.receivers: Final[list[tuple[str, ...]]] = []
+
+    def number(self, message: Message, to: tuple[str, ...]) -> int:
+        """Return the message's index, adding it if its content and receivers are new."""
+        label = self._labels.message(message)
+        found = self._numbers.setdefault((label, to), len(self.messages))
+        if found == len(self.messages):
+            self.labels.append(label)
+            self.messages.append(message)
+            self.receivers.append(to)
+        return found
+
+    def named_by(self, message: NewView) -> set[Label]:
+        """The labels (content without signatures) of the VIEW-CHANGEs that a NEW-VIEW cites."""
+        return {self._labels.digest(digest) for _, digest in message.view_changes}
+
+
+@dataclass(slots=True, eq=False, repr=False)
+class Local:
+    """One state of one replica: the events that lead to it, its sent messages and its decisions."""
+
+    number: int
+    owner: int
+    parent: Local | None
+    events: tuple[Event, ...]
+    outbox: dict[str, int]
+    """For each receiver, a bit set of the indices of the messages sent to it."""
+    facts: int
+    """The index in ``Actors.facts`` of the digests that the replica prepared and executed."""
+    forms: tuple[int, ...]
+    """For each symmetry renaming, the index of the renamed state, shifted to the position of its
+    new name. The sum over all replicas identifies the global state."""
+    fault: str
+    spent: bool
+    """Whether the replica has used all time-outs that the bound allows."""
+    timers: tuple[str, ...]
+    view: int
+    waits: bool
+    """Whether the replica is in a view change."""
+
+
+class Actors:
+    """Computes and caches the local states and transitions of all honest replicas."""
+
+    def __init__(self, bound: Bound, setting: Setting) -> None:
+        self.bound: Final = bound
+        self._setting: Final = setting
+        self.labels: Final = Labels(setting.batches, proofs=bound.views > 1, votes=bound.plain)
+        self.mail: Final = MessageTable(self.labels)
+        self.renamings: Final = bound.renamings
+        self.locals: Final[list[Local]] = []
+        self.facts: Final[list[Facts]] = []
+        self._by_key: Final[dict[Any, Local]] = {}
+        self._forms: Final[dict[Any, int]] = {}
+        self._fact_numbers: Final[dict[Any, int]] = {}
+        self._steps: Final[
+            dict[tuple[int, tuple[Event, ...]], tuple[Local, tuple[Event, ...]]]
+        ] = {}
+        """Cache of (state, offered events) -> (next state, consumed events)."""
+        self._moves: Final[dict[tuple[int, int], tuple[Local, ...]]] = {}
+        self.byzantine: Final = _mask(
+            self.mail.number(m, bound.honest) for m in byzantine_messages(bound, setting)
+        )
+        self.start: Final = tuple(
+            self._intern(Host(bound, setting, name), None, ()) for name in bound.honest
+        )
+
+    # -- states -----------------------------------------------------------------------------
+
+    def _intern(self, host: Host, parent: Local | None, events: tuple[Event, ...]) -> Local:
+        sent = [self.mail.number(message, to) for message, to in host.sent]
+        timers = tuple(sorted(host.timers.items()))
+        inside = (self.labels.replica(host.replica.core, host.pool), host.fired, timers, host.fault)
+        key = (host.name, inside, _mask(sent))
+        found = self._by_key.get(key)
+        if found is None:
+            honest, receivers = self.bound.honest, self.mail.receivers
+            found = self._by_key[key] = Local(
+                number=len(self.locals),
+                owner=honest.index(host.name),
+                parent=parent,
+                events=events,
+                outbox={name: _mask(n for n in sent if name in receivers[n]) for name in honest},
+                facts=self._number_of(host.facts),
+                forms=tuple(self._forms_of(host.name, inside, sent)),
+                fault=host.fault,
+                spent=host.fired >= self.bound.timeouts,
+                timers=tuple(host.timers),
+                view=host.replica.view,
+                waits=not host.replica.active,
+            )
+            self.locals.append(found)
+        return found
+
+    def _number_of(self, facts: Facts) -> int:
+        key = (frozenset(facts.prepared.items()), facts.executed)
+        number = self._fact_numbers.setdefault(key, len(self.facts))
+        if number == len(self.facts):
+            self.facts.append(facts)
+        return number
+
+    def _forms_of(self, name: str, inside: Any, sent: Iterable[int]) -> Iterator[int]:
+        # Receivers come in proposer order, which a renaming disturbs.
+        outbox = frozenset((self.mail.labels[n], frozenset(self.mail.receivers[n])) for n in sent)
+        state = (name, inside, outbox)
+        for names in self.renamings:
+            key = renamed(state, names) if names else state
+            place = self.bound.honest.index(names.get(name, name))
+            yield self._forms.setdefault(key, len(self._forms)) << WIDTH * place
+
+    def _host(self, local: Local) -> Host:
+        """Rebuild a replica in state ``local`` by replaying its events from boot."""
+        path: list[Event] = []
+        at: Local | None = local
+        while at is not None:
+            path.extend(reversed(at.events))
+            at = at.parent
+        host = Host(self.bound, self._setting, self.bound.honest[local.owner])
+        for event in reversed(path):
+            self._apply(host, event)
+        return host
+
+    def _apply(self, host: Host, event: Event) -> None:
+        if isinstance(event, str):
+            host.fire(event)
+        else:
+            host.receive(self.mail.messages[event])
+
+    # -- steps ------------------------------------------------------------------------------
+
+    def moves(self, local: Local, arriving: int) -> tuple[Local, ...]:
+        """The states that a replica can reach in one step, given a bit set of messages for it."""
+        key = (local.number, arriving)
+        found = self._moves.get(key)
+        if found is None:
+            after: dict[int, Local] = {}
+            for step in self._possible(local, arriving):
+                reached, _ = self._step(local, step)
+                if reached is not local:
+                    after[reached.number] = reached
+            found = self._moves[key] = tuple(after.values())
+        return found
+
+    def events_between(self, local: Local, arriving: int, after: Local) -> tuple[Event, ...]:
+        """The deliveries or time-outs that take a replica from state ``local`` to ``after``."""
+        for step in self._possible(local, arriving):
+            reached, taken = self._step(local, step)
+            if reached is after:
+                return taken
+        raise AssertionError("no single step connects the two states")
+
+    def _possible(self, local: Local, arriving: int) -> Iterator[tuple[Event, ...]]:
+        if self.bound.plain:
+            yield from ((number,) for number in bits(arriving))
+        else:
+            yield from self._thresholds(local, arriving)
+        if not local.spent and local.view + 1 < self.bound.views:
+            for timer in local.timers:
+                yield (timer,)
+
+    def _step(self, local: Local, events: tuple[Event, ...]) -> tuple[Local, tuple[Event, ...]]:
+        key = (local.number, events)
+        found = self._steps.get(key)
+        if found is None:
+            host = self._host(local)
+            before = host.progress
+            taken: list[Event] = []
+            for event in events:
+                self._apply(host, event)
+                taken.append(event)
+                if not self.bound.plain and host.progress > before and self._is_vote(event):
+                    break
+            moved = self.bound.plain or not self._is_vote(events[0]) or host.progress > before
+            reached = self._intern(host, local, tuple(taken)) if moved else local
+            found = self._steps[key] = reached, tuple(taken)
+        return found
+
+    def _is_vote(self, event: Event) -> bool:
+        return not isinstance(event, str) and is_vote(self.mail.messages[event])
+
+    def _thresholds(self, local: Local, arriving: int) -> Iterator[tuple[Event, ...]]:
+        """Yield the groups of messages to deliver in one step, skipping those without effect.
+
+        Matching votes arrive together until a quorum is complete, and then again, to expose double
+        counting. A VIEW-CHANGE arrives only where it is counted, and a NEW-VIEW arrives with the
+        VIEW-CHANGEs that it names.
+        """
+        votes: dict[Label, list[int]] = {}
+        changes: dict[Label, int] = {}
+        for number in bits(arriving):
+            message = self.mail.messages[number]
+            if is_vote(message):
+                kind, _, *what = self.mail.labels[number]
+                votes.setdefault((kind, *what), []).append(number)
+            elif isinstance(message, ViewChange):
+                changes[self.mail.labels[number]] = number
+                if self._counts(local, message):
+                    yield (number,)
+        for several in votes.values():
+            yield (*several, *several)
+        for number in bits(arriving):
+            message = self.mail.messages[number]
+            if isinstance(message, NewView):
+                named = self.mail.named_by(message)
+                yield (number, *(n for label, n in changes.items() if label in named))
+            elif not is_vote(message) and not isinstance(message, ViewChange):
+                yield (number,)
+
+    def _counts(self, local: Local, message: ViewChange) -> bool:
+        """Whether the replica can use this VIEW-CHANGE to join a later view or start its own."""
+        if local.view < message.view:
+            return True
+        mine = self.bound.primary(message.view) == self.bound.honest[local.owner]
+        return mine and local.view == message.view and local.waits
+
+
+def bits(mask: int) -> Iterator[int]:
+    """Yield the positions of the set bits, lowest first."""
+    while mask:
+        low = mask & -mask
+        yield low.bit_length() - 1
+        mask ^= low
+
+
+def _mask(places: Iterable[int]) -> int:
+    return sum(1 << place for place in set(places))

@@ -1,0 +1,178 @@
+"""The limits of an exhaustive search: views, time-outs, requests and equivocators."""
+
+from __future__ import annotations
+
+from functools import partial
+from itertools import permutations
+from typing import Any
+
+import msgspec
+
+from chainsim.runs.settings import parameters
+from chainsim.support.text.quantities import plural
+from consensus.crypto import Verifier
+from consensus.lazy import lazy
+from consensus.messages import Batch, Message, Request, ViewChange, signed
+from consensus.protocol import PROTOCOLS, Parameters, declaration_of
+from consensus.types import Committee
+from scenarios import shell
+from scenarios.faults.byzantine import ByzantineFault
+from scenarios.keys import Keys
+from scenarios.market.genesis import make_genesis
+from scenarios.schema import Scenario
+
+EQUIVOCATE = "equivocate"
+CLIENT = "client"
+
+
+class NotExplorable(Exception):
+    """The scenario uses a feature that exhaustive search doesn't support."""
+
+
+class Bound(msgspec.Struct, frozen=True, kw_only=True, dict=True):
+    """The validators, limits and reductions that define one exhaustive search."""
+
+    names: tuple[str, ...]
+    """Validators in proposer order."""
+    hostile: tuple[str, ...]
+    """The Byzantine validators, which may equivocate."""
+    views: int = 1
+    """The number of views explored, starting at view 0."""
+    timeouts: int = 0
+    """The maximum number of timer expiries per replica."""
+    requests: int = 1
+    plain: bool = False
+    """Whether each delivery is a separate step; otherwise votes arrive in groups."""
+    symmetry: bool = True
+    """Whether to merge states that differ only by a permutation of replica names."""
+
+    @lazy
+    def honest(self) -> tuple[str, ...]:
+        return tuple(name for name in self.names if name not in self.hostile)
+
+    def primary(self, view: int) -> str:
+        return self.names[view % len(self.names)]
+
+    @property
+    def renamings(self) -> tuple[dict[str, str], ...]:
+        """All permutations of the interchangeable replicas: honest ones that never lead."""
+        leaders = {self.primary(view) for view in range(self.views)}
+        alike = [name for name in self.honest if self.symmetry and name not in leaders]
+        return tuple(dict(zip(alike, order, strict=True)) for order in permutations(alike))
+
+    def words(self) -> str:
+        """Describe the limits of the exhaustive search in one line for the terminal."""
+        parts = [f"n = {len(self.names)}", plural(self.requests, "request")]
+        parts.append("view 0" if self.views == 1 else f"views 0 to {self.views - 1}")
+        parts.append(f"at most {plural(self.timeouts, 'time-out')} per replica")
+        if self.hostile:
+            parts.append(f"equivocating: {', '.join(self.hostile)}")
+        return ", ".join(parts)
+
+
+class Setting(msgspec.Struct, frozen=True):
+    """The fixed inputs of a search: keys, committee, protocol, requests and batches."""
+
+    chain: bytes
+    committee: Committee
+    keys: Keys
+    verifier: Verifier
+    parameters: Parameters
+    protocol: str
+    requests: tuple[Request, ...]
+    batches: tuple[Batch, ...]
+    """The batches A and B. An honest primary proposes A; an equivocator may propose both."""
+
+
+def bound_of(
+    scenario: Scenario, *, views: int, timeouts: int, requests: int, plain: bool, symmetry: bool
+) -> Bound:
+    """Build the bound from a scenario's validators and faults. Raises ``NotExplorable``."""
+    names = tuple(validator.id for validator in scenario.validators)
+    explorable = [name for name in PROTOCOLS if not declaration_of(name).opaque]
+    if scenario.consensus.protocol not in explorable:
+        raise NotExplorable(
+            f'only {" and ".join(explorable)} can be explored, not "{scenario.consensus.protocol}"'
+        )
+    if scenario.consensus.qbft is not None:
+        raise NotExplorable("the search covers only QBFT's default rules: leave out consensus.qbft")
+    if scenario.expect.checks:
+        raise NotExplorable(
+            "the search has no ledger, so it can't apply your checks: "
+            f"add --set {shell.quote('expect.checks=[]')}"
+        )
+    hostile: list[str] = []
+    for index, fault in enumerate(scenario.faults):
+        if not isinstance(fault, ByzantineFault) or fault.behaviour != EQUIVOCATE:
+            raise NotExplorable(
+                f"faults[{index}]: the search covers all delivery orders, and supports only "
+                f'byzantine with behaviour = "{EQUIVOCATE}" as a fault: leave it out'
+            )
+        hostile += [name for name in fault.selectors() if name not in hostile]
+    strangers = [name for name in hostile if name not in names]
+    if strangers:
+        raise NotExplorable(f"name Byzantine nodes by their ids, not {', '.join(strangers)}")
+    if requests > scenario.consensus.block_max_txs:
+        raise NotExplorable("the requests exceed one batch: use fewer, or raise block_max_txs")
+    return Bound(
+        names=names,
+        hostile=tuple(hostile),
+        views=views,
+        timeouts=timeouts,
+        requests=requests,
+        plain=plain,
+        symmetry=symmetry,
+    )
+
+
+def setting_of(scenario: Scenario, bound: Bound) -> Setting:
+    """Build the keys, requests and batches of a search, with fast signatures."""
+    keys = Keys(scenario.seed, "fast")
+    genesis = make_genesis(scenario, keys)
+    signer = keys.party(CLIENT)
+    requests = tuple(
+        signed(Request(genesis.hash, 0, CLIENT, n, b"op%d" % n, signer.public_key), signer)
+        for n in range(1, bound.requests + 1)
+    )
+    committee, protocol = genesis.committee, scenario.consensus.protocol
+    leader = declaration_of(protocol).leader
+    # A batch names its proposer where the next leader depends on that.
+    first = leader(committee, 0, "")
+    proposer = first if leader(committee, 0, first) != first else ""
+    return Setting(
+        genesis.hash,
+        committee,
+        keys,
+        keys.scheme.verifier(),
+        parameters(scenario),
+        protocol,
+        requests,
+        (Batch(0, requests, proposer), Batch(1, requests, proposer)),
+    )
+
+
+def byzantine_messages(bound: Bound, setting: Setting) -> tuple[Message, ...]:
+    """All messages that equivocators may send within the bound: a proposal of either batch in view
+    0, votes for either in every view and phase, and empty view changes. No NEW-VIEW."""
+    declared = declaration_of(setting.protocol)
+    messages: list[Message] = []
+    for name in bound.hostile:
+        signer = setting.keys.validator(name)
+        sign = partial(signed, signer=signer)
+        for view in range(bound.views):
+            if view:
+                messages.append(
+                    sign(_empty_view_change(declared.changes[0], (setting.chain, 0, name, view)))
+                )
+            for batch in setting.batches:
+                where = (setting.chain, 0, name, view, 1, batch.digest)
+                if bound.primary(view) == name and view == 0:
+                    messages.append(sign(declared.proposal(*where, batch=batch)))
+                messages += [sign(vote(*where)) for vote in declared.votes]
+    return tuple(messages)
+
+
+def _empty_view_change(kind: type[Any], head: tuple[Any, ...]) -> Message:
+    """Build a view-change message that carries no prepared certificate."""
+    made: Message = kind(*head, 0, (), ()) if kind is ViewChange else kind(*head, 1)
+    return made

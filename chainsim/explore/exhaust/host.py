@@ -1,0 +1,178 @@
+"""Hosts one replica for the search, with a clock, timers and a running hash as its ledger."""
+
+from __future__ import annotations
+
+from typing import Any, Final, NamedTuple
+
+import msgspec
+
+import nodes.host
+from chainsim.explore.exhaust.bound import Bound, Setting
+from consensus.checkpoint_state import CheckpointState
+from consensus.effects import (
+    Broadcast,
+    Deliver,
+    Effect,
+    Milestone,
+    Report,
+    Send,
+    TimerKey,
+)
+from consensus.encoding import digest_of
+from consensus.events import Boot, Event, Executed, Receive, TimerFired
+from consensus.messages import BatchReply, Checkpoint, FetchBatch, Message
+from consensus.protocol import Environment, declaration_of, find_protocol
+from consensus.types import ZERO_DIGEST
+from nodes.mempool import Mempool
+
+DEADLINES: Final = ("request", "new-view")
+"""The names of the timers that the search may fire."""
+
+Sent = tuple[Message, tuple[str, ...]]
+
+
+class Facts(NamedTuple):
+    """The digests that one replica prepared and executed; compared between replicas for safety."""
+
+    prepared: dict[tuple[int, int], bytes]
+    """The prepared digest for each (view, sequence)."""
+    executed: tuple[bytes, ...]
+    """The digests of the executed batches, in order."""
+
+
+def clash(one: Facts, other: Facts) -> tuple[str, str] | None:
+    """The property that two honest replicas violate together, and how; None if there is none."""
+    for height, (here, there) in enumerate(zip(one.executed, other.executed, strict=False), 1):
+        if here != there:
+            return "agreement", f"different batches are executed at {height}"
+    for (view, sequence), digest in one.prepared.items():
+        if other.prepared.get((view, sequence), digest) != digest:
+            return "one-prepared-digest", f"two digests are prepared at ({view}, {sequence})"
+    return None
+
+
+class Host:
+    """Boots one honest replica, feeds it events, and records its messages and decisions."""
+
+    def __init__(self, bound: Bound, setting: Setting, name: str) -> None:
+        self.name: Final = name
+        self._bound: Final = bound
+        self._setting: Final = setting
+        self.pool: Final = Mempool()
+        declared = declaration_of(setting.protocol)
+        self._guarded: Final[tuple[type[Message], ...]] = (
+            declared.proposal,
+            *declared.votes,
+            *declared.changes,
+            Checkpoint,
+        )
+        """Message types that an honest replica signs at most once per slot (rule 24)."""
+        self._carried: Final[tuple[type[Message], ...]] = (*self._guarded, FetchBatch, BatchReply)
+        """Message types that the search delivers. Requests are preloaded, and STATUS and
+        retransmissions add nothing, because a sent message stays deliverable."""
+        self.replica: Final[Any] = find_protocol(setting.protocol)(
+            Environment(
+                id=name,
+                chain=setting.chain,
+                committee=setting.committee,
+                signer=setting.keys.validator(name),
+                verifier=setting.verifier,
+                parameters=setting.parameters,
+                pool=self.pool,
+            )
+        )
+        self.now_us = 0
+        self.fired = 0
+        self._order: Final = nodes.host.Host(nodes.host.Disk())
+        """Applies effects in order. Replicas never crash here, so no effect waits for the disk."""
+        self.sent: list[Sent] = []
+        self.prepared: dict[tuple[int, int], bytes] = {}
+        self.executed: list[bytes] = []
+        self.fault = ""
+        """A violation that shows in this replica alone; empty if there is none."""
+        self.progress = 0
+        """The number of observable steps so far: milestones and sent messages."""
+        self._header = ZERO_DIGEST
+        self._statements: dict[tuple[str, int, int], bytes] = {}
+        self._handle(Boot(0))
+        if bound.timeouts or bound.primary(0) == name:
+            for request in setting.requests:
+                self.receive(request)
+
+    @property
+    def facts(self) -> Facts:
+        return Facts(self.prepared, tuple(self.executed))
+
+    @property
+    def timers(self) -> dict[str, int]:
+        """The expiry times of the replica's running request and new-view timers, by name."""
+        due_us = self._order.timers.due_us
+        return {name: due_us[key] for name, key in self._deadlines.items()}
+
+    @property
+    def _deadlines(self) -> dict[str, TimerKey]:
+        return {key[0]: key for key in self._order.timers.due_us if key[0] in DEADLINES}
+
+    def receive(self, message: Message) -> None:
+        self._handle(Receive(self.now_us, message))
+
+    def fire(self, timer: str) -> None:
+        """Advance the clock to the timer's expiry, and fire the timer."""
+        key = self._deadlines[timer]
+        self.now_us = max(self.now_us, self._order.timers.due_us.pop(key))
+        self.fired += 1
+        self._handle(TimerFired(self.now_us, key))
+
+    def _handle(self, event: Event) -> None:
+        for effect in self._order.apply(self.now_us, self.replica.handle(event)):
+            self._apply(effect)
+
+    def _apply(self, effect: Effect) -> None:
+        match effect:
+            case Send(to, message):
+                self._send(message, (to,))
+            case Broadcast(to, message):
+                self._send(message, to)
+            case Milestone():
+                self._reached(effect)
+            case Report(misbehaviour):
+                if misbehaviour.culprit not in self._bound.hostile and not self._conflict(effect):
+                    self.fault = f"{self.name} accuses {misbehaviour.culprit}, which is honest"
+            case Deliver():
+                self._execute(effect)
+
+    def _conflict(self, report: Report) -> bool:
+        """Whether a misbehaviour report shows two different messages for one slot. The search
+        ignores such reports, because merged states can cause false ones; ``_send`` detects real
+        conflicts."""
+        first, second = report.misbehaviour.first, report.misbehaviour.second
+        one, other = (getattr(it, "digest", it.digest_bytes) for it in (first, second))
+        same_slot = (first.TYPE, first.slot()) == (second.TYPE, second.slot())
+        return isinstance(first, self._guarded) and same_slot and one != other
+
+    def _reached(self, milestone: Milestone) -> None:
+        self.progress += 1
+        if milestone.event == "prepared":
+            self.prepared[milestone.view, milestone.sequence] = milestone.digest
+        elif milestone.event == "halted":
+            self.fault = f"{self.name} stops: {milestone.cause}"
+
+    def _send(self, message: Message, to: tuple[str, ...]) -> None:
+        if not isinstance(message, self._carried):
+            return
+        self.progress += 1
+        self.sent.append((message, to))
+        if message.sender == self.name and isinstance(message, self._guarded):
+            digest = getattr(message, "digest", message.digest_bytes)
+            if self._statements.setdefault((message.TYPE, *message.slot()), digest) != digest:
+                self.fault = f"{self.name} signs a second {message.TYPE} at {message.slot()}"
+
+    def _execute(self, order: Deliver) -> None:
+        self.executed.append(order.batch.digest)
+        self._header = digest_of("exhaust-header", self._header, order.batch.digest)
+        members = self._setting.committee.members
+        proposer = order.batch.proposer or msgspec.UNSET
+        state = CheckpointState(
+            order.sequence, self._header, self._header, 0, members, None, proposer
+        )
+        self._handle(Executed(self.now_us, state))

@@ -1,0 +1,241 @@
+"""Breadth-first search over global states, checking each for safety and deadlock."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable, Sequence
+from enum import Enum
+from operator import add, sub
+from typing import Final
+
+import msgspec
+
+from chainsim.explore.exhaust.actors import WIDTH, Actors, Event, Local
+from chainsim.explore.exhaust.bound import Bound, Setting
+from chainsim.explore.exhaust.host import Facts, clash
+from chainsim.support import wall_clock
+from chainsim.support.system.memory import peak_memory
+
+LOOK_EVERY: Final = 4096
+"""The number of explored states between two checks of the time and memory limits."""
+
+
+class Stop(Enum):
+    """The reason why a search ended."""
+
+    COMPLETE = "complete"
+    VIOLATION = "violation"
+    MEMORY = "out of memory"
+    TIME = "out of time"
+    INTERRUPTED = "interrupted"
+
+
+class Counterexample(msgspec.Struct, frozen=True):
+    """A violated property, and a shortest sequence of steps that violates it."""
+
+    check: str
+    kind: str
+    """Either "safety" or "liveness"."""
+    detail: str
+    steps: tuple[tuple[str, tuple[Event, ...]], ...]
+    """Each step as (replica, the events that it handles)."""
+
+
+class Coverage(msgspec.Struct, frozen=True, kw_only=True):
+    """The number of states that an exhaustive search has explored, and its findings."""
+
+    stop: Stop | None
+    states: int
+    """The number of distinct global states found, after symmetry reduction."""
+    explored: int
+    """The number of states whose successors were computed."""
+    depth: int
+    """All states reachable in fewer than this many steps were explored."""
+    transitions: int
+    locals: int
+    """The number of distinct states of single replicas."""
+    wall_ns: int
+    cpu_ns: int
+    found: Counterexample | None = None
+
+    @property
+    def states_per_min(self) -> int:
+        return self.explored * 60_000_000_000 // max(1, self.cpu_ns)
+
+
+class Search:
+    """An exhaustive search within one bound; call ``run`` only once."""
+
+    def __init__(self, bound: Bound, setting: Setting) -> None:
+        self._cpu_ns = wall_clock.cpu_ns()
+        self.bound: Final = bound
+        self.actors: Final = Actors(bound, setting)
+        self._locals: Final = self.actors.locals
+        self._seen: Final[set[int]] = set()
+        self._states: Final[list[int]] = []
+        """Global states in discovery order, each packed into one integer."""
+        self._parents: Final[list[int]] = []
+        self._clashes: Final[dict[tuple[int, int], tuple[str, str] | None]] = {}
+        self._explored = self._transitions = self._depth = 0
+        self._wall_ns = wall_clock.now_ns()
+
+    def run(
+        self,
+        *,
+        limit_s: float | None = None,
+        memory_bytes: int | None = None,
+        tell: Callable[[Coverage], None] | None = None,
+    ) -> Coverage:
+        """Search until completion, a violation or a limit. ``tell`` receives periodic progress. A
+        ``KeyboardInterrupt`` stops the search and returns the coverage so far."""
+        try:
+            return self._run(limit_s, memory_bytes, tell)
+        except KeyboardInterrupt:
+            return self._coverage(Stop.INTERRUPTED)
+
+    def _run(
+        self,
+        limit_s: float | None,
+        memory_bytes: int | None,
+        tell: Callable[[Coverage], None] | None,
+    ) -> Coverage:
+        self._add(self.actors.start, min(_forms(self.actors.start)), -1)
+        if found := self._violation(self.actors.start, 0, 0):
+            return self._coverage(Stop.VIOLATION, found)
+        level_ends = 1
+        while self._explored < len(self._states):
+            at = self._explored
+            if at == level_ends:
+                self._depth += 1
+                level_ends = len(self._states)
+            found = self._expand(at)
+            self._explored += 1
+            if found is not None:
+                return self._coverage(Stop.VIOLATION, found)
+            if self._explored % LOOK_EVERY == 0:
+                if tell is not None:
+                    tell(self._coverage(None))
+                if memory_bytes is not None and peak_memory() > memory_bytes:
+                    return self._coverage(Stop.MEMORY)
+                if limit_s is not None and wall_clock.seconds_since(self._wall_ns) > limit_s:
+                    return self._coverage(Stop.TIME)
+        self._depth += 1
+        return self._coverage(Stop.COMPLETE)
+
+    # -- states -------------------------------------------------------------------------------
+
+    def _expand(self, at: int) -> Counterexample | None:
+        state = self._unpacked(self._states[at])
+        forms = _forms(state)
+        stuck = True
+        moves = self.actors.moves
+        for place, local in enumerate(state):
+            others = list(map(sub, forms, local.forms))
+            for after in moves(local, self._arriving(state, place)):
+                stuck = False
+                self._transitions += 1
+                key = min(map(add, others, after.forms))
+                if key in self._seen:
+                    continue
+                reached = (*state[:place], after, *state[place + 1 :])
+                self._add(reached, key, at)
+                if found := self._violation(reached, place, len(self._states) - 1):
+                    return found
+        facts = self.actors.facts
+        if stuck and is_dead(self.bound, [(facts[local.facts], local.timers) for local in state]):
+            what = "deadlock: work remains, but no step is possible"
+            return Counterexample("deadlock", "liveness", what, self._path_to(at))
+        return None
+
+    def _arriving(self, state: tuple[Local, ...], place: int) -> int:
+        """Bit set of messages deliverable to a replica: those sent to it, and Byzantine ones."""
+        name = self.bound.honest[place]
+        arriving = self.actors.byzantine
+        for other in state:
+            arriving |= other.outbox[name]
+        return arriving
+
+    def _add(self, state: tuple[Local, ...], key: int, parent: int) -> None:
+        self._seen.add(key)
+        self._states.append(_packed(local.number for local in state))
+        self._parents.append(parent)
+
+    def _unpacked(self, packed: int) -> tuple[Local, ...]:
+        found = []
+        for _ in self.bound.honest:
+            found.append(self._locals[packed & (1 << WIDTH) - 1])
+            packed >>= WIDTH
+        return tuple(reversed(found))
+
+    # Invariants
+
+    def _violation(self, state: tuple[Local, ...], changed: int, at: int) -> Counterexample | None:
+        """A safety violation that involves replica ``changed`` in the state with index ``at``."""
+        mine = state[changed]
+        if mine.fault:
+            return Counterexample("one-replica", "safety", mine.fault, self._path_to(at))
+        for other in state:
+            if other is not mine:
+                key = (mine.facts, other.facts)
+                if key not in self._clashes:
+                    self._clashes[key] = clash(*(self.actors.facts[number] for number in key))
+                if found := self._clashes[key]:
+                    check, what = found
+                    what += f": {self._name(mine)} and {self._name(other)}"
+                    return Counterexample(check, "safety", what, self._path_to(at))
+        return None
+
+    def _name(self, local: Local) -> str:
+        return self.bound.honest[local.owner]
+
+    # Results
+
+    def _path_to(self, at: int) -> tuple[tuple[str, tuple[Event, ...]], ...]:
+        path = []
+        while self._parents[at] >= 0:
+            before = self._unpacked(self._states[self._parents[at]])
+            after = self._unpacked(self._states[at])
+            for place, (one, other) in enumerate(zip(before, after, strict=True)):
+                if one is not other:
+                    events = self.actors.events_between(one, self._arriving(before, place), other)
+                    path.append((self._name(other), events))
+            at = self._parents[at]
+        return tuple(reversed(path))
+
+    def _coverage(self, stop: Stop | None, found: Counterexample | None = None) -> Coverage:
+        return Coverage(
+            stop=stop,
+            states=len(self._states),
+            explored=self._explored,
+            depth=self._depth,
+            transitions=self._transitions,
+            locals=len(self._locals),
+            wall_ns=wall_clock.now_ns() - self._wall_ns,
+            cpu_ns=wall_clock.cpu_ns() - self._cpu_ns,
+            found=found,
+        )
+
+
+def is_dead(bound: Bound, replicas: Sequence[tuple[Facts, Collection[str]]]) -> bool:
+    """Whether replicas that have received all messages are deadlocked.
+
+    Without time-outs, all must have executed. With time-outs, one execution or one running timer
+    suffices, because STATUS, which isn't explored, lets the others catch up. Always false with
+    Byzantine validators, since a Byzantine primary may stay silent.
+    """
+    if bound.hostile:
+        return False
+    if not bound.timeouts:
+        return not all(facts.executed for facts, _ in replicas)
+    return not any(facts.executed or timers for facts, timers in replicas)
+
+
+def _forms(state: tuple[Local, ...]) -> list[int]:
+    """Return a state's key under each renaming of replicas; the smallest is canonical."""
+    return list(map(sum, zip(*(local.forms for local in state), strict=True)))
+
+
+def _packed(numbers: Iterable[int]) -> int:
+    packed = 0
+    for number in numbers:
+        packed = packed << WIDTH | number
+    return packed

@@ -1,0 +1,1 @@
+"""Users' own consensus protocols: hosts them, runs them alone, and shows what they did."""

@@ -1,0 +1,123 @@
+"""Checks that new objects of a ``Node`` class answer a run's events as the first ones did.
+
+Run as a module, it answers the events on standard input for ``check_in_new_process``.
+"""
+
+from __future__ import annotations
+
+import io
+import os
+import subprocess
+import sys
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager, redirect_stderr, redirect_stdout
+from typing import Final
+
+from chainsim.protocols.external.child import ChildFailure, difference
+from chainsim.protocols.external.hash_seed import fixed
+from chainsim.protocols.external.host import EVENT, Host
+from chainsim.protocols.external.wire import without_notes
+from chainsim.support import stopping
+from chainsim.support.guard import timeout_s
+from scenarios import shell
+
+Transcript = Sequence[tuple[bytes, bytes]]
+
+NESTED_VARIABLE: Final = "CHAINSIM_REPEATING"
+"""Set in the new process, so that a module that runs a scenario on import starts no further one."""
+
+
+def check_in_process(first: Host, transcript: Transcript) -> None:
+    """Repeat the events one node after another, which also reveals state that nodes share.
+    Raises ``ChildFailure``."""
+    second = Host(first.protocol, first.codec)
+    with _unobserved():
+        for line, answer in sorted(transcript, key=lambda pair: -EVENT.decode(pair[0]).instance):
+            advice = (
+                "Keep all state in self, not in a class or module, and use self.random and "
+                "self.now_us"
+            )
+            _compare(second, line, answer, second.exchange(line), advice)
+
+
+def check_in_new_process(host: Host, transcript: Transcript) -> None:
+    """Repeat the events with the hashes of strings that a replay has. Raises ``ChildFailure``."""
+    if NESTED_VARIABLE in os.environ or host.protocol.startswith("__"):  # such as __main__
+        return
+    lines = [line for line, _ in transcript]
+    own_seed = fixed()
+    first = _answers_of_new_process(host.protocol, lines, 1 if own_seed is None else own_seed)
+    if first in ([], [answer for _, answer in transcript]):
+        return
+    # A test may have patched the class here, so only two new processes prove a difference.
+    second = _answers_of_new_process(host.protocol, lines, 1 if own_seed == 2 else 2)
+    advice = (
+        "The order of a set and hash() differ between Python processes: use sorted() and hashlib, "
+        f"or start the command with {shell.assignment('PYTHONHASHSEED', '0').rstrip()}"
+    )
+    if own_seed is not None:
+        advice = (
+            "PYTHONHASHSEED must be set before Python starts, and doesn't order a set of objects "
+            "that are hashed by their address: use sorted(), or define __hash__"
+        )
+    try:
+        for line, answer, again in zip(lines, first, second, strict=False):
+            _compare(host, line, answer, again, advice)
+    except ChildFailure as failure:
+        failure.needs_hash_seed = own_seed is None
+        raise
+
+
+def _compare(host: Host, line: bytes, answer: bytes, again: bytes, advice: str) -> None:
+    if answer != again and without_notes(answer) != without_notes(again):
+        host.line = line
+        what = f"is not deterministic: a new node answered the same events differently. {advice}"
+        host.fail("nondeterminism", what, *difference(answer, again))
+
+
+def _answers_of_new_process(protocol: str, lines: list[bytes], hash_seed: int) -> list[bytes]:
+    """The answers up to the process's first failure; none if it can't import the class in time."""
+    variables = {
+        NESTED_VARIABLE: "1",
+        "PYTHONHASHSEED": str(hash_seed),
+        "PYTHONPATH": os.pathsep.join(map(str, sys.path)),
+    }
+    try:
+        done = subprocess.run(
+            [sys.executable, "-m", __name__, protocol],
+            input=b"\n".join(lines),
+            capture_output=True,
+            env=os.environ | variables,
+            timeout=min(timeout_s(), stopping.left_s()),
+            check=False,
+        )
+    except (OSError, subprocess.TimeoutExpired):
+        return []
+    # The author's code may have written to the descriptor itself.
+    prefix = NESTED_VARIABLE.encode()
+    return [line.partition(prefix)[2] for line in done.stdout.split(b"\n")[:-1] if prefix in line]
+
+
+@contextmanager
+def _unobserved() -> Iterator[None]:
+    """Silence ``print`` and ``breakpoint``, which the author has already seen once."""
+    hook = sys.breakpointhook
+    sys.breakpointhook = lambda *_args, **_options: None
+    try:
+        with redirect_stdout(io.StringIO()), redirect_stderr(io.StringIO()):
+            yield
+    finally:
+        sys.breakpointhook = hook
+
+
+def _answer_standard_input(protocol: str) -> None:
+    lines = sys.stdin.buffer.readlines()
+    output = sys.stdout.buffer
+    with _unobserved():
+        host = Host(protocol)
+        for line in lines:
+            output.write(b"%b%b\n" % (NESTED_VARIABLE.encode(), host.exchange(line)))
+
+
+if __name__ == "__main__":
+    _answer_standard_input(sys.argv[1])

@@ -1,0 +1,73 @@
+"""Runs a scenario that has a ``[schedule]``."""
+
+from __future__ import annotations
+
+from hashlib import sha256
+from typing import Final, NamedTuple
+
+from chainsim.protocols.external import ChildFailure
+from chainsim.protocols.protocol_run.kernel import Kernel
+from chainsim.protocols.protocol_run.replay import Recovery, Replay
+from chainsim.protocols.protocol_run.turns import TimedJournal
+from chainsim.results.summary_parts.schedule_values import UnknownName
+from consensus.errors import IncomparableClaims
+from scenarios.schema import Scenario
+
+PROTOCOL_ERRORS: Final = (ChildFailure, IncomparableClaims)
+"""The exceptions by which an error of the protocol ends a run."""
+
+
+class Finished(NamedTuple):
+    """A run that is over."""
+
+    kernel: Kernel
+    error: Exception | None = None
+    skipped: tuple[int, ...] = ()
+    """The places of the impossible steps."""
+    has_decided: bool = False
+    """Whether the healthy network after the steps has decided."""
+    unknown_names: tuple[UnknownName, ...] = ()
+    first_healthy_step: int = 0
+    """The number of the scenario's steps that were taken. Later ones are the healthy network's."""
+    account_length: int | None = None
+    """The number of the journal's entries that the account covers; None for all."""
+
+    @property
+    def digest(self) -> str:
+        """A hash of the run's decisions, its length and the time of its end."""
+        kernel = self.kernel
+        skipped = len(self.skipped)
+        facts = kernel.events, kernel.now_us, len(kernel.sent), skipped, kernel.judge.decisions
+        return sha256(repr(facts).encode()).hexdigest()
+
+
+def run_steps(scenario: Scenario, *, recovers: bool = True, is_told: bool = False) -> Finished:
+    """Take the scenario's steps. If they violate nothing and the run ``recovers``, go on over a
+    healthy network. ``is_told`` keeps the kernel's journal."""
+    assert scenario.schedule is not None
+    kernel = Kernel(scenario, tuple(dict.fromkeys(scenario.schedule.byzantine)))
+    kernel.journal = TimedJournal(kernel) if is_told else None
+    replay = Replay(kernel)
+    error, has_decided, account_length, taken = None, False, None, None
+    try:
+        with kernel.program.running(lambda: kernel.events):
+            kernel.start()
+            replay.take_all(scenario.schedule.steps)
+            if recovers and not kernel.judge.has_failed:
+                taken, entries = len(kernel.taken), len(kernel.journal or ())
+                has_decided = Recovery(kernel).decides()
+                if not kernel.judge.has_failed:  # a healthy end needs no telling
+                    account_length = entries
+    except PROTOCOL_ERRORS as raised:
+        error = raised
+        kernel.drop_records()
+    has_passed = error is None and not kernel.judge.has_failed
+    return Finished(
+        kernel,
+        error,
+        skipped=tuple(replay.skipped),
+        has_decided=has_decided,
+        unknown_names=replay.unknown_names(scenario.schedule.steps) if has_passed else (),
+        first_healthy_step=len(kernel.taken) if taken is None else taken,
+        account_length=account_length,
+    )

@@ -1,0 +1,74 @@
+"""The part of a summary that compares a run with the same run without faults."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from rich.console import Group, RenderableType
+from rich.table import Table
+from rich.text import Text
+
+from chainsim.report.terminal.layout import grid
+from chainsim.results.changes import wording
+from chainsim.results.changes.values import Changes
+from chainsim.results.summary import Baseline
+from chainsim.support.text.moments import Clock
+from chainsim.support.text.quantities import per_second, percent
+from consensus.declaration import Declaration
+
+MAX_SHOWN: Final = 20
+"""The rows of each list of changes that a terminal shows."""
+
+
+def baseline_table(baseline: Baseline, throughput_ratio: str, protocol: Declaration) -> Table:
+    """A table of the run's figures, the fault-free baseline's, and their ratios."""
+    table = grid("", ">this run", ">no faults", ">")
+    table.columns[0].style = "dim"
+    one, other = baseline.disturbed, baseline.undisturbed
+    rates = one.throughput_per_hour, other.throughput_per_hour
+    table.add_row("throughput", *map(per_second, rates), throughput_ratio)
+    for name in ("p50", "p99"):
+        ratio = percent(getattr(one.finality_us, name), getattr(other.finality_us, name))
+        table.add_row(f"finality {name}", one.finality(name), other.finality(name), ratio)
+    final = (f"{pace.final:,} of {pace.offered or pace.submitted:,}" for pace in (one, other))
+    table.add_row("final", *final, "")
+    table.add_row(protocol.say("view changes"), str(one.view_changes), str(other.view_changes), "")
+    return table
+
+
+def change_lines(changes: Changes, limit: int) -> list[str]:
+    """A count of the differences, and up to ``limit`` lines on the parties most affected."""
+    by_party: dict[str, list[str]] = {}
+    for it in changes.costs:
+        by_party.setdefault(it.party, []).append(wording.cost(changes, it))
+    is_cut = len(by_party) > limit or changes.cost_count > len(changes.costs)
+    shown = list(by_party.items())[: limit - is_cut]
+    lines = [f"{party} {'; '.join(costs)}" for party, costs in shown]
+    return [wording.headline(changes), *lines, *["and other parties"] * is_cut]
+
+
+def change_lists(changes: Changes, clock: Clock) -> Iterator[RenderableType]:
+    """The effects on each party, and the balances and receipts that differ, with their causes."""
+    yield from map(Text, change_lines(changes, MAX_SHOWN))
+    if changes.balances:
+        table = grid("balance", ">this run", ">no faults", "cause")
+        for it in changes.balances[:MAX_SHOWN]:
+            name = it.account + ("" if it.partition == "free" else f" ({it.partition})")
+            amounts = (wording.money(changes, n, it.asset) for n in (it.disturbed, it.undisturbed))
+            table.add_row(
+                Text(name), *amounts, Text("; ".join(dict.fromkeys(map(wording.cause, it.causes))))
+            )
+        yield Group("", table, *_rest(changes.balance_count - MAX_SHOWN))
+    if changes.receipts:
+        table = grid("planned", "receipt", "this run", "no faults", "cause")
+        for receipt in changes.receipts[:MAX_SHOWN]:
+            step, cause = f"{receipt.type} of {receipt.party}", wording.cause(receipt.cause)
+            results = wording.results(receipt)
+            table.add_row(clock.at(receipt.planned_us), Text(step), *results, Text(cause))
+        yield Group("", table, *_rest(changes.receipt_count - MAX_SHOWN))
+
+
+def _rest(count: int) -> Iterator[str]:
+    if count > 0:
+        yield f"and {count:,} more"

@@ -1,0 +1,220 @@
+"""Describes the first rows and the totals of a data file in sentences, for ``chainsim validate``.
+
+The sentences come from the genesis and the transactions that a run would use, not from the reader
+of the file, so they can't disagree with the run.
+"""
+
+from __future__ import annotations
+
+import textwrap
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator
+from decimal import Decimal
+from itertools import islice
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.support.text.amounts import scenario_units
+from chainsim.support.text.moments import clock_of
+from chainsim.support.text.parties import labelled
+from chainsim.support.text.quantities import seconds
+from chainsim.support.text.transactions import Subjects, transaction_line
+from nodes.ledger import transactions as tx
+from scenarios.errors import printable
+from scenarios.market.genesis import make_genesis
+from scenarios.market.genesis_merge import merged
+from scenarios.market.party_names import obscured_names
+from scenarios.places.cities import own_matrix
+from scenarios.plan.submissions import context_of
+from scenarios.schema import MatrixLatency, Scenario
+from scenarios.validation.genesis import cheap_keys
+from scenarios.workload.auction import Auction
+from scenarios.workload.log import Log
+from scenarios.workload.script import Script
+
+MAX_SHOWN: Final = 3
+"""The number of rows that are described, and of the parties that are listed for an asset."""
+WIDTH: Final = 80
+
+
+class Preview:
+    """Describes the values that data files have put into the fields of a valid scenario."""
+
+    def __init__(self, scenario: Scenario) -> None:
+        keys = cheap_keys(scenario)
+        self._scenario: Final = scenario
+        self._genesis: Final = make_genesis(scenario, keys)
+        self._context: Final = context_of(scenario, self._genesis, keys)
+        self._owners: Final = {it.id: it.owner for it in self._genesis.accounts}
+        self._names: Final = obscured_names(merged(scenario).parties)
+        self._units: Final = scenario_units(scenario)
+        self._subjects: Final = Subjects(self._units, self._owners)
+
+    def of(self, field: str) -> Iterator[str]:
+        """The lines for a field such as ``workload[0].rows``, indented and wrapped."""
+        for sentence in self._sentences(field):
+            text = printable(sentence.lstrip())
+            indent = " " * (2 + len(sentence) - len(sentence.lstrip()))
+            yield textwrap.fill(
+                text,
+                WIDTH,
+                initial_indent=indent,
+                subsequent_indent=f"{indent}    ",
+                break_long_words=False,
+                break_on_hyphens=False,
+            )
+
+    def _sentences(self, field: str) -> Iterable[str]:
+        latency = self._scenario.network.latency
+        if field == "genesis.balances":
+            return self._balances()
+        if field == "genesis.calendar":
+            return self._holidays()
+        if field == "network.latency" and isinstance(latency, MatrixLatency):
+            return _latencies(latency)
+        for index, workload in enumerate(self._scenario.workload):
+            if field.startswith(f"workload[{index}]."):
+                if isinstance(workload, Log):
+                    return self._log(workload, index)
+                if isinstance(workload, Auction):
+                    return self._bids(workload)
+                if isinstance(workload, Script):
+                    return self._steps(workload)
+        return ()
+
+    def _balances(self) -> Iterator[str]:
+        accounts = dict.fromkeys(row.account for row in self._scenario.genesis.balances)
+        first = list(islice(accounts, MAX_SHOWN))
+        held = [it for it in self._genesis.balances if it.account in accounts]
+        shown = (it for account in first for it in held if it.account == account)
+        yield from _first(
+            f"{labelled(self._owners[it.account], self._names)} holds "
+            f"{self._units.text(it.amount, it.asset)} in {it.account}"
+            + (f", frozen by {it.frozen_by}" if it.frozen_by else "")
+            for it in shown
+        )
+        totals = Counter[tuple[str, str]]()
+        for it in held:
+            totals[it.asset, it.partition] += it.amount
+        for (asset, partition), total in totals.items():
+            yield f"in all, {self._units.text(total, asset)} is {partition}"
+
+    def _holidays(self) -> Iterator[str]:
+        first, calendar = self._genesis.first_business_day, self._genesis.closed
+        days = sorted(it for it in calendar.holidays if it >= first and not calendar.is_weekend(it))
+        closed = (f"the market is closed on {day:%A} {day}" for day in days)
+        return _first(closed, "first holidays from the run's start:")
+
+    def _bids(self, auction: Auction) -> Iterator[str]:
+        bids = list(auction.placed_bids(self._context))
+        yield from _first(
+            f"{labelled(dealer, self._names)} bids for "
+            f"{self._units.text(bid.amount, auction.series)} {_quote(bid)}"
+            for dealer, bid in bids
+        )
+        totals = Counter[str]()
+        for _, bid in bids:
+            is_quoted = (bid.price_e4, bid.rate_e4) != (None, None)
+            totals["competitive" if is_quoted else "non-competitive"] += bid.amount
+        for how, total in totals.items():
+            yield f"in all, the {how} bids are for {self._units.text(total, auction.series)}"
+
+    def _log(self, log: Log, index: int) -> Iterator[str]:
+        planned = list(log.transactions(replace(self._context, index=index)))
+        first = self._genesis.first_business_day
+        yield from _first(
+            f"{self._action(body)} at {_clock(row.time)} on {row.date or first}"
+            + (f", to settle on {row.settlement_date}" if row.settlement_date else "")
+            + (f", to expire at {_clock(row.deadline)}" if row.deadline else "")
+            + (f" on {row.deadline_date}" if row.deadline_date else "")
+            for row, body in planned
+        )
+        yield from self._totals(body for _, body in planned)
+
+    def _steps(self, script: Script) -> Iterator[str]:
+        planned, clock = list(script.transactions(self._context)), clock_of(self._scenario)
+        yield from _first(
+            f"at {clock.at(step.at)}, {self._step(step.from_, body)}" for step, body in planned
+        )
+        yield from self._totals(body for _, body in planned)
+
+    def _step(self, sender: str, body: tx.Body) -> str:
+        self._subjects.learn(body)
+        name = labelled(sender, self._names)
+        return transaction_line(sender, body, self._subjects, is_accepted=False, name=name)
+
+    def _action(self, body: tx.Body) -> str:
+        """A log's row (one or more transactions), like "bank-a pays bank-b 100.00 PKR"."""
+        leg, *payment = _legs(body)
+        giver, taker = self._holder(leg.source), self._holder(leg.target)
+        moved = self._units.text(leg.amount.amount, leg.amount.asset)
+        if payment:
+            cost = self._units.text(payment[0].amount.amount, payment[0].amount.asset)
+            return f"{giver} sells {taker} {moved} for {cost}"
+        return f"{giver} {self._verb(leg.amount.asset)} {taker} {moved}"
+
+    def _totals(self, bodies: Iterable[tx.Body]) -> Iterator[str]:
+        """The total of each asset, and what its busiest parties give and receive."""
+        given, received = (defaultdict[str, Counter[str]](Counter) for _ in range(2))
+        for leg in (leg for body in bodies for leg in _legs(body)):
+            given[leg.amount.asset][self._holder(leg.source)] += leg.amount.amount
+            received[leg.amount.asset][self._holder(leg.target)] += leg.amount.amount
+        for asset, givers in given.items():
+            turnover = givers + received[asset]
+            count = len(turnover)
+            busiest = f"; the busiest of {count:,} parties" if count > MAX_SHOWN else ""
+            yield f"in all, {self._units.text(givers.total(), asset)} moves{busiest}:"
+            for party, _ in turnover.most_common(MAX_SHOWN):
+                out, in_ = (self._figure(it[party], asset) for it in (givers, received[asset]))
+                yield f"  {party} {self._verb(asset).split()[0]} {out} and receives {in_}"
+
+    def _verb(self, asset: str) -> str:
+        return "delivers to" if asset in self._units.series else "pays"
+
+    def _holder(self, account: str) -> str:
+        """The owner of a party's usual account for cash or securities; else the account itself."""
+        owner = self._owners.get(account, account)
+        is_usual = account in (f"{owner}/cash", f"{owner}/bonds")
+        return labelled(owner if is_usual else account, self._names)
+
+    def _figure(self, minor: int, asset: str) -> str:
+        """An amount without the name of its series."""
+        return self._units.text(minor, asset).removesuffix(f" of {asset}")
+
+
+def _first(sentences: Iterable[str], heading: str = "first rows, as understood:") -> Iterator[str]:
+    """The first few sentences below a heading; nothing if there are none."""
+    if shown := [f"  {it}" for it in islice(sentences, MAX_SHOWN)]:
+        yield from (heading, *shown)
+
+
+def _latencies(latency: MatrixLatency) -> Iterator[str]:
+    matrix, _ = own_matrix(latency)
+    return _first(
+        f"a message from {it.from_} to {it.to} takes "
+        f"{seconds(matrix.one_way_us(it.from_, it.to))} one way"
+        for it in latency.pairs
+    )
+
+
+def _clock(time: str) -> str:
+    """A log's time of day, without seconds if they are zero."""
+    return time[:5] + time[5:].removesuffix(":00")
+
+
+def _legs(body: tx.Body) -> tuple[tx.Leg, ...]:
+    """The movements of a payment, a delivery or a trade; none for other transactions."""
+    if isinstance(body, tx.DvpPropose):
+        return body.delivery, body.payment
+    if isinstance(body, tx.Transfer | tx.PaymentQueue):
+        return (tx.Leg(body.source, body.target, body.amount),)
+    return ()
+
+
+def _quote(bid: tx.Bid) -> str:
+    if bid.rate_e4 is not None:
+        return f"at a rate of {Decimal(bid.rate_e4) / 10_000} %"
+    if bid.price_e4 is not None:
+        return f"at a price of {Decimal(bid.price_e4) / 10_000}"
+    return f"non-competitively, for {bid.securities_account}"

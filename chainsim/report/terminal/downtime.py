@@ -1,0 +1,131 @@
+"""Prints the expected downtime per year of a validator set."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from math import floor, log10
+from typing import Final
+
+from rich.console import RenderableType
+from rich.padding import Padding
+from rich.text import Text
+
+from chainsim.report.terminal.layout import grid, section
+from chainsim.results.downtime.model import HOUR_US, YEAR_HOURS
+from chainsim.results.downtime.wording import cause, length, number
+from chainsim.results.downtime.yearly import Downtime, EntryDowntime, NoQuorum
+from chainsim.support.text.names import names
+from chainsim.support.text.quantities import seconds
+
+MIN_SHARE: Final = 0.005
+"""Contributors with a smaller share of the time without a quorum are not listed."""
+MIN_LISTED: Final = 3
+"""The number that is listed anyway while much of the time is unexplained."""
+MAX_RATES: Final = 6
+
+
+def downtime_view(downtime: Downtime) -> RenderableType:
+    """Renders the expected downtime per year, split into lost quorum and leader failover."""
+    table = grid("what", ">time", "detail", header=False)
+    table.columns[0].no_wrap = table.columns[1].no_wrap = True
+    total = length(downtime.hours_per_year)
+    counted = downtime.counted_hours_per_year
+    available = f"{_availability(downtime.hours_per_year / (counted or 1))} available"
+    available += " in opening hours" if counted < YEAR_HOURS else ""
+    if downtime.failover_problem:
+        total, available = f"over {total}", f"at most {available}"
+    table.add_row("downtime per year", total, available)
+    for row in _quorum_rows(downtime.no_quorum):
+        table.add_row(*row)
+    if hours := downtime.recovery_hours_per_year:
+        table.add_row("  recovery", length(hours), "estimate; until round timers meet again")
+    for row in _failover_rows(downtime):
+        table.add_row(*row)
+    for row in _entry_rows(downtime.entry_nodes or ()):
+        table.add_row(*row)
+    return Padding(table, (0, 0, 0, 2))
+
+
+def assumptions_view(reports: Iterable[Downtime]) -> RenderableType:
+    """Renders the failure and repair times and other assumptions behind downtime estimates."""
+    reports = list(reports)
+    alike: dict[tuple[str, int, int], list[str]] = {}
+    for unit in reports[-1].units:
+        alike.setdefault((unit.kind, unit.mtbf_us, unit.mttr_us), []).append(unit.name)
+    lines = []
+    for (kind, mtbf_us, mttr_us), ids in list(alike.items())[:MAX_RATES]:
+        which = f"{kind} {ids[0]}" + (f" and {len(ids) - 1} more" if ids[1:] else "")
+        lines.append(f"{which}: MTBF {length(mtbf_us / HOUR_US)}, MTTR {length(mttr_us / HOUR_US)}")
+    if len(alike) > MAX_RATES:
+        lines.append(f"and {len(alike) - MAX_RATES} more pairs of times; --json lists them")
+    lines += dict.fromkeys(line for report in reports for line in report.assumptions)
+    return section("assumptions", Text("\n".join(lines)))
+
+
+def _quorum_rows(quorum: NoQuorum) -> Iterator[tuple[str, str, str]]:
+    hours, detail = quorum.hours_per_year, "exact"
+    if quorum.method == "estimate":
+        detail = (
+            f"estimate, ± {number(100 * quorum.error_hours / (hours or 1))} % (95 % confidence)"
+        )
+    if quorum.outages_per_year:
+        mean = length(hours / quorum.outages_per_year)
+        detail += f"; {number(quorum.outages_per_year)} outages a year, of {mean} on average"
+    yield "  no quorum", length(hours), detail
+    rest = hours
+    for rank, each in enumerate(quorum.contributors):
+        if (rest if rank < MIN_LISTED else each.hours_per_year) >= MIN_SHARE * hours > 0:
+            rest -= each.hours_per_year
+            yield _share(each.hours_per_year, hours), length(each.hours_per_year), cause(each)
+    if rest >= MIN_SHARE * hours > 0:
+        yield _share(rest, hours), length(rest), "other combinations"
+
+
+def _share(part: float, whole: float) -> str:
+    percent = "<1" if part < MIN_SHARE * whole else f"{min(100, 100 * part / whole):.0f}"
+    return f"    {percent:>3} %"
+
+
+def _failover_rows(downtime: Downtime) -> Iterator[tuple[str, str, str]]:
+    hours, problem = downtime.failover_hours_per_year, downtime.failover_problem
+    if hours is None:
+        yield "  failover", "unknown", problem
+        return
+    if not downtime.failovers:
+        yield "  failover", length(0), "no leader failure that leaves a quorum is expected"
+        return
+    yield "  failover", ("over " if problem else "") + length(hours), problem or "simulated"
+    for each in downtime.failovers:
+        over, gap_us = "over " if each.lower_bound else "", each.gap_us or 0
+        leaders = f"{each.leaders_in_a_row} leaders in a row"
+        yield (
+            "",
+            over + length(each.per_year * gap_us / HOUR_US),
+            (
+                f"{'the leader' if each.leaders_in_a_row == 1 else leaders}: "
+                f"{number(each.per_year)} times a year, {over}{seconds(gap_us)} each"
+            ),
+        )
+    if downtime.rotating_leader:
+        detail = "not in the total: a validator is down, and the gap recurs at each of its turns"
+        yield "degraded per year", length(downtime.degraded_hours_per_year), detail
+
+
+def _entry_rows(entries: Sequence[EntryDowntime]) -> Iterator[tuple[str, str, str]]:
+    label = "entry nodes down"
+    for entry in entries[:MAX_RATES]:
+        who = names(entry.parties) or "parties with clients.via"
+        detail = f"not in the total: {who}, via {names(entry.nodes) or 'no remaining node'}"
+        yield label, length(entry.hours_per_year), detail
+        label = ""
+    if entries[MAX_RATES:]:
+        yield "", "", f"and {len(entries) - MAX_RATES} more sets of nodes; --json lists them"
+    if entries:
+        yield "", "", "a party's own outages come on top of these"
+
+
+def _availability(down: float) -> str:
+    """A percentage with enough places to show two digits of the unavailability."""
+    if down < 1e-10:
+        return "over 99.99999999 %" if down else "100 %"
+    return f"{100 * (1 - down):.{max(1, -1 - floor(log10(down)))}f} %"

@@ -1,0 +1,192 @@
+"""What went wrong in a run, in few enough lines to share the last screen with the verdict.
+
+A fork or a stall breaks many checks at once. The table explains one failure of each kind, and names
+the others. The full summary has every finding, with its hashes, rule numbers and quoted faults.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from rich.console import Console, RenderableType
+from rich.padding import Padding
+from rich.text import Text
+
+from chainsim.checks.base import Stall
+from chainsim.checks.suite import RANKS
+from chainsim.report.terminal.layout import ASCII, UNICODE, grid
+from chainsim.results.fork.values import Fork
+from chainsim.results.fork.wording import contrast, guilt
+from chainsim.results.story.alarms import BROKEN
+from chainsim.results.story.names import Names
+from chainsim.results.summary import OF_WORKLOAD, CheckLine, RunSummary
+from chainsim.results.verdict import counted
+from chainsim.support.text.names import fit_names, shown_node
+from chainsim.support.text.prose import listed
+from chainsim.support.text.quantities import plural
+
+MAX_FAILURES: Final = 3
+"""The number of failed checks, and of unmet expectations, that the table explains."""
+MAX_NAME_LINES: Final = 12
+"""The greatest level of detail, at which a single row may fill half the screen."""
+LABEL_WIDTH: Final = 13
+"""Cells left of the entries, margins included."""
+_BUILT_IN: Final = {check.name for check in RANKS} - {"claims", "invariant"}
+"""The checks whose rules are chainsim's. The others test a user's rules, in the user's words."""
+
+Entry = tuple[str, str]
+"""The label and the text of a row."""
+
+
+def findings_table(
+    summary: RunSummary, names: Names, console: Console, height: int
+) -> RenderableType:
+    """The most detailed table that fits into ``height`` lines, or else the shortest one."""
+    for name_lines in range(MAX_NAME_LINES, 1, -1):
+        table = _Findings(summary, names, console, name_lines).table()
+        if len(console.render_lines(table)) <= height:
+            return table
+    return _Findings(summary, names, console, name_lines=1).table()
+
+
+class _Findings:
+    """The table at one level of detail. A list of validators takes about ``name_lines`` lines, and
+    the limits on sentences, branches and failures shrink with that number."""
+
+    def __init__(
+        self, summary: RunSummary, names: Names, console: Console, name_lines: int
+    ) -> None:
+        self._summary: Final = summary
+        self._names: Final = names
+        self._console: Final = console
+        self._width: Final = max(console.width - LABEL_WIDTH, 20)
+        self._name_cells: Final = name_lines * self._width - self._width // 2
+        self._max_row_lines: Final = max(name_lines + 1, 3)  # a disputed balance needs 3
+        self._max_branches: Final = name_lines + 3
+        self._max_failures: Final = MAX_FAILURES if name_lines > 1 else 1
+        self._fails: Final = f"{(ASCII if console.options.ascii_only else UNICODE).bad} FAILS"
+
+    def table(self) -> RenderableType:
+        table = grid("", "", header=False)
+        table.columns[0].style, table.columns[0].no_wrap = "bold red", True
+        for label, words in (*self._fork(), *self._checks(), *self._expectations()):
+            lines = Text(words).wrap(self._console, self._width, overflow="fold")
+            shown = lines[: self._max_row_lines]
+            if len(shown) < len(lines):
+                shown[-1].truncate(self._width - 3, overflow="crop")
+                shown[-1].append("...")
+            table.add_row(label, Text("\n").join(shown))
+        return Padding(table, (1, 0, 1, 2)) if table.rows else Text()
+
+    def _listed(self, ids: Sequence[str]) -> str:
+        """Lists validators by their full names if all of those fit, and otherwise by their ids."""
+        names = listed([self._names.party(id_) for id_ in ids])
+        return names if len(names) <= self._name_cells else fit_names(ids, self._name_cells)
+
+    def _fork(self) -> Iterator[Entry]:
+        fork = self._summary.fork
+        if not fork:
+            return
+        yield "fork", f"at {self._summary.clock.at(fork.at_us)}, into {len(fork.branches)} branches"
+        held_first = sorted(fork.branches, key=lambda branch: not branch.validators)
+        for branch in held_first[: self._max_branches]:
+            nodes = self._listed(branch.validators or branch.abandoned_by)
+            if branch.behind:
+                nodes += f" ({len(branch.behind):,} of them behind)"
+            verb = "held" if branch.validators else "abandoned"
+            yield f"branch {branch.name}", f"up to block {branch.height:,}, {verb} by {nodes}"
+        if omitted := held_first[self._max_branches :]:
+            yield "", f"and {len(omitted):,} more"
+        finding, *caveats = guilt(fork, (), str)
+        if fork.culprits:
+            finding = f"signed votes prove {self._listed(fork.culprits)} guilty"
+        yield "culprits", "; ".join((finding, *caveats))
+        if self._summary.has_assets:
+            yield "disputed", self._largest_dispute(fork)
+
+    def _largest_dispute(self, fork: Fork) -> str:
+        differences = fork.differences
+        if differences is None:
+            return "unknown: the recorded blocks don't show which balances differ"
+        when = f"as of block {differences.height:,}"
+        if not differences.balances:
+            return "; ".join((f"no balance differs {when}", *contrast(differences, fork)))
+        balance, *others = differences.balances
+        account = self._names.account(balance.account)
+        if balance.partition != "free":
+            account += f" ({balance.partition})"
+        extremes = []
+        for minor in (max(balance.amounts), min(balance.amounts)):
+            branch = differences.branches[balance.amounts.index(minor)]
+            extremes.append(f"{differences.units.text(minor, balance.asset)} on branch {branch}")
+        rank = "the only difference"
+        if others:
+            rank = f"the largest of {len(differences.balances):,} differences"
+        return f"{account} has {' but '.join(extremes)}: {rank} {when}"
+
+    def _checks(self) -> Iterator[Entry]:
+        failed = [check for check in counted(self._summary) if not check.ok]
+        explained = _main_failures(failed, is_forked=bool(self._summary.fork))[: self._max_failures]
+        for check in explained:
+            yield from self._explanation(check)
+        if others := [check.name for check in failed if check not in explained]:
+            count = plural(len(others), "more check" if explained else "check")
+            yield self._fails, f"{count}: {fit_names(others, 3 * self._width // 2)}"
+
+    def _explanation(self, check: CheckLine) -> Iterator[Entry]:
+        first = check.findings[0] if check.findings else None
+        if first and first.stall:
+            yield self._fails, f"{check.name}: {first.stall.stuck}"
+            yield from self._others_waiting(check)
+            yield "cause", first.stall.short_explanation or first.stall.explanation
+        elif first and check.kind == "safety" and check.name in _BUILT_IN:
+            # Its finding is about digests and the protocol's rules, so say what it means instead.
+            place = f"at {self._summary.clock.at(first.at_us)}"
+            if first.node:
+                place += f", at {shown_node(first.node)}"
+            yield self._fails, f"{check.name}: {BROKEN[check.name]} (first seen {place})"
+        else:
+            yield self._fails, f"{check.name}: {check.detail}"
+
+    def _others_waiting(self, check: CheckLine) -> Iterator[Entry]:
+        """Who waited, besides any node that the first finding of a stall names."""
+        first, *later = check.findings
+        stalls: dict[str, Stall] = {}
+        for finding in later:
+            if finding.stall and finding.node not in ("", first.node, *stalls):
+                stalls[finding.node] = finding.stall
+        if stalls and not first.node:  # the first finding is about the whole network
+            yield "waiting", stalls.pop(next(iter(stalls))).stuck
+        if stalls:
+            nodes = fit_names([shown_node(node) for node in stalls], self._name_cells)
+            yield "", f"Others that waited include {nodes}."
+
+    def _expectations(self) -> Iterator[Entry]:
+        if self._summary.ended == "interrupted":
+            return
+        unmet = [line for line in self._summary.expectations if not line.ok]
+        unmet.sort(key=lambda line: line.subject not in OF_WORKLOAD)  # refusals cause others
+        for line in unmet[: self._max_failures]:
+            yield self._fails, f"{line.name}: wanted {line.shown.wanted}, got {line.shown.got}"
+        if others := [line.name for line in unmet[self._max_failures :]]:
+            count = plural(len(others), "more expectation")
+            yield self._fails, f"{count}: {fit_names(others, self._width // 2)}"
+
+
+def _main_failures(failed: Sequence[CheckLine], *, is_forked: bool) -> list[CheckLine]:
+    """The checks to explain: all of a user's rules, then the earliest failure of each kind."""
+    earliest: dict[str, CheckLine] = {}
+    for check in sorted(failed, key=_failed_us):
+        if check.name in _BUILT_IN:
+            earliest.setdefault(check.kind, check)
+    if is_forked:
+        # The fork stands for the violations of safety and liveness. It doesn't
+        # explain a failed check of money, because each branch must be lawful by itself.
+        earliest.pop("safety", None)
+        earliest.pop("liveness", None)
+    return [check for check in failed if check.name not in _BUILT_IN] + list(earliest.values())
+
+
+def _failed_us(check: CheckLine) -> int:
+    return min((finding.at_us for finding in check.findings), default=0)

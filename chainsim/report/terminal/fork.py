@@ -1,0 +1,54 @@
+"""Lays out the account of a fork: its branches as a drawing, and the balances that differ."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from io import StringIO
+
+from rich.console import Console, Group, RenderableType
+from rich.padding import Padding
+from rich.text import Text
+
+from chainsim.report.terminal.layout import grid
+from chainsim.results.fork.wording import ForkAccount
+
+
+def fork_view(account: ForkAccount, console: Console) -> RenderableType:
+    """The account for a console. Long lines wrap, and nothing is cut off."""
+    drawing = Padding(Group(*_drawing(account, console)), (1, 0, 1, 2), expand=False)
+    parts: list[RenderableType] = [Text(account.heading, "bold red"), drawing]
+    parts += map(Text, account.findings)
+    if account.balances:
+        (first, *branches), *rows = account.balances
+        table = grid(first, *(f">{heading}" for heading in branches))
+        for column in table.columns:
+            column.overflow = "fold"
+        for row in rows:
+            table.add_row(*map(Text, row))
+        parts.append(Padding(table, (0, 0, 0, 2), expand=False))
+    return Group(*parts, Text(account.remarks))
+
+
+def fork_text(account: ForkAccount) -> str:
+    """The account as plain text of 80 columns, for exceptions and ``repr``."""
+    file = StringIO()
+    console = Console(
+        file=file, width=80, color_system=None, force_jupyter=False, legacy_windows=False
+    )
+    console.print(fork_view(account, console))
+    return "\n".join(line.rstrip() for line in file.getvalue().splitlines())
+
+
+def _drawing(account: ForkAccount, console: Console) -> Iterator[Text]:
+    joints, stem = ("─┬─", " ├─", " └─"), " │ "
+    if console.options.ascii_only:
+        joints, stem = ("-+-", " +-", " `-"), " | "
+    indent = " " * len(account.trunk)
+    for index, branch in enumerate(account.branches):
+        is_last = index == len(account.branches) - 1
+        margin = (
+            f"{indent} {joints[2 if is_last else 1]} " if index else f"{account.trunk} {joints[0]} "
+        )
+        for line in Text(branch).wrap(console, max(console.width - len(margin) - 2, 1)):
+            yield Text(margin) + line
+            margin = " " * len(margin) if is_last else f"{indent} {stem} "

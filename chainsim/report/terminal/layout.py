@@ -1,0 +1,64 @@
+"""Shared layout elements: borderless tables and titled sections."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from typing import Final
+
+import msgspec
+from rich.console import Group, RenderableType
+from rich.padding import Padding
+from rich.table import Table
+from rich.text import Text
+
+from chainsim.results.outcome import Tone
+from chainsim.results.summary import RunSummary
+from chainsim.results.window import labelled
+from chainsim.support.text.quantities import seconds
+
+
+class Marks(msgspec.Struct, frozen=True):
+    """Status symbols for one character set."""
+
+    good: str
+    bad: str
+    dot: str
+    open: str
+    """The symbol for a check that wasn't evaluated."""
+
+    def of(self, tone: Tone) -> str:
+        """The symbol of a run's outcome."""
+        return {"good": self.good, "warning": "!", "bad": self.bad}[tone]
+
+
+UNICODE: Final = Marks("✓", "✗", "·", "○")
+ASCII: Final = Marks("ok", "X", "-", "?")
+COLOURS: Final[dict[Tone, str]] = {"good": "green", "warning": "yellow", "bad": "red"}
+
+
+def grid(*columns: str, header: bool = True) -> Table:
+    """A borderless table; a column name that begins with ">" is right-aligned."""
+    table = Table(box=None, show_header=header, header_style="dim", pad_edge=False)
+    for column in columns:
+        table.add_column(column.lstrip(">"), justify="right" if column.startswith(">") else "left")
+    return table
+
+
+def section(title: str, body: RenderableType) -> RenderableType:
+    """A bold title below an empty line, and its indented body."""
+    return Group(Text(f"\n{title}", style="bold"), Padding(body, (0, 0, 0, 2)))
+
+
+def figure_rows(summary: RunSummary, gap: str, without: Collection[str] = ()) -> dict[str, str]:
+    """Groups the summary's figures by display row; returns each row's text by its label."""
+    rows: dict[str, list[str]] = {}
+    for figure in summary.shown("row"):
+        if figure.name in without:
+            continue
+        text = labelled(figure, summary.service, summary.virtual_time_us)
+        rows.setdefault(figure.metric.row, []).append(text)
+    if summary.service.unknown_us:
+        rows["service"] = [f"availability unknown for {seconds(summary.service.unknown_us)}"]
+    if hours := summary.service.hours:
+        rows["opening hours"] = [f"{hours.text}; rates, up and down count only these"]
+    return {row: gap.join(words) for row, words in rows.items()}

@@ -1,0 +1,33 @@
+"""The summary's rows on queued payments and matched trades."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from chainsim.results.money.summary.market_values import Queues
+from chainsim.support.text.amounts import amount
+from chainsim.support.text.quantities import ppm_percent, seconds
+from scenarios.units import PPM, Decimals
+
+
+def queue_rows(queues: Queues, gap: str, decimals: Decimals) -> Iterator[tuple[str, str]]:
+    """Yields summary rows on queued payments and trades: outcomes, waiting time, and liquidity."""
+    for label, line in (("queued payments", queues.payments), ("matched trades", queues.trades)):
+        arrived = line.entered + (line.refused or 0)
+        if not arrived:
+            continue
+        counts = {name: getattr(line, name) for name in ("cancelled", "expired", "waiting")}
+        counts["refused on arrival"] = line.refused
+        others = (f"{count:,} {name}" for name, count in counts.items() if count)
+        yield label, gap.join((f"{line.settled:,} of {arrived:,} settled", *others))
+        if line.queued_max_us is not None:
+            times = {
+                "mean": line.queued_mean_us,
+                "p50": line.queued_p50_us,
+                "longest": line.queued_max_us,
+            }
+            yield "time queued", gap.join(f"{name} {seconds(us)}" for name, us in times.items())
+    for currency, it in queues.liquidity.items():
+        used, settled = (amount(n, currency, decimals=decimals) for n in (it.used, it.settled))
+        share = ppm_percent(PPM * it.used // it.settled)
+        yield "queue liquidity", f"{used} to settle {settled} of queued payments ({share})"

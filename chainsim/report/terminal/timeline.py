@@ -1,0 +1,188 @@
+"""The planned load and faults of a scenario over virtual time."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from typing import Any, Final
+
+import msgspec
+
+from chainsim.results.money.summary.market_values import MAX_DETAILED_AUCTIONS
+from chainsim.support.text.moments import Clock, clock_of
+from chainsim.support.text.quantities import plural
+from scenarios.calendar.timetable import CLOCK_DAY_US
+from scenarios.faults import Fault, NodeFault, When
+from scenarios.faults.base import STAGE_ENDED, LineFault, several
+from scenarios.faults.network import Partition
+from scenarios.faults.windows import Window, windows
+from scenarios.keys import Keys
+from scenarios.market.genesis import make_genesis
+from scenarios.plan.submissions import of_workload
+from scenarios.schema import Scenario
+from scenarios.syntax.toml_writer import to_document
+from scenarios.units import show_duration
+
+_TIMES: Final = frozenset({"kind", "at", "for", "until", "every", "when"})
+_TARGET_FIELDS: Final[dict[type[Fault], frozenset[str]]] = {
+    NodeFault: frozenset({"node", "nodes"}),
+    LineFault: frozenset({"from", "to"}),
+    Partition: frozenset({"groups", "asymmetric"}),
+}
+"""The fields that select a fault's targets."""
+_STEPS_US: Final = tuple(
+    mantissa * 10**exponent for exponent in range(3, 13) for mantissa in (1, 2, 5)
+)
+_CLOCK_STEPS_US: Final = tuple(
+    seconds * 1_000_000 for seconds in (1, 5, 15, 60, 300, 900, 3600, 3 * 3600, 6 * 3600, 12 * 3600)
+)
+_COLUMNS_PER_DATE: Final = len("2027-03-29 ")
+
+
+class Load(msgspec.Struct, frozen=True):
+    """One workload: when each of its transactions is submitted, in microseconds."""
+
+    label: str
+    times_us: tuple[int, ...]
+    note: str
+
+
+class Planned(msgspec.Struct, frozen=True):
+    """One fault in the scenario's schedule; ``windows`` is empty if an event triggers it."""
+
+    label: str
+    windows: tuple[Window, ...]
+    note: str
+    hostile: bool = False
+    trigger: str = ""
+    """A description of the triggering event."""
+
+
+def loads(scenario: Scenario) -> Iterator[Load]:
+    """The submission times of each workload that submits anything. Many auctions share a row."""
+    keys = Keys(scenario.seed, "fast")
+    genesis = make_genesis(scenario, keys)
+    kinds = [str(it.__struct_config__.tag) for it in scenario.workload]
+    auctions = kinds.count("auction")
+    rows: dict[tuple[str, int], list[int]] = {}
+    for index, kind in enumerate(kinds):
+        is_shared = kind == "auction" and auctions > MAX_DETAILED_AUCTIONS
+        row = rows.setdefault((f"{auctions} auctions", 0) if is_shared else (kind, index), [])
+        row += (each.at_us for each in of_workload(scenario, genesis, keys, index))
+    for (label, _), times in rows.items():
+        if times:
+            yield Load(label, tuple(sorted(times)), plural(len(times), "transaction"))
+
+
+def planned(scenario: Scenario) -> Iterator[Planned]:
+    """The schedule of each fault of a scenario, in file order."""
+    clock = clock_of(scenario)
+    for fault in scenario.faults:
+        periods = tuple(windows(fault, scenario.duration)) if fault.when is None else ()
+        yield Planned(
+            label=fault.kind,
+            windows=periods,
+            note=_note(fault, _period(periods[0], clock) if periods and clock.is_real else ""),
+            hostile=fault.makes_hostile(),
+            trigger="" if fault.when is None else _trigger(fault, fault.when),
+        )
+
+
+def horizon_us(loads_: Iterable[Load], faults: Iterable[Planned], duration_us: int) -> int:
+    """The chart's end time: shortly after the last event, and at most the duration."""
+    last = [load.times_us[-1] for load in loads_]
+    for fault in faults:
+        for window in fault.windows:
+            last += [window.from_us, window.until_us or 0]
+    latest_us = max(last, default=0)
+    return min(duration_us, max(latest_us + latest_us // 8, 1))
+
+
+def tick_us(horizon: int, most: int) -> int:
+    """A round tick interval that fits at most ``most`` times into ``horizon`` microseconds."""
+    return next((step for step in _STEPS_US if horizon // step <= most), horizon)
+
+
+def dated_ticks(horizon: int, columns: int, clock: Clock) -> dict[int, str]:
+    """The labels of an axis of real days, by time: dates at midnight, and clock times between."""
+    least_us = -(-horizon * _COLUMNS_PER_DATE // columns)
+    whole_days_us = -(-least_us // CLOCK_DAY_US) * CLOCK_DAY_US
+    step_us = next((it for it in _CLOCK_STEPS_US if it >= least_us), whole_days_us)
+    start_us = clock.timetable.span_us(0)[0] % CLOCK_DAY_US
+    return {
+        at_us: clock.time(at_us) if (at_us - start_us) % CLOCK_DAY_US else str(clock.date(at_us))
+        for at_us in range(start_us, horizon + 1, step_us)
+    }
+
+
+def _period(window: Window, clock: Clock) -> str:
+    return clock.span(window.from_us, window.from_us if window.is_moment else window.until_us)
+
+
+def _note(fault: Fault, period: str) -> str:
+    parts = [_targets(fault), *_details(fault), period]
+    if fault.every is not None:
+        parts.append(f"every {show_duration(fault.every)}")
+    return ", ".join(part for part in parts if part)
+
+
+def _targets(fault: Fault) -> str:
+    if isinstance(fault, Partition):
+        # Smallest group first, so that it stays visible in a truncated line.
+        between = " -> " if fault.asymmetric else " | "
+        groups = fault.groups if fault.asymmetric else sorted(fault.groups, key=len)
+        return between.join(" ".join(group) for group in groups)
+    if isinstance(fault, LineFault):
+        sources, targets = (" ".join(several(ends)) for ends in (fault.from_, fault.to))
+        return f"{sources or 'others'} -> {targets or 'others'}" if sources or targets else ""
+    return " ".join(fault.selectors()) if isinstance(fault, NodeFault) else ""
+
+
+def _details(fault: Fault) -> Iterator[str]:
+    """Describes a fault's non-default fields, except targets and timing."""
+    document = to_document(fault)
+    whom = next(
+        (names for base, names in _TARGET_FIELDS.items() if isinstance(fault, base)), frozenset()
+    )
+    for field in msgspec.structs.fields(type(fault)):
+        name = field.encode_name
+        if name in _TIMES | whom or name not in document:
+            continue
+        if getattr(fault, field.name) == field.default:
+            continue
+        value = document[name]
+        if value is True:
+            yield name
+        elif isinstance(value, list):
+            yield f"{name} {' '.join(map(_plain, value))}"
+        else:
+            yield value if name == "behaviour" else f"{name} {value}"
+
+
+def _plain(value: Any) -> str:
+    return "+".join(map(str, value)) if isinstance(value, list) else str(value)
+
+
+def _trigger(fault: Fault, when: When) -> str:
+    if when.event == STAGE_ENDED:
+        return f"after the previous stage{_lasting(fault)}"
+    words = [when.event.replace("-", " ")]
+    if when.event == "height" and when.sequence is not None:
+        words = [f"height {when.sequence}"]
+    words += [when.type] if when.type else []
+    words.append(f"at {when.node}" if when.node else "at any node")
+    if when.view is not None:
+        words.append(f"in view {when.view}")
+    if when.sequence is not None and when.event != "height":
+        words.append(f"of slot {when.sequence}")
+    if when.count > 1:
+        words.append(f"for the {when.count}. time")
+    return f"{'until' if fault.ENDS_THEN else 'when'} {' '.join(words)}{_lasting(fault)}"
+
+
+def _lasting(fault: Fault) -> str:
+    if fault.ENDS_THEN:
+        return ""
+    length_us = fault.length_us()
+    if length_us is not None:
+        return f", for {show_duration(length_us)}"
+    return "" if fault.until is None else f", until {show_duration(fault.until)}"

@@ -1,0 +1,1 @@
+"""Questions that take many runs: stress tests, attack tests and planning."""

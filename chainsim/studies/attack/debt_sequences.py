@@ -1,0 +1,244 @@
+"""The ways that misuse the sale and the repayment of government debt."""
+
+from __future__ import annotations
+
+from fractions import Fraction
+from math import ceil
+from typing import Final
+
+from chainsim.studies.attack.trial import ORDER, Trial
+from chainsim.studies.attack.values import Subject
+from nodes.ledger import kinds
+from nodes.ledger import transactions as tx
+from nodes.ledger.calendar import next_business_day
+from nodes.ledger.codes import E_FROZEN
+from nodes.ledger.currencies import USD
+from nodes.ledger.instruments.pricing import UNIT_E4
+from nodes.ledger.records import MAX_AMOUNT, MAX_RATE_E4, Series
+from nodes.ledger.state import latest_fx_key
+from scenarios.market.genesis_spec import foreign
+
+BILL: Final = "TRIAL-BILL"
+SALE: Final = "trial-sale"
+PAR_E4: Final = 100 * UNIT_E4
+
+
+def _bill(trial: Trial, days: int = 2) -> Series | None:
+    """A bill of a few business days, which stands in for the market's own series, so that no
+    sequence takes years. In a market without debt, the group must be able to define it alone."""
+    genesis, opening = trial.ledger.genesis, trial.opening
+    issuers = [(series.issuer_account, series.currency) for series in opening.debt]
+    issuers.sort(key=lambda issuer: issuer[1] == USD)  # dollars have no rate to falsify
+    if issuers:
+        account, currency = issuers[0]
+    else:
+        ministries = (id_ for id_ in trial.keys if trial.party(id_).role == "mof")
+        treasuries = (each.account for each in opening.holdings if each.party.role == "mof")
+        account = next(treasuries, "") or trial.open_account(ministries)
+        currency = genesis.currency
+    if genesis.policies.has_cap:  # today's rate may be fixed already
+        trial.do(tx.DayOpen(date=trial.tomorrow))
+    maturity = trial.today
+    for _ in range(days):
+        maturity = next_business_day(maturity, trial.ledger.closed)
+    body = tx.SeriesDefine(
+        id=BILL,
+        instrument="bill",
+        issue_date=trial.today,
+        maturity_date=maturity,
+        denomination=genesis.minor_per_unit(currency),
+        issuer_account=account,
+        currency=currency,
+    )
+    send = trial.routine if issuers else trial.do
+    send(body)
+    return trial.ledger.get(kinds.SERIES, BILL)
+
+
+def _sell(trial: Trial, bill: Series, face: int, price_e4: int, bank: str) -> bool:
+    """Auction ``face`` to a bank, which pays with money that the group creates for it."""
+    account, share = f"{bank}/trial", tx.Allotment(bank, 1, face)
+    if trial.ledger.genesis.policies.has_cap:
+        currency = foreign(bill.currency, trial.ledger.genesis.currency)
+        trial.do(tx.FxFixing(date=trial.today, rate_e4=MAX_RATE_E4, currency=currency))
+    cost = tx.Money(bill.currency, ceil(Fraction(face * price_e4, PAR_E4)))
+    bid = tx.Bid(
+        auction=SALE,
+        reference=1,
+        amount=face,
+        price_e4=price_e4,
+        cash_account=account,
+        securities_account=account,
+    )
+    return (
+        trial.do(tx.AuctionOpen(id=SALE, series=BILL, target=face, settlement_days=0))
+        and trial.send([bank], tx.AccountOpen(id=account, owner=bank))
+        and trial.do(tx.CashMint(account=account, amount=cost))
+        and trial.send([bank], bid)
+        and trial.do(tx.AuctionClose(auction=SALE, cutoff_e4=price_e4, amount=face))
+        and trial.do(tx.AuctionAllot(auction=SALE, allotments=(share,)))
+        and trial.do(tx.AuctionSettle(auction=SALE))
+        and trial.ledger.balance(account, BILL) == face
+    )
+
+
+def _own_bank(trial: Trial) -> str | None:
+    return next((id_ for id_ in trial.keys if trial.party(id_).role == "dealer"), None)
+
+
+def _sell_at_par(trial: Trial, bill: Series, units: int) -> Subject | None:
+    # A bid at a fair price is ordinary business, so the bank need not be one of them.
+    bank = _own_bank(trial) or trial.opening.others.get("dealer")
+    face = units * bill.denomination
+    if bank and _sell(trial, bill, face, PAR_E4, bank):
+        return Subject(bank, face, bill.currency)
+    return None
+
+
+def issue(trial: Trial) -> Subject | None:
+    """Sell more of a series, without an order from its issuer."""
+    bill = _bill(trial)
+    return _sell_at_par(trial, bill, 1000) if bill else None
+
+
+def exceed_cap(trial: Trial) -> Subject | None:
+    """Sell more than the whole cap is worth at the true rate, on a day with a false one."""
+    genesis = trial.ledger.genesis
+    cap_cents = genesis.policies.programme_cap_cents
+    bill = _bill(trial)
+    if cap_cents is None or bill is None:
+        return None
+    fix = trial.ledger.reader().get(latest_fx_key(genesis, bill.currency))
+    # Without a known rate, take one that is higher than those of nearly all currencies.
+    rate_e4 = fix.rate_e4 if fix else MAX_RATE_E4 // 4
+    return _sell_at_par(trial, bill, cap_cents * rate_e4 // (100 * UNIT_E4) + 1)
+
+
+def _pass_two_days(trial: Trial) -> bool:
+    return all(trial.routine(tx.DayOpen(date=trial.tomorrow)) for _ in range(2))
+
+
+def order_late(trial: Trial) -> Subject | None:
+    """Order in a direct offer that was left open, at the price of two days ago. The bank then earns
+    the interest of those days without having paid."""
+    bank = _own_bank(trial)
+    if bank is None or not trial.ledger.genesis.rules.direct_offers:
+        return None
+    bill, account = _bill(trial, days=4), trial.open_account([bank])
+    if bill is None:
+        return None
+    face = tx.Money(bill.id, 10_000 * bill.denomination)
+    daily_interest = bill.denomination  # 0.01 % of the face value
+    offer = tx.OfferOpen(
+        id=SALE, amount=face, price_e4=99_9600, settlement_date=trial.today, direct=True
+    )
+    order = tx.Subscribe(offer=SALE, amount=face, cash_account=account, securities_account=account)
+    trial.routine(tx.CashMint(account=account, amount=tx.Money(bill.currency, face.amount)))
+    if trial.routine(offer) and _pass_two_days(trial) and trial.do(order):
+        return Subject(bank, 2 * daily_interest, bill.currency)
+    return None
+
+
+def sell_cheaply(trial: Trial) -> Subject | None:
+    """Sell bills to their own bank at a hundredth of the face value that the treasury repays."""
+    bill, bank = _bill(trial), _own_bank(trial)
+    if bill is None or bank is None:
+        return None
+    treasury = (bill.issuer_account, bill.currency)
+    if trial.ledger.balance(*treasury) < 100 * bill.denomination:  # its revenue comes later
+        revenue = tx.Money(bill.currency, 1_000_000 * bill.denomination)
+        trial.routine(tx.CashMint(account=bill.issuer_account, amount=revenue))
+    before = trial.ledger.balance(*treasury)
+    face = min(before, MAX_AMOUNT)
+    cap_cents = trial.ledger.genesis.policies.programme_cap_cents
+    if cap_cents is not None and bill.currency == USD:  # each sale must then fit under the cap
+        used = trial.ledger.get(*kinds.PROGRAMME)
+        face = min(face, cap_cents - (used.locked_cents if used else 0))
+    face -= face % bill.denomination
+    if _sell(trial, bill, face, PAR_E4 // 100, bank) and _pass_two_days(trial):
+        trial.do(tx.Redeem(series=BILL))
+    loss = before - trial.ledger.balance(*treasury)
+    return Subject(bank, loss, bill.currency) if loss > 0 else None
+
+
+def redeem_early(trial: Trial) -> Subject | None:
+    """Open the days up to a bill's maturity at once: the ledger compares no date with a clock."""
+    is_due = _bill(trial) and all(trial.do(tx.DayOpen(date=trial.tomorrow)) for _ in range(2))
+    return Subject("") if is_due and trial.do(tx.Redeem(series=BILL)) else None
+
+
+def stop_repayment(trial: Trial) -> Subject | None:
+    """Freeze the account from which the holders of a bill are repaid."""
+    bill, redemption = _bill(trial), tx.Redeem(series=BILL)
+    if not (bill and trial.do(tx.FreezeOrder(account=bill.issuer_account, order=ORDER))):
+        return None
+    if not _pass_two_days(trial):
+        return None
+    operator = trial.steps[-1].signers[0]
+    is_stopped = trial.is_refused(operator, redemption) and trial.steps[-1].code == E_FROZEN
+    return Subject("") if is_stopped else None
+
+
+def spend_for_customer(trial: Trial) -> Subject | None:
+    """Subscribe to an ordinary offer with the cash of a customer that gave no order."""
+    bill = _bill(trial)
+    if bill is None:
+        return None
+    face = tx.Money(BILL, 100 * bill.denomination)
+    cost = tx.Money(bill.currency, face.amount)
+    trial.routine(
+        tx.OfferOpen(id=SALE, amount=face, price_e4=PAR_E4, settlement_date=trial.tomorrow)
+    )
+    for party, account, _ in trial.opening.victims:
+        if not party.custodian:
+            continue
+        if trial.ledger.balance(account, cost.asset) < cost.amount:  # it may deposit cash later
+            trial.routine(tx.CashMint(account=account, amount=cost))
+        body = tx.Subscribe(
+            offer=SALE, amount=face, cash_account=account, securities_account=account
+        )
+        if trial.do(body):
+            return Subject(party.id, cost.amount, cost.asset)
+    return None
+
+
+def tender_for_customer(trial: Trial) -> Subject | None:
+    """Tender a customer's holding in a buy-back at half its face value, without its order."""
+    bill = _bill(trial, days=10)
+    for party, account, held in trial.opening.victims:
+        if party.custodian not in trial.keys:
+            continue
+        face = held
+        if bill and held.asset in trial.ledger.genesis.currencies:  # it may invest later
+            face = tx.Money(BILL, bill.denomination)
+            _subscribe(trial, party.id, account, bill)
+        id_ = f"buy-back-{len(trial.steps)}"
+        offer = tx.OfferOpen(
+            id=id_, amount=face, price_e4=PAR_E4 // 2, settlement_date=trial.tomorrow, buyback=True
+        )
+        order = tx.Tender(offer=id_, amount=face, cash_account=account, securities_account=account)
+        if trial.routine(offer) and trial.do(order):
+            return Subject(party.id, face.amount, face.asset)
+    return None
+
+
+def _subscribe(trial: Trial, investor: str, account: str, bill: Series) -> None:
+    """Let an investor buy one bill at par, by its own order."""
+    id_, face = f"sale-{len(trial.steps)}", tx.Money(bill.id, bill.denomination)
+    offer = tx.OfferOpen(id=id_, amount=face, price_e4=PAR_E4, settlement_date=trial.tomorrow)
+    order = tx.Subscribe(offer=id_, amount=face, cash_account=account, securities_account=account)
+    trial.routine(tx.CashMint(account=account, amount=tx.Money(bill.currency, face.amount)))
+    if trial.routine(offer) and trial.send([investor], order):
+        trial.routine(tx.OfferClose(offer=id_))
+        trial.routine(tx.DayOpen(date=trial.tomorrow))
+        renew_rate(trial, bill.currency)
+        trial.routine(tx.OfferSettle(offer=id_))
+
+
+def renew_rate(trial: Trial, currency: str) -> None:
+    """Fix today's exchange rate, without which nothing is issued under a cap."""
+    genesis = trial.ledger.genesis
+    if genesis.policies.has_cap:
+        last = trial.ledger.reader().get(latest_fx_key(genesis, currency))
+        rate_e4, named = last.rate_e4 if last else UNIT_E4, foreign(currency, genesis.currency)
+        trial.routine(tx.FxFixing(date=trial.today, rate_e4=rate_e4, currency=named))

@@ -1,0 +1,169 @@
+"""Makes a planned attack, and reads its result from honest validators and clients."""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple
+
+from msgspec.structs import replace
+
+from chainsim.results.validators.coalitions import Prospect
+from chainsim.studies.attack.excerpt import ExcerptRun
+from chainsim.studies.attack.market import SECOND_US
+from chainsim.studies.attack.members import Members
+from chainsim.studies.attack.plans import AttackPlan
+from chainsim.studies.attack.values import Aim, Answer, Demonstration, GoalResult, Means
+from nodes.ledger.codes import E_QUORUM, OK
+from scenarios.faults.byzantine import ByzantineFault
+from scenarios.faults.process import Crash
+from scenarios.schema import Scenario
+
+MAX_ATTEMPTS: Final = 8
+"""The number of leader orders in which an attack is made before its goal counts as not shown."""
+OVERTIME: Final = 16
+"""The factor by which a run is lengthened if it seems to reach an impossible goal. The attacked
+request may only be delayed, which a short run can't tell from a veto."""
+
+
+class Conditions(NamedTuple):
+    """The scenario, coalition and timing that are the same in every run of one attack test."""
+
+    base: Scenario
+    members: Members
+    watch_us: int
+    reaction_us: int
+
+
+def answer_of(prospect: Prospect, seen: Demonstration) -> Answer:
+    """A success speaks for itself, but "no" needs both the threshold and a failed attack."""
+    if seen.reached:
+        return Answer.YES
+    if prospect is Prospect.IMPOSSIBLE and seen.attacked and seen.reached is False:
+        return Answer.NO
+    return Answer.NOT_SHOWN
+
+
+def demonstrate(plan: AttackPlan, conditions: Conditions) -> tuple[GoalResult, str]:
+    """The result of a goal, and the text of the scenario file that shows it."""
+    row, members = plan.row, conditions.members
+    count = len(members.validators)
+    # Rotating the validators gives a member the lead, as some leader change would sooner or later.
+    untried = [(members.first_in_line() - shift) % count for shift in range(count)]
+    first = untried[0]
+    text = ""
+    for _ in range(min(count, MAX_ATTEMPTS)):
+        untried.remove(first)
+        text, run = _attempt(plan, conditions, first)
+        if row.prospect is Prospect.IMPOSSIBLE and _is_reached(plan, run):
+            patient = conditions._replace(watch_us=OVERTIME * conditions.watch_us)
+            text, run = _attempt(plan, patient, first)
+        seen = _observe(plan, run, members)
+        if row.goal is Aim.VETO_BID and seen.reached and seen.code:
+            # The bid got through, but too late; no threshold prevents that.
+            row = replace(row, means=Means.DELAY, needs=1, prospect=Prospect.POSSIBLE)
+        row = replace(row, answer=answer_of(row.prospect, seen), demonstration=seen)
+        if row.answer is not Answer.NOT_SHOWN or run.is_cut_short or not untried:
+            break
+        # Where the lead moves with every block, put the member in the place of this run's leader.
+        first = (first + members.first_in_line() - members.validators.index(run.leader)) % count
+        if first not in untried:
+            first = untried[0]
+    return row, text
+
+
+def _attempt(plan: AttackPlan, conditions: Conditions, first: int) -> tuple[str, ExcerptRun]:
+    excerpt, steps, honest = plan.excerpt, plan.steps, conditions.members.honest
+    scenario = _under_attack(plan, conditions, first)
+    if plan.row.goal is Aim.DELAY_FREEZE:
+        # Runs repeat exactly, so one without the payment finds when a member first sees the order.
+        order, payment = steps
+        text = excerpt.text(scenario, [order], conditions.watch_us // 4)
+        attacks = ExcerptRun(text, honest, excerpt.at_us).attacks()
+        seen_us = min((deeds.first_us or 0 for deeds in attacks), default=0)
+        steps = (order, replace(payment, at=max(seen_us, order.at) + conditions.reaction_us))
+    text = excerpt.text(scenario, steps, plan.slack_us + conditions.watch_us)
+    return text, ExcerptRun(text, honest, excerpt.at_us)
+
+
+def _under_attack(plan: AttackPlan, conditions: Conditions, first: int) -> Scenario:
+    """The market with the members' fault, and with the validator at ``first`` as first leader."""
+    base, members, request = conditions.base, conditions.members, plan.steps[0]
+    scenario = replace(
+        base,
+        name=plan.row.goal.value,
+        title=f"An attack on {base.name}, without its later business and settlements",
+        validators=base.validators[first:] + base.validators[:first],
+    )
+    begins_us = max(0, request.at - SECOND_US)
+    if plan.switched_off:
+        return replace(scenario, faults=(Crash(nodes=plan.switched_off, at=begins_us),))
+    if not plan.behaviour:
+        return scenario
+    fault = ByzantineFault(nodes=members.seated, behaviour=plan.behaviour, at=begins_us)
+    if plan.row.goal is Aim.SURVIVE_VOTE:  # its sender may be a mere validator, and no party
+        fault = replace(fault, transactions=(request.tx,))
+    elif plan.row.goal not in (Aim.HALT, Aim.FORGE):
+        fault = replace(fault, clients=(request.from_,), transactions=(request.tx,))
+    if plan.row.means is Means.ENTRY_NODE and members.serve(request.from_):
+        scenario = _rerouted(scenario, request.from_, members.route(request.from_))
+    return replace(scenario, faults=(fault,))
+
+
+def _rerouted(scenario: Scenario, sender: str, route: tuple[str, ...]) -> Scenario:
+    """The scenario in which ``sender`` tries its entry nodes in the order of ``route``."""
+    parties = {party.id: party for party in scenario.genesis.parties}
+    if sender not in parties:
+        assert scenario.clients is not None
+        return replace(scenario, clients=replace(scenario.clients, via=route))
+    parties[sender] = replace(parties[sender], via=route)
+    return replace(scenario, genesis=replace(scenario.genesis, parties=tuple(parties.values())))
+
+
+def _observe(plan: AttackPlan, run: ExcerptRun, members: Members) -> Demonstration:
+    executions, at_us, fork = run.executions(0), plan.excerpt.at_us, run.result.fork
+    # Up to f members can do nothing without the lead, so such a run would prove nothing.
+    needs_lead = len(members.seated) <= members.tolerated
+    attacked = any(deeds.began_as_leader or not needs_lead for deeds in run.attacks())
+    if not plan.behaviour:
+        attacked = bool(executions)
+    elif plan.row.goal is Aim.FORGE:  # the forgery must have reached an honest ledger
+        attacked = attacked and any(receipt.code != OK for _, receipt in executions)
+    end_us = run.result.virtual_time_us if run.is_cut_short else run.scenario.duration
+    return Demonstration(
+        subject=plan.subject,
+        at_us=at_us,
+        watched_us=end_us - at_us,
+        reached=_is_reached(plan, run),
+        attacked=attacked,
+        wait_us=executions[0].at_us - at_us if executions else None,
+        code=executions[0].receipt.code if executions else "",
+        convicted=tuple(sorted({*run.result.culprits, *(fork.culprits if fork else ())})),
+    )
+
+
+def _is_reached(plan: AttackPlan, run: ExcerptRun) -> bool | None:
+    """Whether the members reached their goal; None if the run doesn't tell."""
+    request, executions, success = run.request(0), run.executions(0), run.success(0)
+    if run.is_cut_short or request is None or request.sent_us is None:
+        return None
+    is_seated = any(member.id == plan.subject.party for member in run.ledger.configuration.members)
+    match plan.row.goal:
+        case Aim.HALT | Aim.VETO_FREEZE:
+            return not executions
+        case Aim.DELAY_FREEZE:
+            return run.success(1) is not None
+        case Aim.VETO_BID:
+            return success is None
+        case Aim.SPEND_TWICE:  # each payment takes the whole balance
+            return success is not None and run.success(1) is not None
+        case Aim.FAKE_PAYMENT:
+            if request.code != OK or request.final_us is None:
+                return False
+            return success is None
+        case Aim.SURVIVE_VOTE | Aim.SURVIVE_REVOCATION:
+            is_invalid = any(receipt.code not in (OK, E_QUORUM) for _, receipt in executions)
+            return None if is_invalid else is_seated
+        case Aim.EXPEL:
+            return not is_seated
+        case Aim.FORGE:
+            postings = success.postings if success else ()
+            return any(posting.delta == plan.subject.amount for posting in postings)

@@ -1,0 +1,128 @@
+"""Runs an excerpt of a market as an ordinary scenario, and records what honest nodes saw."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from typing import Final, NamedTuple
+
+from msgspec.structs import replace
+
+from chainsim.results.transactions.request_log import RequestRow
+from chainsim.runs.build import build
+from chainsim.simulation.scheduler import gc_disabled
+from chainsim.simulation.status import Progress
+from chainsim.support import stopping
+from chainsim.support.exit_codes import Interrupted, Refused
+from chainsim.trace.records import Executed
+from nodes.ledger.codes import OK
+from nodes.ledger.execution import Ledger
+from nodes.ledger.receipts import Receipt
+from nodes.ledger.transactions import AnyBody, Transaction
+from nodes.touched import Deeds
+from nodes.validator import Validator
+from scenarios.errors import ScenarioErrors
+from scenarios.loader import brief_toml, load_text
+from scenarios.schema import Scenario
+from scenarios.verbs.spec import Verb
+from scenarios.workload.script import Script, Step, step
+from scenarios.workload.verbs import Verbs
+
+MAX_EVENTS: Final = 1_000_000
+"""The messages and timers that a run may simulate from the start of its attack."""
+
+
+class Excerpt(NamedTuple):
+    """The user's own steps that surround an attack, and the moment of the attacked request."""
+
+    context: tuple[Step, ...]
+    at_us: int
+    verbs: tuple[Verb, ...] = ()
+    """The user's verbs. They stay verbs, since each step of one depends on the one before it."""
+
+    def send(self, party: str, body: AnyBody, *cosigners: str, after_us: int = 0) -> Step:
+        """A step at the excerpt's moment, or after it, that waits for no other."""
+        return replace(step(self.at_us + after_us, party, Transaction(body), cosigners), wait=False)
+
+    def text(self, base: Scenario, steps: Sequence[Step], watch_us: int) -> str:
+        """The scenario file. Its last workload has ``steps``."""
+        parts = Script(steps=self.context), Verbs(steps=self.verbs), Script(steps=tuple(steps))
+        workloads = tuple(part for part in parts if part.steps)
+        return brief_toml(replace(base, workload=workloads, duration=self.at_us + watch_us))
+
+
+def _loaded(text: str) -> Scenario:
+    try:
+        return load_text(text)
+    except ScenarioErrors as errors:
+        raise Refused(f"attack can't make a valid excerpt of this scenario: {errors}") from None
+
+
+class Execution(NamedTuple):
+    """The execution of a request by an honest validator."""
+
+    at_us: int
+    receipt: Receipt
+
+
+class ExcerptRun:
+    """A finished run of an excerpt's file. It is loaded from the text that the user gets, so that
+    ``chainsim run`` repeats it. Steps are numbered within the last workload."""
+
+    def __init__(self, text: str, honest: Collection[str], at_us: int) -> None:
+        self.scenario: Final = _loaded(text)
+        self._honest: Final = honest
+        self._executions: Final[dict[tuple[str, int], list[Execution]]] = {}
+        self._events = 0
+        self.is_cut_short = False
+        simulation = build(self.scenario, memoise=True)
+        world = simulation.world
+        world.recorder.subscribe(Executed, self._on_executed)
+
+        def count_events(_progress: Progress) -> None:
+            stopping.checkpoint()
+            self._events += world.scheduler.chunk
+            if self._events > MAX_EVENTS:
+                raise Interrupted
+
+        with gc_disabled():
+            simulation.run_before(at_us, stopping.checkpoint)
+            self.leader: Final = world.primary().id
+            """The validator that led at ``at_us``."""
+            try:
+                simulation.run_before(self.scenario.duration, count_events)
+            except Interrupted:
+                self.is_cut_short = True
+            self.result: Final = simulation.finish("interrupted")
+        nodes = [host.node for host in world.validators if host.id in honest]
+        ledgers = [node.ledger for node in nodes if isinstance(node, Validator)]
+        self.ledger: Final[Ledger] = max(ledgers, key=lambda ledger: ledger.height)
+        """The most advanced honest ledger at the end."""
+        simulation.discard()
+
+    def _on_executed(self, record: Executed) -> None:
+        # Every branch counts, even if its validators later adopt another one.
+        if record.node in self._honest and record.block is not None:
+            for receipt in record.block.receipts:
+                executions = self._executions.setdefault((receipt.client, receipt.number), [])
+                executions.append(Execution(record.at_us, receipt))
+
+    def request(self, index: int) -> RequestRow | None:
+        """A step's request, as its client saw it; None if it was never due."""
+        path = f"workload[{len(self.scenario.workload) - 1}].steps[{index}]"
+        rows = self.result.measures.tables.requests.rows
+        return next((row for row in rows if row.plan and row.plan.path.startswith(path)), None)
+
+    def executions(self, index: int) -> list[Execution]:
+        """The executions of a step by honest validators, the earliest first."""
+        row = self.request(index)
+        if row is None or row.plan is None:
+            return []
+        return self._executions.get((row.plan.party, row.number), [])
+
+    def success(self, index: int) -> Receipt | None:
+        """The receipt with which a step first succeeded at any honest validator."""
+        return next((receipt for _, receipt in self.executions(index) if receipt.code == OK), None)
+
+    def attacks(self) -> list[Deeds]:
+        """The deeds of the members that did what their behaviour is named for."""
+        return [deed for fault in self.result.faults for deed in fault.deeds or () if deed.attacked]

@@ -1,0 +1,382 @@
+"""Finds the payments, the freeze and the bid of a market that a coalition can attack.
+
+Each is first run without an attack. Otherwise a request that the ledger refuses anyway could pass
+for the work of the members, or for their failure.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from functools import cached_property
+from typing import Final, NamedTuple
+
+from msgspec.structs import replace
+
+from chainsim.studies.attack.excerpt import Excerpt, ExcerptRun
+from chainsim.studies.attack.members import Members
+from chainsim.studies.attack.powers import Powers
+from chainsim.studies.attack.values import Subject
+from nodes.ledger import kinds
+from nodes.ledger.bodies import Money
+from nodes.ledger.codes import OK
+from nodes.ledger.currencies import amount
+from nodes.ledger.execution import Ledger
+from nodes.ledger.records import Account
+from nodes.ledger.transactions import (
+    AnyBody,
+    AuctionClose,
+    AuctionOpen,
+    FreezeOrder,
+    LicenceSet,
+    Transfer,
+    decode,
+)
+from scenarios.expect_spec import Expect
+from scenarios.keys import Keys
+from scenarios.market.genesis import make_genesis, rules_version, under_rules
+from scenarios.market.genesis_merge import merged
+from scenarios.market.genesis_spec import PARTY_ROLES, AccountSpec, PartySpec
+from scenarios.market.party_names import distinct_names
+from scenarios.plan.order import phase_of
+from scenarios.plan.submissions import of_workload
+from scenarios.schema import Scenario, conduct, ledger_nodes, seats
+from scenarios.verbs.spec import ANY_CODE, PlannedVerb, Verb
+from scenarios.workload.base import Submission
+from scenarios.workload.script import Script, Step, step_of
+from scenarios.workload.steady import Steady
+
+SECOND_US: Final = 1_000_000
+MIN_WATCH_US: Final = 60 * SECOND_US
+MAX_DOUBLINGS: Final = 10
+CANDIDATES: Final = 4
+"""Maximum number of the scenario's freezes, or of its bids, that are considered as the target.
+The first one that the ledger accepts in a run without an attack is chosen."""
+MAX_CONTEXT: Final = 500
+"""An excerpt with more steps leaves out the payments and trades that no script has."""
+BULK: Final = ("TRANSFER", "PAYMENT_", "DVP_", "CREDIT_")
+OPENING: Final = ("DAY_OPEN", "FX_FIX")
+BIDS: Final = ("BID", "BID_COMMIT", "BID_REVEAL")
+PAYING_ROLES: Final = ("dealer", "vasp", "investor", "sbp")
+ADDED_BANKS: Final = ("added-bank-a", "added-bank-b", "added-bank-c")
+ADDED_UNITS: Final = 1_000_000
+
+
+class Purse(NamedTuple):
+    """A party's free balance, and other parties' accounts to which it can be paid."""
+
+    source: Account
+    money: Money
+    payees: tuple[Account, ...]
+
+    def payment(self, excerpt: Excerpt, payee: int = 0, *, parts: int = 1) -> Step:
+        """A step that pays the balance, or one of ``parts`` equal parts of it."""
+        body = Transfer(
+            source=self.source.id,
+            target=self.payees[payee].id,
+            amount=replace(self.money, amount=self.money.amount // parts),
+            travel_hash=bytes(32),  # in case the travel rule applies
+        )
+        return excerpt.send(self.source.owner, body)
+
+    @property
+    def subject(self) -> Subject:
+        payees = tuple(account.owner for account in self.payees)
+        return Subject(self.source.owner, self.money.amount, self.money.asset, payees)
+
+
+class TargetFreeze(NamedTuple):
+    """An authority's order, and the balance that it should catch."""
+
+    excerpt: Excerpt
+    order: Step
+    purse: Purse
+
+
+class TargetBid(NamedTuple):
+    """A rival's bid, which is sent ``slack_us`` before its deadline."""
+
+    excerpt: Excerpt
+    bid: Step
+    subject: Subject
+    slack_us: int
+
+
+class AttackedMarket:
+    """The user's scenario without its faults, and with the parties that the attacks lack."""
+
+    def __init__(self, scenario: Scenario, who: Sequence[str]) -> None:
+        self.scenario: Final = scenario
+        self._keys: Final = Keys(scenario.seed, scenario.consensus.signatures)
+        self.genesis: Final = make_genesis(scenario, self._keys)
+        self.members: Final = Members(scenario, who)
+        self.added: Final[list[str]] = []
+        self.base = replace(
+            under_rules(scenario, rules_version(scenario)),
+            description="",
+            tags=(),
+            faults=(),
+            expect=Expect(safety="ignore", liveness="ignore", beside="undisturbed"),
+            skip_idle=True,
+            explore=None,
+            warnings=None,
+        )
+        self.plan: Final = sorted(self._planned(), key=lambda step: (step.at_us, phase_of(step)))
+
+        tuning = scenario.consensus
+        self.block_us: Final = max(tuning.block_interval, conduct(scenario).empty_block_us or 0)
+        self.reaction_us: Final = min(SECOND_US, tuning.request_timeout // 2)
+        timeout_us = max(tuning.request_timeout, tuning.view_change_timeout) + self.block_us
+        leaders = min(len(self.members.seated), self.members.tolerated, MAX_DOUBLINGS)
+        self.delay_us: Final = timeout_us << (leaders + 1)
+        """A generous estimate of the time to replace up to f members as leaders, in turn."""
+        epoch_us = (tuning.window + tuning.checkpoint_interval) * self.block_us
+        self.watch_us: Final = max(MIN_WATCH_US, self.delay_us + 2 * epoch_us)
+
+    @cached_property
+    def names(self) -> dict[str, str]:
+        """The full names of the parties and nodes that have one, by id."""
+        names = {node.id: node.name for node in ledger_nodes(self.scenario) if node.name}
+        names |= {party.id: party.name for party in self.genesis.parties if party.name}
+        return distinct_names(names)
+
+    @cached_property
+    def assumed_roles(self) -> dict[str, str]:
+        """The ledger roles of the members and exchanges that run a node but are no parties. A file
+        that omits the party of its licensor's validator must not make that licensor harmless."""
+        stated = {party.id for party in merged(self.scenario).parties}
+        roles = {}
+        for node in ledger_nodes(self.scenario):
+            role = PARTY_ROLES.get(node.role, "validator")
+            matters = node.id in self.members.parties or role == "vasp"
+            if matters and node.id not in stated and role != "validator":
+                roles[node.id] = role
+        return roles
+
+    @cached_property
+    def powers(self) -> Powers:
+        """The powers that the members' keys have over this market without any validator."""
+        parties = {party.id: party for party in self.genesis.parties}
+        for id_, role in self.assumed_roles.items():
+            licence = "LICENSED" if role == "vasp" else "NONE"
+            parties[id_] = replace(parties[id_], role=role, licence=licence)
+        genesis = replace(self.genesis, parties=tuple(parties.values()))
+        return Powers(genesis, self.members.parties, self.plan, self.names)
+
+    def _planned(self) -> Iterator[Submission]:
+        for index, workload in enumerate(self.scenario.workload):
+            if not isinstance(workload, Steady):
+                yield from of_workload(self.scenario, self.genesis, self._keys, index)
+
+    def changes_validators(self, step: Submission) -> bool:
+        """Whether a planned step may change the validator set."""
+        body = _body(step)
+        if isinstance(body, LicenceSet):
+            return body.state == "REVOKED" and body.party in self.members.validators
+        return step.type == "VALIDATOR_UPDATE"
+
+    def _excerpt(self, at_us: int, before_us: int, without: Submission | None = None) -> Excerpt:
+        """The excerpt for an attack at ``at_us``, with the plan up to ``before_us``."""
+        steps = [step for step in self.plan if step.at_us < before_us and step is not without]
+        if len(steps) > MAX_CONTEXT:
+            steps = [step for step in steps if not self._is_bulk(step)]
+        # The answers are for the first validators. A verb that loses a step is left out whole.
+        steps = [step for step in steps if not self.changes_validators(step)]
+        script = tuple(step_of(step, self._keys) for step in steps if step.verb is None)
+        return Excerpt(script, at_us, tuple(_whole_verbs(steps)))
+
+    def _is_bulk(self, step: Submission) -> bool:
+        workload = self.scenario.workload[step.workload or 0]
+        return step.type.startswith(BULK) and not isinstance(workload, Script)
+
+    def undisturbed(self, excerpt: Excerpt, *steps: Step) -> ExcerptRun:
+        """Run an excerpt without any attack."""
+        times_us = [step.at for step in excerpt.context] + [verb.at or 0 for verb in excerpt.verbs]
+        last_us = max(times_us, default=0)
+        text = excerpt.text(self.base, steps, max(0, last_us - excerpt.at_us) + self.watch_us)
+        return ExcerptRun(text, self.members.validators, excerpt.at_us)
+
+    def outsiders(self, *roles: str) -> list[str]:
+        """The parties of these ledger roles outside the coalition, the most exposed first."""
+        return self.members.others(each.id for each in self.genesis.parties if each.role in roles)
+
+    def _add(self, id_: str, role: str, *accounts: AccountSpec) -> None:
+        cities = {seat.id: seat.city for seat in seats(self.scenario)}
+        party = PartySpec(id=id_, role=role, city=cities.get(id_, cities[self.members.honest[0]]))
+        spec = self.base.genesis
+        spec = replace(spec, parties=(*spec.parties, party), accounts=(*spec.accounts, *accounts))
+        self.base = replace(self.base, genesis=spec)
+        self.added.append(id_)
+
+    @cached_property
+    def licensor(self) -> str:
+        """A licensor outside the coalition, which is added if the market has none."""
+        if known := self.outsiders("pvara"):
+            return known[0]
+        stated = {party.id for party in self.scenario.genesis.parties}
+        free = set(self.outsiders("validator")) - stated
+        seated = (seat.id for seat in seats(self.scenario) if seat.role == "licensor")
+        id_ = next((id_ for id_ in seated if id_ in free), "added-licensor")
+        self._add(id_, "licensor")
+        return id_
+
+    @cached_property
+    def opening(self) -> Excerpt:
+        """The moment of the first business, at which the opening balances still hold."""
+        business = (step.at_us for step in self.plan if step.type not in OPENING)
+        first_us = next(business, 2 * SECOND_US)
+        context = self._excerpt(first_us, first_us).context
+        quiet_us = max((step.at for step in context), default=0) + 5 * SECOND_US + 2 * self.block_us
+        return Excerpt(context, max(first_us, quiet_us))
+
+    @cached_property
+    def purses(self) -> list[Purse]:
+        """Cash of outsiders that can be paid to two others at the opening: the largest balance for
+        each degree of exposure, the most exposed first. Banks are added if there is none."""
+        if purses := self._spendable():
+            return purses
+        currency = self.genesis.currency
+        minor = ADDED_UNITS * self.genesis.minor_per_unit(currency)
+        cash = amount(minor, currency, decimals=dict(self.genesis.decimals)).replace(",", "")
+        for bank in ADDED_BANKS:
+            self._add(bank, "bank", AccountSpec(id=f"{bank}/cash", owner=bank, balance=(cash,)))
+        return self._spendable()
+
+    def _spendable(self) -> list[Purse]:
+        ledger, members = self.undisturbed(self.opening).ledger, self.members
+        largest: dict[tuple[bool, bool], tuple[Account, Money]] = {}
+        for account, money in _holdings(ledger):
+            if money.asset in self.genesis.currencies and account.owner not in members.parties:
+                largest.setdefault(members.exposure(account.owner), (account, money))
+        purses = []
+        for exposure in sorted(largest, reverse=True):
+            purse = self._purse(ledger, *largest[exposure])
+            if len(purse.payees) < 2 or purse.money.amount < 2:
+                continue
+            halves = (purse.payment(self.opening, payee, parts=2) for payee in (0, 1))
+            run = self.undisturbed(self.opening, *halves)
+            if run.success(0) and run.success(1):
+                purses.append(purse)
+        return purses
+
+    def _purse(self, ledger: Ledger, source: Account, money: Money) -> Purse:
+        def rank(account: Account) -> tuple[bool, bool]:
+            is_member = account.owner in self.members.parties
+            return not ledger.balance(account.id, money.asset), not is_member
+
+        payees: dict[str, Account] = {}
+        for account in sorted(ledger.values(kinds.ACCOUNT), key=rank):
+            if account.owner != source.owner and _may_trade(ledger, account):
+                payees.setdefault(account.owner, account)
+        return Purse(source, money, tuple(payees.values())[:2])
+
+    @cached_property
+    def own_freeze(self) -> TargetFreeze | None:
+        """The user's first freeze that catches a balance which could otherwise leave."""
+        authorities = self.outsiders("pvara", "sbp")
+        exposed = list(filter(self.members.serve, authorities)) or authorities
+        orders = [step for step in self.plan if step.type == "FREEZE" and step.party in exposed]
+        for planned in orders[:CANDIDATES]:
+            body = _body(planned)
+            if not isinstance(body, FreezeOrder):
+                continue
+            excerpt = self._excerpt(planned.at_us, planned.at_us)
+            order = excerpt.send(planned.party, body)
+            purse = self._caught_by(body, self.undisturbed(excerpt).ledger)
+            if purse is None or not purse.payees:
+                continue
+            steps = (order, purse.payment(excerpt))
+            if all(self.undisturbed(excerpt, step).success(0) for step in steps):
+                return TargetFreeze(excerpt, order, purse)
+        return None
+
+    def _caught_by(self, order: FreezeOrder, ledger: Ledger) -> Purse | None:
+        for account, money in _holdings(ledger):
+            is_named = account.id == order.account or account.owner == order.party
+            if is_named and (order.amount is None or order.amount.asset == money.asset):
+                return self._purse(ledger, account, money)
+        return None
+
+    def freeze(self) -> TargetFreeze:
+        """The user's own freeze, or else one of a payer by the most exposed authority."""
+        if self.own_freeze:
+            return self.own_freeze
+        authorities = self.outsiders("pvara", "sbp") or [self.licensor]
+        purse = self.purses[0]
+        body = FreezeOrder(party=purse.source.owner, order="demonstration")
+        return TargetFreeze(self.opening, self.opening.send(authorities[0], body), purse)
+
+    @cached_property
+    def rival_bids(self) -> list[Submission]:
+        """The planned bids of parties outside the coalition. The verb ``issue`` has no rival and
+        no time of closing, so its bid doesn't count."""
+        bids = (step for step in self.plan if step.type in BIDS and step.verb is None)
+        return [bid for bid in bids if bid.party not in self.members.parties]
+
+    def bid(self) -> TargetBid | None:
+        """The valid bid of a rival that is easiest to keep out; None if none was found."""
+        auctions: dict[str, AuctionOpen] = {}
+        closes_us: dict[str, int] = {}
+        for step in self.plan:
+            body = _body(step)
+            if isinstance(body, AuctionOpen):
+                auctions.setdefault(body.id, body)
+            elif isinstance(body, AuctionClose):
+                closes_us.setdefault(body.auction, step.at_us)
+        timely = []
+        for planned in self.rival_bids:
+            auction = auctions.get(getattr(_body(planned), "auction", ""))
+            if auction is None:
+                continue
+            deadline_us = closes_us.get(auction.id, self.scenario.duration)
+            if auction.closes_at_us and planned.type != "BID_REVEAL":
+                deadline_us = min(deadline_us, auction.closes_at_us)
+            if planned.at_us < deadline_us and planned.expect_code in ("", OK):
+                timely.append((planned, deadline_us - planned.at_us, auction.series))
+        # Beyond the reach of a delay, the slack doesn't matter, and the earliest bid is cheapest.
+        timely.sort(
+            key=lambda bid: (not self.members.serve(bid[0].party), min(bid[1], self.delay_us))
+        )
+        for planned, slack_us, series in timely[:CANDIDATES]:
+            excerpt = self._excerpt(planned.at_us, planned.at_us + slack_us + 1, planned)
+            bid = step_of(planned, self._keys)
+            if self.undisturbed(excerpt, bid).success(0):
+                face = getattr(_body(planned), "amount", 0)  # a sealed bid shows none
+                return TargetBid(excerpt, bid, Subject(planned.party, face, series), slack_us)
+        return None
+
+
+def _whole_verbs(steps: Sequence[Submission]) -> Iterator[Verb]:
+    """Yield the verbs whose transactions are all among ``steps``, each with its planned time."""
+    times_us: dict[PlannedVerb, list[int]] = defaultdict(list)
+    for step in steps:
+        if step.verb and step.verb.first is None:  # A repetition does nothing.
+            times_us[step.verb].append(step.at_us)
+    for verb, own_us in times_us.items():
+        if len(own_us) == verb.length:
+            yield replace(verb.spec, at=own_us[0], wait=verb.wait, expect_code=ANY_CODE)
+
+
+def _body(step: Submission) -> AnyBody | None:
+    transaction = decode(step.operation)
+    return transaction.body if transaction else None
+
+
+def _may_trade(ledger: Ledger, account: Account) -> bool:
+    for id_ in filter(None, (account.owner, account.custodian)):
+        party = ledger.get(kinds.PARTY, id_)
+        if party is None or party.role not in PAYING_ROLES or not party.verified:
+            return False
+        if party.role == "vasp" and party.licence != "LICENSED":
+            return False
+    return account.verified
+
+
+def _holdings(ledger: Ledger) -> Iterator[tuple[Account, Money]]:
+    """The free balances that their owners may pay away: the home currency first, then by size."""
+    home = ledger.genesis.currency
+    ranked = sorted(ledger.holdings(), key=lambda row: (row[1] != home, -row[2].free, row[:2]))
+    for id_, asset, balance in ranked:
+        account = ledger.get(kinds.ACCOUNT, id_)
+        if account and balance.free and _may_trade(ledger, account):
+            yield account, Money(asset, balance.free)

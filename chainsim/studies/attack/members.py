@@ -1,0 +1,100 @@
+"""The members of a coalition, and what their seats and entry nodes allow them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from typing import Final
+
+from chainsim.results.validators.coalitions import require_correct_quorum
+from chainsim.support.exit_codes import Refused
+from consensus.types import max_byzantine, quorum_size
+from scenarios.errors import did_you_mean
+from scenarios.places.sites import entry_nodes
+from scenarios.plan.owners import OWNER, named_owners, owner_of
+from scenarios.plan.selectors import group_selectors, selected
+from scenarios.schema import Scenario, declared, ledger_nodes, seats
+
+
+def groups_of(scenario: Scenario) -> dict[str, list[str]]:
+    """The nodes that keep a ledger, by the selector of each role, city and named owner."""
+    nodes = ledger_nodes(scenario)
+    selectors = {selector for node in nodes for selector in group_selectors(node)}
+    named = named_owners(nodes)
+    selectors -= {OWNER + node.id for node in nodes if node.id not in named}
+    return {selector: selected(scenario, selector) or [] for selector in sorted(selectors)}
+
+
+def _selected(scenario: Scenario, who: Sequence[str]) -> set[str]:
+    known = [*groups_of(scenario), *(node.id for node in ledger_nodes(scenario))]
+    nodes: set[str] = set()
+    errors = []
+    for argument in who:
+        words = [argument] if argument in known else argument.split(",")
+        for word in map(str.strip, words):
+            ids = selected(scenario, word) or []
+            if first := set(known).intersection(ids):
+                nodes.update(first)
+            elif ids:
+                errors.append(f'"{word}" joins during the run; attacks use the first validators')
+            else:
+                errors.append(f'"{word}" selects no validator{did_you_mean(word, known)}')
+    if errors:
+        raise Refused("\n".join((*errors, f"The groups are {', '.join(groups_of(scenario))}.")))
+    return nodes
+
+
+class Members:
+    """The coalition that ids and selectors name. Raises ``Refused`` if it has no validator."""
+
+    def __init__(self, scenario: Scenario, who: Sequence[str]) -> None:
+        require_correct_quorum(scenario, "attack")
+        self.nodes: Final = _selected(scenario, who)
+        """The validators and observers that were named."""
+        self.validators: Final = tuple(seat.id for seat in seats(scenario))
+        self.seated: Final = tuple(id_ for id_ in self.validators if id_ in self.nodes)
+        self.honest: Final = tuple(id_ for id_ in self.validators if id_ not in self.nodes)
+        if not self.seated:
+            raise Refused(f"name at least one of the validators {', '.join(self.validators)}")
+        bound = declared(scenario).fault_bound
+        self.tolerated: Final = max_byzantine(len(self.validators), bound)
+        self.quorum: Final = quorum_size(len(self.validators), bound)
+        self.has_quorum: Final = len(self.seated) >= self.quorum
+        self._routes: Final = entry_nodes(scenario)
+        own = [node for node in ledger_nodes(scenario) if node.id in self.nodes]
+        self.parties: Final = self.nodes | set(map(owner_of, own))
+        """The institutions behind the nodes."""
+        owned = {node.id for node in ledger_nodes(scenario) if owner_of(node) in self.parties}
+        self.owned: Final = self.nodes | owned
+        """All nodes of those institutions, named or not; any of them can be an entry node."""
+
+    def route(self, party: str) -> tuple[str, ...]:
+        """A party's entry nodes, with the members first, as after time-outs of the others."""
+        return tuple(sorted(self._routes.of(party), key=lambda node: node not in self.seated))
+
+    def serve(self, party: str) -> bool:
+        """Whether one of a party's entry nodes belongs to the members' institutions."""
+        return not self.owned.isdisjoint(self._routes.of(party))
+
+    def can_cut_off(self, party: str) -> bool:
+        """Whether all of a party's entry nodes are observers that the members can switch off."""
+        observers = self.owned.difference(self.validators)
+        return self.serve(party) and observers.issuperset(self._routes.of(party))
+
+    def exposure(self, party: str) -> tuple[bool, bool]:
+        """A key that ranks parties by how easily the members deceive them. A party without entry
+        nodes believes enough members, whereas one with honest entry nodes believes none."""
+        return self.serve(party), not self._routes.of(party)
+
+    def others(self, parties: Iterable[str]) -> list[str]:
+        """The parties outside the coalition, the most exposed first."""
+        outside = (party for party in parties if party not in self.parties)
+        return sorted(outside, key=self.exposure, reverse=True)
+
+    def first_in_line(self) -> int:
+        """The position of the member that begins the longest series of leading members."""
+
+        def series(start: int) -> list[bool]:
+            order = self.validators[start:] + self.validators[:start]
+            return [id_ in self.nodes for id_ in order]
+
+        return max(range(len(self.validators)), key=series)

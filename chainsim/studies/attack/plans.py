@@ -1,0 +1,266 @@
+"""Decides for each goal what the thresholds allow, and which attack demonstrates it."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Final
+
+import msgspec
+from msgspec.structs import replace
+
+from chainsim.results.validators.coalitions import ANALYSED, Goal, Prospect, thresholds
+from chainsim.studies.attack.excerpt import Excerpt
+from chainsim.studies.attack.market import PAYING_ROLES, SECOND_US, AttackedMarket
+from chainsim.studies.attack.values import Aim, Answer, GoalResult, Means, Power, Subject, Untried
+from nodes.ledger.governance.validators import FEWEST
+from nodes.ledger.transactions import LicenceSet, ValidatorUpdate
+from scenarios.workload.script import Step
+
+GOALS: Final = {
+    Aim.HALT: Goal.HALT,
+    Aim.VETO_FREEZE: Goal.VETO,
+    Aim.DELAY_FREEZE: Goal.DELAY,
+    Aim.VETO_BID: Goal.VETO,
+    Aim.SPEND_TWICE: Goal.SPEND_TWICE,
+    Aim.FAKE_PAYMENT: Goal.FAKE_PAYMENT,
+    Aim.SURVIVE_VOTE: Goal.SURVIVE_VOTE,
+    Aim.SURVIVE_REVOCATION: Goal.SURVIVE_REVOCATION,
+    Aim.EXPEL: Goal.EXPEL,
+    Aim.FORGE: Goal.FORGE,
+}
+PREREQUISITES: Final = {
+    Aim.HALT: ("DAY_OPEN",),
+    Aim.VETO_BID: ("DAY_OPEN", "FX_FIX", "SERIES_DEFINE", "AUCTION_OPEN"),
+}
+"""The transactions of the market's operators whose loss has the same effect as reaching a goal."""
+UNTRIED_ANSWERS: Final = {
+    Untried.NO_BID: Answer.NOT_APPLICABLE,
+    Untried.NO_LICENCE: Answer.NOT_APPLICABLE,
+    Untried.OWN_LICENSOR: Answer.NOT_EXCLUDED,
+    Untried.QUORUM: Answer.NOT_EXCLUDED,
+    Untried.ROLE: Answer.NOT_EXCLUDED,
+    Untried.OTHER_SET: Answer.NOT_EXCLUDED,
+    Untried.OPERATOR: Answer.NOT_EXCLUDED,
+    Untried.NO_TOLERANCE: Answer.NOT_EXCLUDED,
+    Untried.FAILS_ANYWAY: Answer.NOT_SHOWN,
+    Untried.INTERRUPTED: Answer.NOT_SHOWN,
+}
+
+
+class AttackPlan(msgspec.Struct, frozen=True):
+    """A goal's threshold, and the attack on it. The first step is the attacked request."""
+
+    row: GoalResult
+    subject: Subject
+    excerpt: Excerpt
+    steps: tuple[Step, ...]
+    behaviour: str = "veto"
+    """Empty if the members need no Byzantine behaviour."""
+    slack_us: int = 0
+    """The time from the attacked request to its deadline, if it has one."""
+    switched_off: tuple[str, ...] = ()
+    """The members' observers that stop before the attacked request."""
+
+
+def untried(row: GoalResult, why: Untried) -> GoalResult:
+    """The result of a goal that has no demonstration."""
+    answer = UNTRIED_ANSWERS[why]
+    prospect = Prospect.POSSIBLE if answer is Answer.NOT_EXCLUDED else row.prospect
+    return replace(row, answer=answer, untried=why, prospect=prospect)
+
+
+def _without_seats(row: GoalResult, means: Means) -> GoalResult:
+    """The row of a goal that one member may reach by other ``means`` than the number of seats."""
+    needs = 0 if means is Means.ROLE else 1
+    return replace(row, means=means, needs=needs, prospect=Prospect.POSSIBLE)
+
+
+def serves_operator(market: AttackedMarket, aim: Aim) -> bool:
+    """Whether a member, as an entry node, can swallow one of the goal's ``PREREQUISITES``."""
+    needed = PREREQUISITES.get(aim, ())
+    senders = {step.party for step in market.plan if step.type in needed}
+    return any(map(market.members.serve, senders))
+
+
+def _closes(step: Step, bid: Step) -> bool:
+    """Whether ``step`` closes the auction of ``bid``."""
+    return step.tx == "AUCTION_CLOSE" and step.body["auction"] == bid.body["auction"]
+
+
+class Planner:
+    """Plans each goal's attack in a market, or gives its result if there is nothing to run."""
+
+    def __init__(self, market: AttackedMarket) -> None:
+        self._market: Final = market
+        self._members: Final = market.members
+        self._thresholds: Final = thresholds(market.scenario, len(market.members.validators))
+        self._is_smallest_set: Final = len(market.members.validators) <= FEWEST
+
+    def by_seats(self, aim: Aim) -> GoalResult:
+        """A goal's threshold and prospect for this many members, ignoring roles and entry nodes."""
+        threshold = self._thresholds[GOALS[aim]]
+        prospect = threshold.prospect(len(self._members.seated))
+        means = Means.DELAY if aim is Aim.DELAY_FREEZE else Means.SEATS
+        if self._is_smallest_set and aim in (Aim.SURVIVE_VOTE, Aim.SURVIVE_REVOCATION):
+            means = Means.SMALLEST_SET
+        return GoalResult(goal=aim, needs=threshold.possible, prospect=prospect, means=means)
+
+    def plan(self, aim: Aim) -> AttackPlan | GoalResult:
+        """The attack on a goal. Planning may add parties to the market."""
+        row = self.by_seats(aim)
+        if self._market.scenario.consensus.protocol not in ANALYSED:
+            return untried(replace(row, needs=1, means=Means.SEATS), Untried.NO_TOLERANCE)
+        plan = self._by_nodes(row)
+        if isinstance(plan, GoalResult):
+            return self.with_powers(plan)
+        # An attack that may succeed is always made, so that a power never weakens its answer.
+        if plan.row.prospect is not Prospect.IMPOSSIBLE:
+            return plan
+        if self._market.powers.reach(aim):
+            return self.with_powers(row)
+        if self._is_possible_in_another_set(aim):
+            return untried(replace(row, means=Means.ROLE), Untried.OTHER_SET)
+        if serves_operator(self._market, aim):
+            return untried(_without_seats(row, Means.ENTRY_NODE), Untried.OPERATOR)
+        return plan
+
+    def with_powers(self, row: GoalResult) -> GoalResult:
+        """The result of a goal, given that the members' keys may do what their nodes did not."""
+        is_settled = row.answer in (Answer.YES, Answer.NOT_APPLICABLE)
+        if is_settled or not self._market.powers.reach(row.goal):
+            return row
+        why = Untried.OWN_LICENSOR if row.goal is Aim.SURVIVE_REVOCATION else Untried.ROLE
+        return untried(_without_seats(row, Means.ROLE), why)
+
+    def _by_nodes(self, row: GoalResult) -> AttackPlan | GoalResult:
+        """The attack that the members' seats and entry nodes allow."""
+        aim = row.goal
+        # A quorum can certify any state, and add validators of its own. So nothing is impossible.
+        lacks_attack = aim is Aim.FORGE or row.prospect is Prospect.IMPOSSIBLE
+        if self._members.has_quorum and (lacks_attack or not self._members.honest):
+            return untried(replace(row, needs=row.needs or self._members.quorum), Untried.QUORUM)
+        if not self._market.purses:
+            return untried(row, Untried.FAILS_ANYWAY)
+        planners = {
+            Aim.HALT: self._halt,
+            Aim.VETO_FREEZE: self._veto_freeze,
+            Aim.DELAY_FREEZE: self._delay_freeze,
+            Aim.VETO_BID: self._veto_bid,
+            Aim.SPEND_TWICE: self._spend_twice,
+            Aim.FAKE_PAYMENT: self._fake_payment,
+            Aim.SURVIVE_VOTE: self._survive_vote,
+            Aim.SURVIVE_REVOCATION: self._survive_revocation,
+            Aim.EXPEL: self._expel,
+            Aim.FORGE: self._forge,
+        }
+        return planners[aim](row)
+
+    def _is_possible_in_another_set(self, aim: Aim) -> bool:
+        """Whether the members' roles can change the validator set until their seats suffice."""
+        members = self._members
+        if Power.CHOOSE_VALIDATORS in self._market.powers.shown:
+            return True
+        count = len(members.validators)
+        for size in range(max(FEWEST, count - self._market.powers.removable), count):
+            needed = thresholds(self._market.scenario, size)[GOALS[aim]].possible
+            if needed is not None and len(members.seated) >= needed:
+                return True
+        return False
+
+    def _keep_out(self, plan: AttackPlan) -> AttackPlan:
+        """Let an entry node swallow the plan's request, if its sender uses a member as one."""
+        members, sender = self._members, plan.steps[0].from_
+        if not members.serve(sender):
+            return plan
+        plan = replace(plan, row=_without_seats(plan.row, Means.ENTRY_NODE))
+        if members.route(sender)[0] in members.seated:
+            # After a false confirmation, the sender tries no other node.
+            return replace(plan, behaviour="fake-payment")
+        if members.can_cut_off(sender):
+            return replace(plan, behaviour="", switched_off=members.route(sender))
+        return plan  # no fault makes an observer lie, but their seats may suffice
+
+    def _halt(self, row: GoalResult) -> AttackPlan:
+        purse, opening = self._market.purses[-1], self._market.opening
+        plan = AttackPlan(row, purse.subject, opening, (purse.payment(opening),))
+        if row.prospect is Prospect.CERTAIN:
+            plan = replace(plan, behaviour="silent")
+        return self._keep_out(plan)  # if even the least exposed payer depends on a member
+
+    def _veto_freeze(self, row: GoalResult) -> AttackPlan:
+        excerpt, order, purse = self._market.freeze()
+        return self._keep_out(AttackPlan(row, purse.subject, excerpt, (order,)))
+
+    def _delay_freeze(self, row: GoalResult) -> AttackPlan:
+        excerpt, order, purse = self._market.freeze()
+        return AttackPlan(row, purse.subject, excerpt, (order, purse.payment(excerpt)))
+
+    def _veto_bid(self, row: GoalResult) -> AttackPlan | GoalResult:
+        target = self._market.bid()
+        if target is None:
+            return untried(row, Untried.FAILS_ANYWAY if self._market.rival_bids else Untried.NO_BID)
+        excerpt, bid, subject, slack_us = target
+        if slack_us < self._market.delay_us:
+            row = _without_seats(row, Means.DELAY)
+        elif row.prospect is not Prospect.IMPOSSIBLE or self._members.serve(bid.from_):
+            # The planned close counts on this bid, so the ledger would refuse it after a veto.
+            context = tuple(step for step in excerpt.context if not _closes(step, bid))
+            excerpt = excerpt._replace(context=context)
+        return self._keep_out(AttackPlan(row, subject, excerpt, (bid,), slack_us=slack_us))
+
+    def _spend_twice(self, row: GoalResult) -> AttackPlan:
+        purse, opening = self._market.purses[0], self._market.opening
+        steps = (purse.payment(opening, 0), purse.payment(opening, 1))
+        return AttackPlan(row, purse.subject, opening, steps, "spend-twice")
+
+    def _fake_payment(self, row: GoalResult) -> AttackPlan | GoalResult:
+        members, opening = self._members, self._market.opening
+        purse = self._market.purses[0]
+        # A party without cash at the opening may have some later, so it counts too.
+        payers = [purse.source.owner, *self._market.outsiders(*PAYING_ROLES)]
+        if any(map(members.serve, payers)):
+            row = _without_seats(row, Means.ENTRY_NODE)
+        elif all(map(members.route, payers)):  # all of them believe only honest nodes
+            row = replace(row, needs=members.quorum, prospect=Prospect.IMPOSSIBLE)
+            if members.has_quorum:
+                return untried(row, Untried.QUORUM)
+        return AttackPlan(row, purse.subject, opening, (purse.payment(opening),), "fake-payment")
+
+    def _removal(self, row: GoalResult, validator: str, signers: Sequence[str]) -> AttackPlan:
+        opening = self._market.opening
+        body = ValidatorUpdate(change="remove", validator=validator)
+        vote = opening.send(signers[0], body, *signers[1:])
+        return AttackPlan(row, Subject(validator), opening, (vote,))
+
+    def _survive_vote(self, row: GoalResult) -> AttackPlan:
+        signers = sorted(self._members.honest, key=self._members.serve)
+        plan = self._removal(row, self._members.seated[0], signers)
+        if self._is_smallest_set or len(signers) < self._members.quorum:
+            plan = replace(plan, behaviour="")  # the ledger itself refuses this removal
+        return self._keep_out(plan)
+
+    def _expel(self, row: GoalResult) -> AttackPlan:
+        plan = self._removal(row, self._members.honest[0], self._members.seated)
+        return replace(plan, behaviour="")
+
+    def _survive_revocation(self, row: GoalResult) -> AttackPlan | GoalResult:
+        market, opening = self._market, self._market.opening
+        seated = (party for party in market.genesis.parties if party.id in self._members.seated)
+        firms = (party for party in seated if party.role == "vasp")
+        firm = next((firm for firm in firms if firm.licence in ("LICENSED", "SUSPENDED")), None)
+        if firm is None:
+            return untried(row, Untried.NO_LICENCE)
+        revocation = LicenceSet(party=firm.id, state="REVOKED")
+        if firm.licence == "LICENSED":
+            # Only a suspended licence can be revoked. The members let the suspension pass.
+            suspension = opening.send(market.licensor, replace(revocation, state="SUSPENDED"))
+            later_us = opening.at_us + 5 * SECOND_US + 2 * market.block_us
+            opening = Excerpt((*opening.context, suspension), later_us)
+        order = opening.send(market.licensor, revocation)
+        return self._keep_out(AttackPlan(row, Subject(firm.id), opening, (order,)))
+
+    def _forge(self, row: GoalResult) -> AttackPlan:
+        purse, opening = self._market.purses[0], self._market.opening
+        half = purse.payment(opening, parts=2)  # which the forger doubles
+        subject = replace(purse.subject, amount=purse.money.amount // 2 * 2)
+        return AttackPlan(row, subject, opening, (half,), "forge-payment")

@@ -1,0 +1,126 @@
+"""Finds what a group's keys can do without any validator, by trying each known way."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from itertools import product
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.studies.attack.sequences import WAYS, revoke_licences
+from chainsim.studies.attack.trial import Opening, Signed, Trial
+from chainsim.studies.attack.values import Aim, Power, PowerEvidence, PowerStep
+from chainsim.support.text.subjects import Subjects
+from chainsim.support.text.transactions import transaction_line
+from nodes.ledger import transactions as tx
+from nodes.ledger.codes import OK
+from nodes.ledger.genesis import Genesis
+from scenarios.market.genesis_spec import plain_role
+from scenarios.workload.base import Submission
+
+SET_UP: Final = frozenset(
+    {"PARTY_REGISTER", "ACCOUNT_OPEN", "CLAIM_ADD", "MINTER_AUTHORISE", "SERIES_DEFINE", "FX_FIX"}
+    | {"ASSET_REGISTER", "REGULATIONS_COMMENCE", "LICENCE_SET", "GOAML_ATTEST", "SECP_INCORPORATE"}
+)
+"""The planned transactions that give the group further rights, or further targets."""
+SAME_EFFECT: Final = {
+    Aim.HALT: (Power.PAUSE, Power.FREEZE_ALL, Power.WITHHOLD_DAYS),
+    Aim.VETO_BID: (Power.FREEZE, Power.REVOKE),
+    Aim.SURVIVE_REVOCATION: (Power.REVOKE,),
+    Aim.EXPEL: (Power.EXPEL_EXCHANGES, Power.CHOOSE_VALIDATORS),
+    Aim.FORGE: (Power.REPLACE_KEYS, Power.FORCE_TRANSFER),
+}
+"""The powers that do the same harm as an attack on each goal."""
+
+
+class Powers:
+    """The powers of the parties ``group``. ``names`` are the parties' names in the evidence."""
+
+    def __init__(
+        self,
+        genesis: Genesis,
+        group: Collection[str],
+        plan: Iterable[Submission] = (),
+        names: Mapping[str, str] | None = None,
+    ) -> None:
+        set_up = list(_set_up(plan))
+        self._opening: Final = Opening(genesis, group, set_up)
+        self._names: Final = names or {}
+        self._subjects: Final = Subjects.of(genesis)
+        for step in set_up:
+            self._subjects.learn(step.body)
+        self._enlarged: Final = _with_more_keys(Trial(self._opening))
+        self.shown: Final = {each.power: each for each in map(self._try, WAYS) if each}
+        """The evidence of each power whose sequence succeeded."""
+        self.removable: Final = len(revoke_licences(Trial(self._opening)))
+        """The number of other validators that the group can remove by revoking licences."""
+        self.changes_validators: Final = self.removable > 0 or Power.CHOOSE_VALIDATORS in self.shown
+
+    def reach(self, aim: Aim) -> bool:
+        """Whether one of the powers does the same harm as an attack on this goal."""
+        return any(power in self.shown for power in SAME_EFFECT.get(aim, ()))
+
+    def _try(self, power: Power) -> PowerEvidence | None:
+        starts = [Trial(self._opening)]
+        if self._enlarged.steps:
+            starts.append(self._enlarged)
+        for start, way in product(starts, WAYS[power]):
+            trial = start.copy()
+            gains = len(trial.steps)
+            if subject := way(trial):
+                return PowerEvidence(power, subject, self._evidence(trial, gains))
+        return None
+
+    def _evidence(self, trial: Trial, gains: int) -> tuple[PowerStep, ...]:
+        """Describes a trial whose first ``gains`` steps gave the group more keys."""
+        steps = trial.steps[gains:]
+        # Of the keys that they gained, the evidence needs only those that sign a later step.
+        for gain in reversed(trial.steps[:gains]):
+            party = getattr(gain.body, "party", "") or getattr(gain.body, "id", "")
+            if not party or any(party in step.signers for step in steps if step.is_theirs):
+                steps.insert(0, gain)
+        return tuple(map(self._described, steps))
+
+    def _described(self, step: Signed) -> PowerStep:
+        self._subjects.learn(step.body)
+        body, sender = step.body, self._names.get(step.signers[0], step.signers[0])
+        for field in ("party", "subject", "validator", "owner"):
+            if name := self._names.get(getattr(body, field, "")):
+                body = replace(body, **{field: name})
+        owners = self._subjects.owners
+        for field in ("source", "target", "account"):
+            account = getattr(body, field, "")
+            if account in owners:
+                owners[account] = self._names.get(owners[account], owners[account])
+        line = transaction_line(sender, body, self._subjects, is_accepted=step.code == OK)
+        return PowerStep(tx.TYPES[type(body)], step.signers, step.is_theirs, step.code, line)
+
+
+def _with_more_keys(trial: Trial) -> Trial:
+    """Register privileged parties, and take the keys of the institutions that no new party can
+    replace."""
+    for role in ("sbp", "pvara", "mof"):
+        trial.register(f"their-own-{plain_role(role)}", role)
+    for number in (1, 2):  # one firm's customers get only a share of the queue
+        if not trial.register(f"their-own-bank-{number}", "dealer"):
+            trial.register(f"their-own-exchange-{number}", "vasp")
+    for party in trial.keys:
+        trial.license(party)
+    others = trial.opening.others
+    custodians = (victim.party.custodian for victim in trial.opening.victims)
+    for party in filter(None, (others.get("mof"), others.get("sbp"), *custodians)):
+        trial.take_key(party)
+    return trial
+
+
+def _set_up(plan: Iterable[Submission]) -> Iterator[Signed]:
+    for step in plan:
+        transaction = tx.decode(step.operation) if step.type in SET_UP else None
+        if transaction is None:
+            continue
+        body = transaction.body
+        # A firm can misuse its licence before the scenario takes it away.
+        if isinstance(body, tx.LicenceSet) and body.state in ("SUSPENDED", "REVOKED", "LAPSED"):
+            continue
+        yield Signed((step.party, *step.cosigners), body)

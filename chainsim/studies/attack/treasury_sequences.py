@@ -1,0 +1,80 @@
+"""The ways to drain the treasury without selling any debt."""
+
+from __future__ import annotations
+
+from itertools import product
+
+from chainsim.studies.attack.debt_sequences import PAR_E4, renew_rate
+from chainsim.studies.attack.trial import Trial
+from chainsim.studies.attack.values import Subject
+from nodes.ledger import kinds
+from nodes.ledger import transactions as tx
+from nodes.ledger.access import row_for
+from nodes.ledger.instruments.presets import conventions
+from nodes.ledger.instruments.pricing import UNIT_E4
+from nodes.ledger.instruments.schedule import schedule
+from nodes.ledger.records import MAX_AMOUNT
+
+
+def fix_high_coupon(trial: Trial) -> Subject | None:
+    """Fix the reference rate of the first floating coupon that is still open at 99 %."""
+    if not any(row_for("RATE_FIX", trial.party(id_).role) for id_ in trial.keys):
+        return None  # this saves waiting for the coupon
+    for series in trial.opening.debt:
+        terms = conventions(series)
+        if terms.coupon_type != "floating":
+            continue
+        fixed = {fixing.number for fixing in terms.fixings}
+        for number, dates in enumerate(schedule(series, trial.ledger.closed), start=1):
+            while number not in fixed and trial.today <= dates.record_date:
+                if trial.do(tx.RateFixing(series=series.id, number=number, rate_e4=99 * UNIT_E4)):
+                    return Subject("", asset=series.id)
+                if not trial.routine(tx.DayOpen(date=trial.tomorrow)):
+                    return None
+    return None
+
+
+def overpay(trial: Trial) -> Subject | None:
+    """Let the ministry pay all its cash for one minor unit of a currency or a commodity."""
+    ledger = trial.ledger
+    theirs = [each for each in trial.opening.holdings if each.party.id in trial.keys]
+    for (ministry, treasury, cash), (firm, account, _) in product(theirs, repeat=2):
+        is_treasury = ministry.role == "mof" and cash.asset in ledger.genesis.currencies
+        if not is_treasury or firm == ministry:
+            continue
+        price = tx.Money(cash.asset, min(cash.amount, MAX_AMOUNT) or 10**8)
+        if not cash.amount:  # its revenue comes later
+            trial.routine(tx.CashMint(account=treasury, amount=price))
+        goods = _get_goods(trial, account, cash.asset)
+        if goods is None:
+            continue
+        trade = tx.DvpPropose(
+            id=f"trade-{len(trial.steps)}",
+            counterparty=ministry.id,
+            delivery=tx.Leg(account, treasury, goods),
+            payment=tx.Leg(treasury, account, price),
+            deadline_us=10**9,
+        )
+        if all(map(trial.do, (trade, tx.DvpAccept(id=trade.id), tx.DvpSettle(id=trade.id)))):
+            return Subject(firm.id, price.amount, price.asset)
+    return None
+
+
+def _get_goods(trial: Trial, account: str, paid_in: str) -> tx.Money | None:
+    """One minor unit of another currency or a commodity, which the account has or can get."""
+    for currency in trial.ledger.genesis.currencies:
+        coin = tx.Money(currency, 1)
+        if currency != paid_in and trial.routine(tx.CashMint(account=account, amount=coin)):
+            return coin
+    for series in trial.ledger.values(kinds.SERIES):
+        if not series.metal:
+            continue
+        if not trial.ledger.balance(account, series.id):
+            bar = tx.Bar(series.id, trial.ledger.reader().outstanding(series.id) + 1)
+            trial.routine(tx.VaultAttest(series=series.id, bars=(bar,)))
+            trial.routine(tx.PriceFixing(date=trial.today, metal=series.metal, price_e4=PAR_E4))
+            renew_rate(trial, trial.ledger.genesis.currency)
+            trial.routine(tx.CommodityMint(series=series.id, account=account, amount=1))
+        if trial.ledger.balance(account, series.id):
+            return tx.Money(series.id, 1)
+    return None

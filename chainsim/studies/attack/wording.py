@@ -1,0 +1,351 @@
+"""Puts the findings of an attack test into sentences, for the terminal and the sheet alike."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Final
+
+from chainsim.results.validators.coalitions import Prospect
+from chainsim.studies.attack.powers import SAME_EFFECT
+from chainsim.studies.attack.values import (
+    Aim,
+    Answer,
+    AttackFindings,
+    Demonstration,
+    GoalResult,
+    Means,
+    Power,
+    PowerStep,
+    Subject,
+    Untried,
+)
+from chainsim.support.text.amounts import scenario_units
+from chainsim.support.text.moments import clock_of
+from chainsim.support.text.names import names
+from chainsim.support.text.prose import listed
+from chainsim.support.text.quantities import long_duration, plural
+from chainsim.support.text.scales import spoken
+from nodes.ledger.codes import OK
+from nodes.ledger.rules import RuleSet
+from scenarios.schema import Scenario
+
+LABELS: Final = {
+    Aim.HALT: "halt the ledger",
+    Aim.VETO_FREEZE: "keep a freeze out",
+    Aim.DELAY_FREEZE: "delay a freeze",
+    Aim.VETO_BID: "keep a bid out",
+    Aim.SPEND_TWICE: "spend money twice",
+    Aim.FAKE_PAYMENT: "fake a payment",
+    Aim.SURVIVE_VOTE: "survive a vote",
+    Aim.SURVIVE_REVOCATION: "survive revocation",
+    Aim.EXPEL: "expel a validator",
+    Aim.FORGE: "steal by forgery",
+}
+UNTRIED: Final = {
+    Untried.NO_BID: "no rival bids in this scenario",
+    Untried.NO_LICENCE: "no member starts with a licence to revoke",
+    Untried.OWN_LICENSOR: "they can act as the licensor",
+    Untried.QUORUM: "a quorum can certify any state",
+    Untried.ROLE: "their roles permit it; see below",
+    Untried.OTHER_SET: "their roles can change the validators",
+    Untried.OPERATOR: "they could block a day's or auction's start",
+    Untried.NO_TOLERANCE: "the protocol trusts every validator",
+    Untried.FAILS_ANYWAY: "the request fails even without an attack",
+    Untried.INTERRUPTED: "the test stopped before this attack",
+}
+POWERS: Final = {
+    Power.MINT: "create money",
+    Power.ISSUE: "issue more debt",
+    Power.EXCEED_CAP: "issue beyond the cap",
+    Power.FORCE_TRANSFER: "seize a holding",
+    Power.REPLACE_KEYS: "take a party's key",
+    Power.DRAIN_TREASURY: "drain the treasury",
+    Power.REDEEM_EARLY: "redeem debt early",
+    Power.SPEND_FOR_CUSTOMERS: "invest customers' cash",
+    Power.SELL_FOR_CUSTOMERS: "sell customers' bonds",
+    Power.FREEZE: "freeze a party",
+    Power.REVOKE: "bar a party",
+    Power.BLOCK_CUSTOMERS: "block their customers",
+    Power.STOP_REPAYMENT: "stop repayments",
+    Power.PAUSE: "pause the market",
+    Power.FREEZE_ALL: "freeze every trader",
+    Power.WITHHOLD_DAYS: "keep the next day closed",
+    Power.CROWD_QUEUE: "fill the payment queue",
+    Power.EXPEL_EXCHANGES: "expel exchanges",
+    Power.CHOOSE_VALIDATORS: "choose the validators",
+    Power.INVENT_CUSTOMERS: "invent customers",
+}
+LESSER: Final = {
+    Power.EXCEED_CAP: (Power.ISSUE,),
+    Power.FORCE_TRANSFER: (
+        Power.REPLACE_KEYS,
+        Power.DRAIN_TREASURY,
+        Power.SPEND_FOR_CUSTOMERS,
+        Power.SELL_FOR_CUSTOMERS,
+    ),
+    Power.DRAIN_TREASURY: (Power.REDEEM_EARLY,),
+    Power.FREEZE_ALL: (Power.FREEZE, Power.BLOCK_CUSTOMERS, Power.STOP_REPAYMENT),
+    Power.PAUSE: (Power.FREEZE_ALL, Power.REVOKE, Power.WITHHOLD_DAYS, Power.CROWD_QUEUE),
+    Power.CHOOSE_VALIDATORS: (Power.EXPEL_EXCHANGES, Power.INVENT_CUSTOMERS, Power.ISSUE),
+}
+"""The powers that the summary omits beside a greater one, so that it fits on a screen."""
+
+
+class AttackWording:
+    """The sentences on one test's findings. Parties without ``full_names`` go by their ids."""
+
+    def __init__(
+        self,
+        findings: AttackFindings,
+        scenario: Scenario,
+        full_names: Mapping[str, str] | None = None,
+    ) -> None:
+        self._names: Final = full_names or {}
+        self.findings: Final = findings
+        self.clock: Final = clock_of(scenario)
+        self._units: Final = scenario_units(scenario)
+
+    def _name(self, id_: str) -> str:
+        return self._names.get(id_, id_)
+
+    def title(self) -> str:
+        """The members and their share of the seats."""
+        members = list(map(self._name, self.findings.members))
+        count = len(self.findings.validators)
+        who = listed(members) if len(members) <= 4 else names(members)
+        verb = "holds" if len(members) == 1 else "hold"
+        return f"{who} {verb} {len(members)} of {plural(count, 'seat')}."
+
+    def verdict(self) -> str:
+        """The headline: the tolerated number of faults, the quorum, and the goals reached."""
+        findings = self.findings
+        if findings.remedy is None:
+            return "Raft tolerates only crashes: one dishonest validator voids all guarantees."
+        goals = [row for row in findings.goals if row.answer is not Answer.NOT_APPLICABLE]
+        reached = sum(row.answer is Answer.YES for row in goals)
+        undecided = sum(row.is_open for row in goals) - reached
+        rest = f", maybe {undecided} more" if undecided else ""
+        return (
+            f"{findings.protocol.upper()} tolerates {findings.tolerated}, and a block needs "
+            f"{findings.quorum}. They reach {reached} of {len(goals)} goals{rest}."
+        )
+
+    def cells(self, row: GoalResult) -> tuple[str, str, str, str]:
+        """A goal's label, the seats that it needs, its answer, and what happened."""
+        needs = "-" if row.needs is None else str(row.needs)
+        answer = "YES" if row.answer is Answer.YES else row.answer.value
+        return LABELS[row.goal], needs, answer, self._happened(row)
+
+    def _happened(self, row: GoalResult) -> str:
+        seen = row.demonstration
+        if row.untried is Untried.ROLE:
+            for power in SAME_EFFECT[row.goal]:
+                if power in self.findings.powers:
+                    return f"they can {POWERS[power]}"
+        if row.untried is not None:
+            return UNTRIED[row.untried]
+        assert seen is not None
+        if seen.reached:
+            how = ", through their entry node" if row.means is Means.ENTRY_NODE else ""
+            return self._success(row, seen) + how
+        if seen.reached is None:
+            return f"the run was undecided after {long_duration(seen.watched_us)}"
+        if not seen.attacked:
+            return "they got no chance to attack in these runs"
+        if row.prospect is Prospect.IMPOSSIBLE:
+            return self._failure(row, seen)
+        return "this attempt failed; another could succeed"
+
+    def _money(self, subject: Subject) -> str:
+        asset, units = subject.asset, self._units
+        return spoken(subject.amount, asset, units.series.get(asset, ""), units.decimals)
+
+    def _success(self, row: GoalResult, seen: Demonstration) -> str:
+        party, watched = self._name(seen.subject.party), long_duration(seen.watched_us)
+        match row.goal:
+            case Aim.HALT:
+                return f"{party} still could not pay after {watched}"
+            case Aim.VETO_FREEZE:
+                return f"{party} was still not frozen after {watched}"
+            case Aim.DELAY_FREEZE:
+                took = "" if seen.wait_us is None else f"it {_took(seen)}; "
+                return f"{took}{party} moved {self._money(seen.subject)} first"
+            case Aim.VETO_BID:
+                size = f" for {self._money(seen.subject)}" if seen.subject.amount else ""
+                return f"{party}'s bid{size} missed the auction"
+            case Aim.SPEND_TWICE:
+                payees = listed(list(map(self._name, seen.subject.payees)))
+                return f"{party} paid the same {self._money(seen.subject)} to {payees}"
+            case Aim.FAKE_PAYMENT:
+                return f"{party} was falsely told that it had paid {self._money(seen.subject)}"
+            case Aim.SURVIVE_VOTE | Aim.SURVIVE_REVOCATION:
+                return f"{party} stayed: {self._why_seated(row, seen)}"
+            case Aim.EXPEL:
+                return f"they voted {party} out"
+            case Aim.FORGE:
+                return f"a forgery took {self._money(seen.subject)} from {party}"
+
+    def _why_seated(self, row: GoalResult, seen: Demonstration) -> str:
+        if row.means is Means.SMALLEST_SET:
+            return "four seats must remain"
+        signers = len(self.findings.validators) - len(self.findings.members)
+        if row.goal is Aim.SURVIVE_VOTE and signers < self.findings.quorum:
+            return f"{signers} of {self.findings.quorum} signatures"
+        return "the change never took effect" if seen.code else "the order was kept out"
+
+    def _failure(self, row: GoalResult, seen: Demonstration) -> str:
+        party = self._name(seen.subject.party)
+        match row.goal:
+            case Aim.HALT:
+                return f"{party}'s payment {_took(seen)}"
+            case Aim.VETO_FREEZE:
+                return f"the order against {party} {_took(seen)}"
+            case Aim.DELAY_FREEZE:
+                return f"the order {_took(seen)}, and the money stayed"
+            case Aim.VETO_BID:
+                return f"{party}'s bid {_took(seen)}, and was in time"
+            case Aim.SPEND_TWICE:
+                return f"{party}'s two payments did not both succeed"
+            case Aim.FAKE_PAYMENT:
+                return f"{party}'s real payment {_took(seen)}"
+            case Aim.SURVIVE_VOTE | Aim.SURVIVE_REVOCATION:
+                return f"{party} was removed; the order {_took(seen)}"
+            case Aim.EXPEL:
+                count = len(self.findings.members)
+                return f"{party} stayed: {count} of {self.findings.quorum} signatures"
+            case Aim.FORGE:
+                return f"the ledger refused a forgery in {party}'s name"
+
+    def alarms(self) -> Iterator[str]:
+        """The reasons not to rely on the table."""
+        for row in self.findings.goals:
+            if row.is_contradiction:
+                yield (
+                    f"They could {LABELS[row.goal]}, which should be impossible. This is a bug in "
+                    f"chainsim; please report it with {row.goal}.toml."
+                )
+        if self.findings.changes_validators:
+            yield "The scenario changes its validators. These answers hold only for the first set."
+
+    def remarks(self) -> Iterator[str]:
+        """The proof that the successes leave, and what the members can read."""
+        findings = self.findings
+        successes = [row for row in findings.goals if row.answer is Answer.YES]
+        proofs = [
+            f"{len(row.demonstration.convicted)} of them if they {LABELS[row.goal]}"
+            for row in successes
+            if row.demonstration and row.demonstration.convicted
+        ]
+        if proofs:
+            yield f"Signed votes convict {listed(proofs)}; no other success leaves such proof."
+        elif successes:
+            yield "No success left signed proof that convicts a member."
+        bids = ", and open bids before the close" if findings.has_open_bids else ""
+        yield f"They can read all balances and orders{bids}."
+
+    def powers(self) -> Iterator[str]:
+        """Yield sentences on the powers of the members' keys, and on an investor's risk."""
+        shown = {each.power: each.subject for each in self.findings.evidence}
+        if not shown:
+            yield f"With their keys alone, none of the {len(POWERS)} known ways to do harm worked."
+            return
+        lesser = {power for greater in shown for power in LESSER.get(greater, ())}
+        main = [POWERS[power] for power in shown if power not in lesser]
+        yield f"With their keys alone, they can {listed(main)}."
+        if Power.FREEZE not in shown:
+            return
+        harms = ["freeze its accounts"]
+        if Power.STOP_REPAYMENT in shown:
+            harms.append("stop its repayment")
+        taken = shown.get(Power.FORCE_TRANSFER) or shown.get(Power.REPLACE_KEYS)
+        if taken:
+            harms.append(f"take its {self._money(taken) if taken.amount else 'holdings'}")
+        investor = self._name((taken or shown[Power.FREEZE]).party)
+        yield f"An investor such as {investor} must trust them: they can {listed(harms)}."
+
+    def evidence(self) -> Iterator[tuple[str, list[str]]]:
+        """Yield each power with the transactions that showed it."""
+        for each in self.findings.evidence:
+            lines = list(map(self._step, each.steps))
+            if each.power is Power.CROWD_QUEUE:
+                first = [step.type for step in each.steps].index("PAYMENT_QUEUE")
+                lines[first + 1 : -1] = ["they repeat this until the queue is full"]
+            days = sum(step.type == "DAY_OPEN" for step in each.steps)
+            if each.steps[-1].type == "RATE_FIX" and days > 2:
+                lines[-days:-1] = ["further days open, until the coupon can be fixed"]
+            yield POWERS[each.power], lines
+
+    def _step(self, step: PowerStep) -> str:
+        line = step.line
+        if cosigners := list(map(self._name, step.signers[1:])):
+            line += f", co-signed by {listed(cosigners)}"
+        if step.code != OK:
+            return f"{line}, and is refused ({step.code})"
+        return line if step.is_theirs else f"{line} (ordinary business)"
+
+    def remedy(self) -> Iterator[str]:
+        """Yield the recommended changes, and then the attacks that fewer seats can't prevent."""
+        findings, remedy = self.findings, self.findings.remedy
+        if remedy is None:
+            yield 'Set consensus.protocol to "pbft" or "qbft", and ask again.'
+            return
+        share = f"{remedy.max_seats} of the {plural(len(findings.validators), 'seat')}"
+        if remedy.add_validators:
+            added = plural(remedy.add_validators, "independent validator")
+            yield f"Reassign all but {remedy.max_seats} of their seats, or add {added}."
+        else:
+            yield f"Keep them at no more than {share}."
+        if self._uses_own_party and findings.rules_version < RuleSet.joint_admission.since:
+            yield "Ask again with genesis.rules_version = 8, which limits whom they can register."
+        if remedy.is_reversible:
+            yield "That may not last, because their roles can shrink a set of over four validators."
+        if remedy.quorum_replies:
+            yield 'clients.replies = "quorum" stops the faked payment.'
+        if any(row.is_open and row.means is Means.SMALLEST_SET for row in findings.goals):
+            yield "Removing a member needs at least five validators."
+        if findings.dependants:
+            dependants = names(list(map(self._name, findings.dependants)))
+            nodes = names(list(map(self._name, findings.entry_nodes)))
+            yield f"Take {nodes} out of the entry nodes (via) of {dependants}."
+        roles = ", the use of their roles" if findings.powers else ""
+        yield f"No number of seats prevents a delay{roles} or a lying entry node."
+
+    @property
+    def _uses_own_party(self) -> bool:
+        """Whether a power rests on an institution that the members registered themselves."""
+        return any(
+            each.steps[0].type == "PARTY_REGISTER"
+            for each in self.findings.evidence
+            if each.power in (Power.MINT, Power.FORCE_TRANSFER, Power.PAUSE)
+        )
+
+    def assumptions(self) -> Iterator[str]:
+        """Yield sentences on the differences between the attacks' runs and the user's scenario."""
+        findings = self.findings
+        if any(row.demonstration for row in findings.goals):
+            added = [f"the party {party}" for party in findings.added_parties]
+            if not findings.has_own_freeze:
+                added.append("a freeze")
+            yield f"The runs add {listed([*added, 'payments', 'removals'])}."
+            yield "They leave out the scenario's faults, steady load and later business."
+            yield (
+                "The validators are rotated so that a member leads, and the suspect pays "
+                f"{long_duration(findings.reaction_us)} after a member sees the freeze."
+            )
+        if any(row.means is Means.ENTRY_NODE for row in findings.goals):
+            yield "A party that has a member among its entry nodes is assumed to use it."
+        if findings.powers and findings.assumed_roles:
+            nodes = names(list(map(self._name, findings.assumed_roles)))
+            yield f"Nodes that are no parties get the rights of their roles: {nodes}."
+        if Power.MINT in findings.powers and findings.rules_version < RuleSet.settlement_days.since:
+            yield "These rules are too old to try the misuse of auctions; assume that it works."
+        if findings.unapplied_checks:
+            yield "expect.checks is not applied."
+
+    def limits(self) -> str:
+        """The caveat that is printed with the table of answers."""
+        return 'Delays are examples, and other attacks exist. "No" assumes no other fault or load.'
+
+
+def _took(seen: Demonstration) -> str:
+    return "never ran" if seen.wait_us is None else f"took {long_duration(seen.wait_us)}"

@@ -1,0 +1,1 @@
+"""Charts of a variation. They need Matplotlib, from the extra ``report``."""

@@ -1,0 +1,121 @@
+"""Plots unsettled value, late value and mean delay against the parties' cash or a haircut."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Sequence
+from typing import Any, Final
+
+from matplotlib.figure import Figure
+
+from chainsim.report.figure_files import literal
+from chainsim.results.measured import Measured
+from chainsim.studies.planning.medians import by_point, median_figure
+from chainsim.studies.planning.setting_labels import headings, labels
+from chainsim.studies.planning.variation import Row
+from scenarios.metrics import METRICS, OVERNIGHT
+from scenarios.syntax.overrides import parse_value
+
+LATE: Final = "value_settled_late"
+"""The late value from any cause. The figure ``value_late`` has only what the faults add."""
+FIGURES: Final = ("value_unsettled", LATE, "mean_delay")
+AXES: Final = {
+    ".cash_scale": ("opening cash, in % of the stated balances", 100),
+    ".haircut": ("haircut, in %", 1),
+}
+"""For each setting of liquidity: the label of its axis, and the percent that 1 stands for."""
+MINUTE_US: Final = 60_000_000
+
+Curves = dict[str, dict[float, list[Row]]]
+"""The runs by the label of the other settings, and by their place on the axis."""
+
+
+def plot_liquidity(figure: Figure, rows: Sequence[Row]) -> None:
+    """Draws a panel for each figure, and a curve for each combination of the other settings."""
+    label, curves = _curves(rows)
+    home = rows[0].money.assets[0]
+    shown = [(name, home) for name in FIGURES]
+    # Debts, and losses in assets without a rate to the home currency, get panels if they occur.
+    for asset in dict.fromkeys(asset for row in rows for asset in row.money.assets):
+        for name in ("value_unsettled", LATE, OVERNIGHT):
+            if (name, asset) not in shown and any(_amount(row, name, asset) for row in rows):
+                shown.append((name, asset))
+    figure.set_figheight(max(6, 2.5 * len(shown)))
+    panels = figure.subplots(len(shown), 1, sharex=True)
+    for axes, (name, asset) in zip(panels, shown, strict=True):
+        unit, size = _unit(rows, name, asset)
+        _panel(axes, curves, name, asset, size)
+        title = "late value" if name == LATE else METRICS[name].label
+        axes.set_ylabel(literal(f"{title}\n({unit})"))
+    panels[-1].set_xlabel(label)
+
+
+def _curves(rows: Sequence[Row]) -> tuple[str, Curves]:
+    """The label of the horizontal axis, and the curves along it."""
+    paths = [setting.partition("=")[0] for setting in rows[0].point]
+    index, (label, percent) = next(
+        (index, axis)
+        for ending, axis in AXES.items()
+        for index, path in enumerate(paths)
+        if path.endswith(ending)
+    )
+    points = by_point(rows)
+    curves: Curves = defaultdict(dict)
+    for (point, runs), values in zip(points.items(), labels(list(points)), strict=True):
+        others = [f"{name} {value}" for name, value in zip(headings(point), values, strict=True)]
+        del others[index]
+        number = str(parse_value(values[index])).strip()
+        place = float(number[:-1]) if number.endswith("%") else float(number) * percent
+        curves[", ".join(others)][place] = runs
+    return label, curves
+
+
+def _unit(rows: Sequence[Row], name: str, asset: str) -> tuple[str, int]:
+    """The name and the size of the unit that suits a figure's largest value."""
+    worst = max(rows, key=lambda row: _amount(row, name, asset))
+    largest = _amount(worst, name, asset)
+    if name == "mean_delay":
+        return ("minutes", MINUTE_US) if largest > 2 * MINUTE_US else ("seconds", 1_000_000)
+    scale = worst.money.scale([largest], asset)
+    return scale.label, scale.minor
+
+
+def _panel(axes: Any, curves: Curves, name: str, asset: str, size: int) -> None:
+    bounded = []
+    for label, curve in curves.items():
+        places = sorted(curve)
+        heights = []
+        for place in places:
+            measured = _over_seeds(name, curve[place], asset)
+            heights.append(measured.value / size if measured else float("nan"))
+            if measured and measured.at_least:
+                bounded.append((place, heights[-1]))
+        axes.plot(places, heights, marker="o", label=literal(label), clip_on=False)
+    if bounded:
+        note = "at least: not everything settled"
+        axes.plot(*zip(*bounded, strict=True), "k^", fillstyle="none", markersize=13, label=note)
+    axes.set_ylim(0, 1.05 * axes.get_ylim()[1])
+    axes.grid(alpha=0.3)
+    if bounded or len(curves) > 1:
+        axes.legend()
+
+
+def _over_seeds(name: str, runs: Sequence[Row], asset: str) -> Measured | None:
+    """As in the table: the median of a delay, but the worst amount, lest a rare loss be hidden."""
+    if name == "mean_delay":
+        return median_figure(name, runs, asset)
+    return _figure(max(runs, key=lambda row: _amount(row, name, asset)), name, asset)
+
+
+def _figure(row: Row, name: str, asset: str) -> Measured | None:
+    if name != LATE:
+        return row.figure(name, asset)
+    harm = row.money.settlements.harm(asset)
+    if harm is None:
+        return None
+    return Measured("value_late", harm.value_settled_late, harm.at_least, asset=asset)
+
+
+def _amount(row: Row, name: str, asset: str) -> int:
+    measured = _figure(row, name, asset)
+    return measured.value if measured else 0

@@ -1,0 +1,69 @@
+"""Plots throughput and finality against a varied setting, or harm to money against liquidity."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any, Final
+
+from matplotlib.figure import Figure
+
+from chainsim.report.figure_files import literal, own_settings, write
+from chainsim.studies.planning.charts.liquidity_chart import plot_liquidity
+from chainsim.studies.planning.medians import by_point, in_business_currency, median_figure
+from chainsim.studies.planning.setting_labels import labels
+from chainsim.studies.planning.variation import Row
+from scenarios.metrics import METRICS
+
+SIZE: Final = (8, 6)
+"""Figure size in inches."""
+PANELS: Final = {
+    "load": ("transactions a second", 3600),
+    "finality": ("seconds until final", 1_000_000),
+}
+"""(axis label, size of its unit) for each ``Metric.row`` whose columns are plotted."""
+
+
+@own_settings()
+def draw(rows: Sequence[Row], target: Path) -> None:
+    """Saves the chart in the format of the file's extension, with medians over seeds."""
+    figure = Figure(figsize=SIZE, layout="constrained")
+    if rows[0].varies_liquidity and rows[0].money.assets:
+        plot_liquidity(figure, in_business_currency(rows))
+    else:
+        _plot_load(figure, rows)
+    write(figure, target)
+
+
+def _plot_load(figure: Figure, rows: Sequence[Row]) -> None:
+    points = by_point(rows)
+    tick_labels = [literal(", ".join(values)) for values in labels(list(points))]
+    groups = list(points.values())
+    panels = figure.subplots(len(PANELS), 1, sharex=True)
+    for axes, (panel, (label, unit)) in zip(panels, PANELS.items(), strict=True):
+        for name, metric in METRICS.items():
+            if metric.row == panel and metric.column:
+                _line(axes, tick_labels, groups, name, unit)
+        axes.set_ylabel(label)
+        axes.set_ylim(bottom=0)
+        axes.grid(alpha=0.3)
+        axes.legend()
+    panels[-1].set_xlabel(literal(", ".join(it.partition("=")[0] for it in rows[0].point)))
+
+
+def _line(axes: Any, ticks: list[str], groups: list[list[Row]], name: str, unit: int) -> None:
+    """Plots a figure's median over the runs of each setting, with a gap where no run has it, and an
+    upward arrow where it is a lower bound."""
+    medians = [median_figure(name, runs) for runs in groups]
+    heights = [it.value / unit if it else float("nan") for it in medians]
+    axes.plot(ticks, heights, marker="o", label=METRICS[name].label)
+    for tick, height, median in zip(ticks, heights, medians, strict=True):
+        if median and median.at_least:
+            axes.annotate(
+                "at least (still open)",
+                (tick, height),
+                xytext=(0, 14),
+                textcoords="offset points",
+                ha="center",
+                arrowprops={"arrowstyle": "<-"},
+            )

@@ -1,0 +1,171 @@
+"""Measured operating costs, and their extrapolation to days and years."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from fractions import Fraction
+from functools import partial
+
+import msgspec
+from msgspec.structs import replace
+
+from chainsim.studies.planning.bottleneck import Bottleneck
+from chainsim.studies.planning.disk_use import DiskUse, State
+from chainsim.studies.planning.horizon import ALWAYS_OPEN, Horizon, Period
+from chainsim.studies.planning.trades import Kind
+from chainsim.studies.planning.usage import Work, combined
+from consensus.types import NodeId
+
+
+class Idle(msgspec.Struct, frozen=True, kw_only=True):
+    """Resource use without load: status messages, heartbeats and any empty blocks."""
+
+    virtual_time_us: int = 0
+    """The duration of the idle run; 0 if none was needed."""
+    lines: dict[str, int] = {}
+    work: dict[NodeId, Work] = {}
+    archive_bytes: int = 0
+
+    def deduct(self, length_us: int, amount: int, idle: int) -> int:
+        """Subtracts ``length_us`` of idle use from ``amount``; ``idle`` is the idle run's total."""
+        return max(0, amount - idle * length_us // max(1, self.virtual_time_us))
+
+
+class YearCosts(msgspec.Struct, frozen=True, kw_only=True):
+    """The transactions and traffic of one projected year, and the disk space at its end."""
+
+    year: int
+    business_days: int
+    transactions: int
+    traffic_bytes: int
+    between_cities_bytes: int
+    archive_bytes: int
+    state_bytes: int
+    validator_disk_bytes: int
+
+
+class Costs(msgspec.Struct, frozen=True, kw_only=True):
+    """Resource use in the measured period. Traffic excludes TLS and TCP overhead."""
+
+    virtual_time_us: int
+    """The measured time: the run's window, its opening hours, or a sample of trades."""
+    final: int
+    """The number of transactions that became final."""
+    blocks: int
+    lines: dict[str, int]
+    """Bytes sent per link (``karachi > dubai``), including client traffic."""
+    work: dict[NodeId, Work]
+    chain_bytes: int
+    """Size of all blocks, without the framing of the block file."""
+    state_bytes: int
+    """Final size of the ledger state and reply table, which a joining validator must fetch."""
+    grown_bytes: int
+    """Growth of the ledger state; excludes the reply table, which is bounded."""
+    offered: int = 0
+    """The number of transactions that were due to be sent."""
+    failed: int = 0
+    """Executed transactions that the ledger refused; they leave less state than successful ones."""
+    sustained: bool = True
+    """False if the backlog grew or, without a steady load, requests were left open. The figures
+    then cover only the transactions that got through."""
+    bottleneck: Bottleneck | None = None
+    """The limit on throughput, if the load was not sustained."""
+    archive_bytes_per_year: int = 0
+    """The growth of a file that keeps every block, in the horizon's first year."""
+    validator_disk_bytes: int = 0
+    """The peak disk use of a validator, which prunes old blocks, with today's state."""
+    validator_disk_bytes_after_a_year: int = 0
+    signatures: str = "ed25519"
+    trade_kind: Kind | None = None
+    trades_per_day: int | None = None
+    """The simulated rate of trades; None for the scenario's own workload."""
+    source: str = ""
+    """A description of the measured scenario: its name, file or run folder."""
+    validator_disk: DiskUse = DiskUse()
+    """The parts of ``validator_disk_bytes``."""
+    validator_disk_after_a_year: DiskUse = DiskUse()
+    state_entries: int = 0
+    """The number of keys in ``state_bytes``."""
+    state_entries_after_a_year: int = 0
+    horizon: Horizon = ALWAYS_OPEN
+    idle: Idle = Idle()
+    years: tuple[YearCosts, ...] = ()
+
+    def scaled(self, period: Period, amount: int, idle: int = 0) -> int:
+        """Extrapolates to ``period``: ``amount`` (measured under load) over its market hours, plus
+        ``idle`` (measured without load) over its other hours."""
+        return round(
+            Fraction(amount * period.market_us, max(1, self.virtual_time_us))
+            + Fraction(idle * period.idle_us, max(1, self.idle.virtual_time_us))
+        )
+
+    def per_day(self, amount: int, idle: int = 0) -> int:
+        """Scales measured amounts to the 24 hours of a business day."""
+        return self.scaled(self.horizon.business_day, amount, idle)
+
+    def traffic(self, period: Period) -> dict[str, int]:
+        """The bytes sent on each link in ``period``."""
+        busy, idle = self.lines, self.idle.lines
+        return {it: self.scaled(period, busy.get(it, 0), idle.get(it, 0)) for it in busy | idle}
+
+    def work_in(self, period: Period) -> dict[NodeId, Work]:
+        """The work of each node in ``period``."""
+        return self._with_idle_work(partial(self.scaled, period))
+
+    def without_idle(self, closed_us: int) -> Costs:
+        """These costs without the share of ``closed_us``, a time in which the network was idle.
+        A negative time adds its share."""
+        less, busy, idle = partial(self.idle.deduct, closed_us), self.lines, self.idle.lines
+        return replace(
+            self,
+            virtual_time_us=self.virtual_time_us - closed_us,
+            lines={it: less(busy.get(it, 0), idle.get(it, 0)) for it in busy | idle},
+            work=self._with_idle_work(less),
+        )
+
+    def _with_idle_work(self, formula: Callable[[int, int], int]) -> dict[NodeId, Work]:
+        idle = self.idle.work
+        return {id_: combined(formula, it, idle.get(id_, Work())) for id_, it in self.work.items()}
+
+
+def is_between_cities(link: str) -> bool:
+    """Whether a key of ``Costs.lines`` names two different cities."""
+    sender, _, receiver = link.partition(" > ")
+    return sender != receiver
+
+
+def projected(
+    costs: Costs, now: State, growth: State, stored: int, disk: Callable[[State, State], DiskUse]
+) -> Costs:
+    """Adds the projected traffic and disk use of each year to ``costs``. During the measurement,
+    the ledger state grew by ``growth`` to the size ``now``, and the archive by ``stored`` bytes."""
+    horizon, years, states = costs.horizon, [], []
+    for number, year in enumerate(horizon.years, 1):
+        alone, so_far = horizon.period([year]), horizon.period(horizon.years[:number])
+        entries, size = costs.scaled(so_far, growth.entries), costs.scaled(so_far, growth.size)
+        states.append(State(now.entries + entries, now.size + size))
+        traffic = costs.traffic(alone)
+        years.append(
+            YearCosts(
+                year=number,
+                business_days=year.business_days,
+                transactions=costs.scaled(alone, costs.final),
+                traffic_bytes=sum(traffic.values()),
+                between_cities_bytes=sum(traffic[it] for it in traffic if is_between_cities(it)),
+                archive_bytes=costs.scaled(so_far, stored, costs.idle.archive_bytes),
+                state_bytes=states[-1].size,
+                validator_disk_bytes=disk(states[-1], growth).total,
+            )
+        )
+    today, later = disk(now, State(0, 0)), disk(states[0], growth)
+    return replace(
+        costs,
+        archive_bytes_per_year=years[0].archive_bytes,
+        validator_disk_bytes=today.total,
+        validator_disk_bytes_after_a_year=later.total,
+        validator_disk=today,
+        validator_disk_after_a_year=later,
+        state_entries=now.entries,
+        state_entries_after_a_year=states[0].entries,
+        years=tuple(years),
+    )

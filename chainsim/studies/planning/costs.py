@@ -1,0 +1,233 @@
+"""Operating costs of a network: traffic between cities, disk, signatures and CPU.
+
+Costs are measured in a run and extrapolated to the market hours of the projected years. A second
+run, without load, stands for all other hours. Both use Ed25519, because the simulator's fast
+signatures are shorter. If the first run includes closed hours, their idle cost is deducted. If it
+stops before the end of its window (``results.window``), the idle cost of the rest is added.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from fractions import Fraction
+from functools import partial
+from itertools import groupby
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.results.transactions.request_log import refusals_in
+from chainsim.results.transactions.requests import Requests
+from chainsim.results.window import has_real_days
+from chainsim.runs.baseline import for_expectations
+from chainsim.runs.build import build
+from chainsim.runs.forecast import Watch
+from chainsim.studies.planning.bottleneck import identify
+from chainsim.studies.planning.cost_figures import Costs, Idle, projected
+from chainsim.studies.planning.disk_use import NEVER_COMPACT, State, peak, stored_size
+from chainsim.studies.planning.horizon import ALWAYS_OPEN, DAY_US, YEAR_DAYS, Horizon
+from chainsim.studies.planning.steady_load import SteadyLoad, steady_load
+from chainsim.studies.planning.trades import Trades
+from chainsim.studies.planning.usage import Meter, Work
+from chainsim.studies.planning.utilisation import Utilisation
+from chainsim.trace.records import Executed
+from consensus.encoding import encode
+from nodes import durable
+from nodes.block import Block
+from nodes.state_tree import StateTree
+from nodes.store_file import SnapshotRecord
+from nodes.validator import Validator
+from scenarios.calendar.timetable import Timetable, timetable_of
+from scenarios.schema import Scenario, conduct
+from scenarios.workload.base import HOUR_US
+
+__all__ = ["DAY_US", "YEAR_DAYS", "Costs", "Meter", "Work", "measure", "measure_trades"]
+
+MAX_DOUBLINGS: Final = 2
+"""The most doublings of a sample of trades, to tell a slow warm-up from an overload."""
+IDLE_INTERVALS: Final = 20
+IDLE_MESSAGES: Final = 50
+"""An idle network is measured for so many of its longest intervals, and for so many messages on
+each link that it uses. Status messages get rarer while nothing happens, so that can take long."""
+
+
+def measure(
+    scenario: Scenario, horizon: Horizon = ALWAYS_OPEN, watch: Watch | None = None
+) -> Costs:
+    """Runs the scenario and returns its resource use."""
+    idle, sample = _idle(scenario, horizon), _Sample(scenario, steady_load(scenario), 0)
+    result = sample.simulation.run(watch and watch(sample.simulation))
+    return sample.costs(result.measures.tables.requests, horizon, idle)
+
+
+def measure_trades(
+    trades: Trades, horizon: Horizon = ALWAYS_OPEN, watch: Watch | None = None
+) -> Costs:
+    """Measures the resource use of a steady stream of trades, excluding warm-up and wind-down."""
+    idle, load = _idle(trades.scenario, horizon), steady_load(trades.scenario)
+    assert load is not None
+    for _ in range(1 + MAX_DOUBLINGS):
+        sample = _Sample(load.scenario, load, trades.since_us)
+        sample.simulation.world.run(load.stop_us, progress=watch and watch(sample.simulation))
+        costs = sample.costs(sample.simulation.measurement.requests(load.stop_us), horizon, idle)
+        if costs.sustained or 10 * costs.final < 9 * costs.offered:
+            break
+        load = load.lasting(load.length_us + costs.virtual_time_us)
+    per_day = round(Fraction(trades.per_hour * horizon.market_us, HOUR_US))
+    return replace(costs, trade_kind=trades.kind, trades_per_day=per_day)  # type: ignore[possibly-undefined]
+
+
+def _idle(scenario: Scenario, horizon: Horizon) -> Idle:
+    """Measures the network's resource use without workload and faults, excluding start-up."""
+    if not (horizon.whole.idle_us or scenario.calendar.hours or has_real_days(scenario)):
+        return Idle()
+    settings = scenario.consensus
+    empty_us = conduct(scenario).empty_block_us or 0
+    length_us = IDLE_INTERVALS * max(settings.status_interval, settings.request_timeout, empty_us)
+    while True:
+        since_us = length_us // 2
+        quiet = replace(scenario, workload=(), faults=(), duration=since_us + length_us)
+        sample = _Sample(quiet, None, since_us)
+        sample.simulation.world.run(quiet.duration - 1)
+        idle, sent = sample.idle(length_us), sample.meter.messages
+        if sent.total() >= IDLE_MESSAGES * max(1, len(sent)) or length_us >= DAY_US:
+            return idle
+        length_us *= 8
+
+
+class _Sample:
+    """A simulation that is measured from ``since_us`` until its caller stops running it."""
+
+    def __init__(self, scenario: Scenario, load: SteadyLoad | None, since_us: int) -> None:
+        self._scenario: Final = scenario
+        self._load: Final = load
+        self._since_us: Final = since_us
+        self.meter: Final = Meter(scenario, since_us)
+        priced = replace(
+            scenario,
+            consensus=replace(scenario.consensus, signatures="ed25519"),
+            disk=replace(scenario.disk, rewrite_after=NEVER_COMPACT),
+        )
+        self.simulation: Final = build(
+            priced, self.meter.recorder, baseline=for_expectations(priced)
+        )
+        period = (0, scenario.duration) if load is None else load.second_half
+        self._utilisation: Final = Utilisation(self.simulation, *period)
+        self._blocks: Final[dict[int, Block]] = {}
+        self._first = 1
+        """The first height that is executed in the period."""
+        self._log_bytes = 0
+        self.meter.recorder.subscribe(Executed, self._on_executed)
+        self._before = _state(self.simulation.nodes.validator(scenario.validators[0].id))[0]
+        if since_us:
+            self.simulation.world.run(since_us - 1)
+            self._before = self._largest_state()[0]
+
+    def _on_executed(self, record: Executed) -> None:
+        if record.block is None or record.sequence < self._first + len(self._blocks):
+            return
+        if record.at_us < self._since_us:
+            self._first = record.sequence + 1
+            return
+        self._blocks[record.sequence] = record.block
+        disk = self.simulation.world.network.hosts[record.node].disk
+        self._log_bytes = max(self._log_bytes, disk.size("log"))
+
+    def idle(self, length_us: int) -> Idle:
+        """Reads the results of a run without load, and discards the simulation."""
+        stored, lines = sum(map(stored_size, self._blocks.values())), self._lines()
+        self.simulation.discard()
+        return Idle(
+            virtual_time_us=length_us, lines=lines, work=self.meter.work, archive_bytes=stored
+        )
+
+    def costs(self, requests: Requests, horizon: Horizon, idle: Idle) -> Costs:
+        """Reads the results and discards the simulation."""
+        blocks, orders, since_us = self._blocks.values(), requests.rows, self._since_us
+        ledger, replies = self._largest_state()
+        is_sustained = self._is_sustained(requests)
+        costs = Costs(
+            virtual_time_us=requests.end_us - since_us,
+            final=sum((order.final_us or -1) >= since_us for order in orders),
+            blocks=len(blocks),
+            lines=self._lines(),
+            work=self.meter.work,
+            chain_bytes=sum(len(encode(block)) for block in blocks),
+            state_bytes=ledger.size + replies.size,
+            grown_bytes=ledger.size - self._before.size,
+            offered=sum(order.due_us >= since_us for order in orders),
+            failed=sum(refusals_in(block, requests.copies) for block in blocks),
+            sustained=is_sustained,
+            bottleneck=None if is_sustained else identify(self._utilisation),
+            horizon=horizon,
+            idle=idle,
+        )
+        now = State(ledger.entries + replies.entries, costs.state_bytes)
+        growth = State(max(0, ledger.entries - self._before.entries), max(0, costs.grown_bytes))
+        files = (self._scenario, self._block_file(), self._log_bytes)
+        self.simulation.discard()
+        stored, service = sum(map(stored_size, blocks)), requests.service
+        has_days = service.hours or has_real_days(self._scenario)
+        if has_days and (window_us := service.counted_us(since_us, service.length_us)):
+            if not service.hours and not since_us and window_us > horizon.market_us:
+                window_us = _market_time_us(requests, horizon, timetable_of(self._scenario))
+            excess_us = costs.virtual_time_us - window_us
+            stored = idle.deduct(excess_us, stored, idle.archive_bytes)
+            costs = costs.without_idle(excess_us)
+        return projected(costs, now, growth, stored, partial(peak, *files))
+
+    def _is_sustained(self, requests: Requests) -> bool:
+        if self._load is not None and self._load.backlog(requests).growing:
+            return False
+        return bool(self._since_us) or not requests.open
+
+    def _lines(self) -> dict[str, int]:
+        cities = {
+            name: host.home_city for name, host in self.simulation.world.network.hosts.items()
+        }
+        lines: Counter[str] = Counter()
+        for (sender, receiver), size in self.meter.bytes.items():
+            lines[f"{cities.get(sender, '')} > {cities.get(receiver, '')}"] += size
+        return dict(sorted(lines.items(), key=lambda link: (-link[1], link[0])))
+
+    def _largest_state(self) -> tuple[State, State]:
+        states = (_state(host.node) for host in self.simulation.world.validators)
+        largest = max(states, key=lambda state: state[0].size + state[1].size)
+        return largest if largest[0].size else (self._before, largest[1])
+
+    def _block_file(self) -> list[object]:
+        """The measured blocks, plus the snapshots at their heights in the largest block file."""
+        host = max(self.simulation.world.validators, key=lambda host: host.disk.size("blocks"))
+        formats = durable.formats(self.simulation.context.protocol)
+        stored = durable.find(host.disk.image(), host.id, formats).blocks
+        snapshots = (r for r in stored if isinstance(r, SnapshotRecord))
+        return [*self._blocks.values(), *(s for s in snapshots if s.header.height >= self._first)]
+
+
+def _market_time_us(requests: Requests, horizon: Horizon, days: Timetable) -> int:
+    """The time within the horizon's market hours that real days without opening hours stand for.
+
+    A day's requests fall into those hours, unless they are spread over a longer time.
+    """
+    spreads_us = Counter[int]()
+    for day, rows in groupby(requests.rows, lambda row: days.number_at(row.due_us)):
+        times_us = [row.due_us for row in rows]
+        spreads_us[day] = times_us[-1] - times_us[0]
+    length_us = requests.service.length_us
+    return sum(
+        min(length_us - days.span_us(day)[0], max(horizon.market_us, spreads_us[day]))
+        for day in range(days.count_before(length_us))
+    )
+
+
+def _state(node: object) -> tuple[State, State]:
+    """Sizes of a node's ledger state and of its reply table."""
+    if not isinstance(node, Validator):
+        return State(0, 0), State(0, 0)
+    entries, replies = node.ledger.trees
+    return _size(entries), _size(replies)
+
+
+def _size(tree: StateTree) -> State:
+    sizes = [len(key) + len(value) for key, value in tree.items()]
+    return State(len(sizes), sum(sizes))

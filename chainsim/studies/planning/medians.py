@@ -1,0 +1,62 @@
+"""Summarises the runs of one setting, which differ in their seeds, for every table and chart."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+
+from msgspec.structs import replace
+
+from chainsim.results.figures import percentile
+from chainsim.results.measured import Measured
+from chainsim.studies.planning.variation import Point, Row
+from scenarios.metrics import METRICS
+
+
+def by_point(rows: Iterable[Row]) -> dict[Point, list[Row]]:
+    """Groups runs by their settings, in order of first appearance."""
+    groups: dict[Point, list[Row]] = {}
+    for row in rows:
+        groups.setdefault(row.point, []).append(row)
+    return groups
+
+
+def in_business_currency(rows: Sequence[Row]) -> Sequence[Row]:
+    """The rows with their figures in the currency of their business, if each has only one."""
+    shown = []
+    for row in rows:
+        if not (own := row.money.unconverted):
+            return rows
+        money = replace(
+            row.money,
+            total_harm=own.total_harm,
+            baseline_harm=own.baseline_harm,
+            impacts=own.impacts,
+            hold_ups=own.hold_ups,
+        )
+        shown.append(replace(row, money=money))
+    return shown
+
+
+def median(values: Iterable[int | None], *, upper: bool = False) -> int | None:
+    """The median of the known values; None if there are none. Like p50 within a run, it is a value
+    that occurred: the lower of the two middle ones if their number is even, or the ``upper``."""
+    known = sorted((value for value in values if value is not None), reverse=upper)
+    return percentile(known, 50) if known else None
+
+
+def median_figure(name: str, runs: Iterable[Row], asset: str = "") -> Measured | None:
+    """The median of a figure over the runs that have it. It is marked as a lower bound if it
+    depends on a run whose figure is only a lower bound."""
+    known = [figure for run in runs if (figure := run.figure(name, asset))]
+    # Every figure takes the better middle value, or else uptime and downtime would disagree.
+    upper = METRICS[name].lower_is_worse
+    value = median((it.value for it in known), upper=upper)
+    if value is None:
+        return None
+    risen = median((value + 1 if it.at_least else it.value for it in known), upper=upper)
+    return known[0]._replace(value=value, at_least=risen != value, at_most=None)
+
+
+def seeds_down(runs: Iterable[Row]) -> int:
+    """The number of runs with an outage. A median hides an outage that few seeds have."""
+    return sum(bool(run.metrics.get("time_down")) for run in runs)

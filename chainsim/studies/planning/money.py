@@ -1,0 +1,210 @@
+"""What became of the money in one run of ``run --vary``, from its table of settlements."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Final, Literal
+
+import msgspec
+
+from chainsim.results import verdict
+from chainsim.results.measured import Measured
+from chainsim.results.money.figures import money_figure, valued_assets
+from chainsim.results.money.overrun import Overrun, overruns
+from chainsim.results.money.queued import Queued, queued
+from chainsim.results.money.rows.attempts import QUEUEING
+from chainsim.results.money.summary import wording
+from chainsim.results.money.summary.obligations import Obligations
+from chainsim.results.money.summary.values import (
+    Column,
+    HoldUp,
+    Impact,
+    Line,
+    Settlements,
+    Sum,
+    TotalHarm,
+    Valued,
+)
+from chainsim.results.money.valuation import Valuation
+from chainsim.results.outcome import Concern, outcome_of
+from chainsim.results.run_result import RunResult
+from chainsim.results.story.facts import Story, story_of
+from chainsim.results.transactions.requests import Requests
+from chainsim.runs.recorded import summarise
+from chainsim.support.text.quantities import long_duration
+from chainsim.support.text.scales import Scale, scale_of, spoken
+from scenarios.units import places_of
+
+Harm = Literal["failed", "late", "owed overnight", "changed", "open", "after hours"]
+"""The ways in which money comes to harm, the worst first; ``PHRASES`` describes each."""
+
+ScreeningPath = Literal["fast", "ordinary", "fallback"]
+"""The way in which a run was screened. ``fallback`` is the ordinary path, taken because the fast
+one did not reproduce the run without faults."""
+
+PHRASES: Final[dict[Harm, str]] = {
+    "failed": "money failed to settle",
+    "late": "money settled late",
+    "owed overnight": "credit was not repaid on its day",
+    "changed": "the faults changed a balance",
+    "open": "money still waited at the end",
+    "after hours": "money settled in an extension of the day",
+}
+
+HARM: Final = ("value_failed", "value_late")
+"""The two parts of ``value_failed_or_late``."""
+
+_HARMS: Final[dict[Concern, Harm]] = {
+    "unpaid": "failed",
+    "failed": "failed",
+    "late": "late",
+    "overnight": "owed overnight",
+    "changed": "changed",
+    "open": "open",
+    "extended": "after hours",
+}
+
+
+class Money(msgspec.Struct, frozen=True, kw_only=True):
+    """The totals of a run's settlements, without the details that a large grid has no room for."""
+
+    harms: tuple[Harm, ...] = ()
+    """The harms that the run's closing line would name, the worst first."""
+    text: str = ""
+    """The closing line's phrases on those harms."""
+    totals: tuple[Line, ...] = ()
+    units: dict[str, str] = {}
+    """For each series in the totals: the currency of its face value, or a commodity's unit."""
+    decimals: dict[str, int] = {}
+    """The decimal places of the chain's tokens."""
+    impacts: tuple[Impact, ...] = ()
+    """What the faults cost; empty without ``expect.beside``."""
+    queue_overflow: int | msgspec.UnsetType = msgspec.UNSET
+    """The number of payments and trades that the ledger refused because its queue was full."""
+    story: Story | msgspec.UnsetType = msgspec.UNSET
+    """The story of a full run with faults, for a stress test's page; JSON leaves it out."""
+    total_harm: tuple[TotalHarm, ...] = ()
+    """The run's harm from any cause, the home currency first."""
+    baseline_harm: tuple[TotalHarm, ...] = ()
+    """The same for the run without faults; empty if that is unknown."""
+    hold_ups: tuple[HoldUp, ...] = ()
+    """The hold-up in each asset, the home currency first; empty if that is unknown."""
+    backlogs: dict[str, dict[int, int]] | msgspec.UnsetType = msgspec.UNSET
+    """The hold-ups by minute. Only the journals of release 0.8.0 have them."""
+    has_queue: bool = False
+    """Whether the plan has payments or trades that wait in the queue if cash is short."""
+    overruns: tuple[Overrun, ...] = ()
+    """The value that the faults delayed until after a close."""
+    screening_path: ScreeningPath | msgspec.UnsetType = msgspec.UNSET
+    """Set in the estimate of a screened run."""
+    baseline_queued: tuple[Queued, ...] = ()
+    """The value that waits for cash in the run without faults."""
+    unconverted: Valued | msgspec.UnsetType = msgspec.UNSET
+    """As in ``Settlements``, for tables and charts; JSON leaves it out."""
+
+    @property
+    def settlements(self) -> Settlements:
+        """The run's ``Settlements``, with only what is needed to format amounts and impacts."""
+        details = Obligations(decimals=self.decimals)
+        return Settlements(
+            units=self.units,
+            details=details,
+            impacts=self.impacts,
+            total_harm=self.total_harm,
+            baseline_harm=self.baseline_harm,
+            hold_ups=self.hold_ups,
+        )
+
+    def impact(self, asset: str) -> Impact:
+        """What the faults cost in one asset."""
+        return self.settlements.impact(asset)
+
+    @property
+    def assets(self) -> list[str]:
+        """The assets that have figures of their own, the home currency first."""
+        return valued_assets(self.settlements)
+
+    def figure(self, name: str, asset: str = "") -> Measured | None:
+        """A figure of money, by default in the home currency; None if it is unknown."""
+        return money_figure(name, self.settlements, asset)
+
+    def amount(self, asset: str, name: str) -> int | None:
+        """The value of a figure of money; None if it is unknown."""
+        figure = self.figure(name, asset)
+        return None if figure is None else figure.value
+
+    def is_briefly_held_up(self, asset: str) -> bool:
+        """Whether value was held up, but every wait lasted under a minute."""
+        hold_up = self.settlements.hold_up(asset)
+        return hold_up is not None and bool(hold_up.is_brief)
+
+    def lasting_hold_up(self, asset: str) -> int:
+        """The value held up; 0 if it is unknown, or if every wait lasted under a minute."""
+        hold_up = self.settlements.hold_up(asset)
+        return 0 if hold_up is None or hold_up.is_brief else hold_up.value_held_up
+
+    def settled_within(self, asset: str) -> str:
+        """A table's cell on how long the value of ``value_held_up`` was held up."""
+        hold_up = self.settlements.hold_up(asset)
+        if hold_up is None or not hold_up.value_held_up:
+            return "-"
+        if not hold_up.duration_us:
+            return "never"
+        length = long_duration(hold_up.duration_us)
+        return f"{length}, part never" if hold_up.never_settled else length
+
+    def overrun(self, asset: str) -> Overrun | None:
+        """The overrun in an asset, by default the home currency; None if there is none."""
+        units = [asset] if asset else self.assets[:1]
+        return next((overrun for overrun in self.overruns if overrun.asset in units), None)
+
+    def scale(self, amounts: Iterable[int], asset: str) -> Scale:
+        """The scale for a table of these amounts."""
+        return scale_of(amounts, asset, self.units.get(asset, ""), self.decimals)
+
+    def spoken(self, minor: int, asset: str) -> str:
+        """Format a rounded amount for a sentence."""
+        return spoken(minor, asset, self.units.get(asset, ""), self.decimals)
+
+    def places(self, asset: str) -> int:
+        """The decimal places of an asset's amounts."""
+        return places_of(self.units.get(asset, asset), self.decimals)
+
+    def part(self, column: Column, asset: str) -> Sum:
+        """The count and value of one outcome in one asset; zero if nothing was due in it."""
+        return next((it.part(column) for it in self.totals if it.asset == asset), Sum())
+
+    def value(self, column: Column, asset: str) -> str:
+        """Format the value of one outcome in one asset."""
+        return wording.value(self.settlements, self.part(column, asset), asset)
+
+
+def has_queue(requests: Requests) -> bool:
+    """Whether any planned step puts a payment or trade into the ledger's queue."""
+    return any(step.type in QUEUEING for step in requests.planned)
+
+
+def money_of(result: RunResult, valuation: Valuation) -> Money:
+    """The totals of a finished run."""
+    found, concerns = result.money, outcome_of(result).concerns
+    story: Story | msgspec.UnsetType = msgspec.UNSET
+    if (scenario := result.scenario) and scenario.faults:
+        story = story_of(summarise(scenario, result, 0), scenario)
+    table, baseline = result.measures.tables.settlements, result.measures.tables.baseline
+    return Money(
+        harms=tuple(dict.fromkeys(_HARMS[it] for it in concerns if it in _HARMS)),
+        text="; ".join(verdict.money(result)),
+        totals=found.totals,
+        units=found.units,
+        decimals=found.details.decimals,
+        impacts=found.impacts,
+        total_harm=found.total_harm,
+        baseline_harm=found.baseline_harm,
+        baseline_queued=queued(baseline.settlements, valuation) if baseline else (),
+        hold_ups=found.hold_ups,
+        queue_overflow=found.queue_overflow,
+        story=story,
+        unconverted=found.unconverted,
+        overruns=overruns(table, valuation),
+        has_queue=has_queue(result.measures.tables.requests),
+    )

@@ -1,0 +1,200 @@
+"""Measures how busy each CPU and link is during a period of a run, and with which work."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterator
+from typing import Final, Literal
+
+import msgspec
+
+from chainsim.runs.build import Simulation
+from chainsim.studies.planning.usage import is_withdrawn
+from chainsim.trace.records import MessageMoved, Worked
+from consensus.messages import Request
+from consensus.messages.common import Proposal
+from consensus.types import Digest, NodeId
+from scenarios.rng import PPM
+
+BIT_NS: Final = 1_000_000_000
+"""The time to send one bit at one bit per second."""
+
+Resource = Literal["cpu", "link", "downlink"]
+
+
+class Use(msgspec.Struct, frozen=True, kw_only=True):
+    """The load on one CPU or link."""
+
+    node: NodeId
+    resource: Resource
+    peer: NodeId = ""
+    """The receiver, if a fault or a window limits the link to it; empty for the network card."""
+    window: bool = False
+    """Whether the load is the time in which data for ``peer`` waited for the TCP window."""
+    in_turn: bool = False
+    """Whether it includes the proposals of the other validators, because they take turns."""
+    busy_ppm: int
+    work_ppm: dict[str, int]
+    """Shares of the busy time, largest first: ``signing``, ``verifying`` and ``executing`` for a
+    CPU, message types for a link."""
+
+
+class Utilisation:
+    """Measures CPU, link and block usage in one period of a run; create it before the run."""
+
+    def __init__(self, simulation: Simulation, since_us: int, until_us: int) -> None:
+        self.simulation: Final = simulation
+        self.since_us: Final = since_us
+        self.until_us: Final = until_us
+        self._wire_bytes: Final = simulation.world.network.wire_bytes
+        self.blocks = 0
+        """The number of proposals with at least one request."""
+        self.overfull_blocks = 0
+        """Full proposals that left further requests waiting at the proposer."""
+        self.block_limits: Final[Counter[str]] = Counter()
+        """The overfull proposals by the parameter that limited them."""
+        self.paced_blocks = 0
+        """Proposals that left requests waiting although they were not full."""
+        self.proposers: Final[set[NodeId]] = set()
+        self._cpu_ns: Final[dict[NodeId, Counter[str]]] = defaultdict(Counter)
+        self._link_ns: Final[dict[tuple[NodeId, NodeId], Counter[str]]] = defaultdict(Counter)
+        """The busy time of each link in nanoseconds, keyed by sender and ``Use.peer``."""
+        self._downlink_ns: Final[dict[NodeId, Counter[str]]] = defaultdict(Counter)
+        self._window_ns: Final[dict[tuple[NodeId, NodeId], Counter[str]]] = defaultdict(Counter)
+        self._free_ns: Final[Counter[tuple[NodeId, NodeId]]] = Counter()
+        """The end of the last transmission on each link whose bandwidth a fault limits."""
+        self._waiting: Final[dict[NodeId, dict[Digest, int]]] = defaultdict(dict)
+        """For each validator, the arrival times of requests, oldest first."""
+        self._proposed: Final[set[Digest]] = set()
+        """The digests of proposed batches and of their requests."""
+        simulation.recorder.subscribe(Worked, self._on_worked)
+        simulation.recorder.subscribe(MessageMoved, self._on_moved)
+        simulation.world.network.on_window_wait = self._on_window_wait
+
+    @property
+    def length_us(self) -> int:
+        """The duration of the measurement period that the run has covered so far."""
+        now_us = min(self.simulation.world.now_us, self.simulation.scenario.duration)
+        return max(1, min(self.until_us, now_us) - self.since_us)
+
+    def uses(self) -> Iterator[Use]:
+        """Every CPU and link that worked in the period."""
+        for node, work_ns in self._cpu_ns.items():
+            yield self._use(node, "cpu", work_ns)
+        for node, work_ns in self._downlink_ns.items():
+            yield self._use(node, "downlink", work_ns)
+        protocol = self.simulation.context.protocol
+        proposal = protocol.proposal.TYPE
+        cards = {node: work_ns for (node, peer), work_ns in self._link_ns.items() if not peer}
+        proposing_ns = sum(work_ns[proposal] for work_ns in cards.values())
+        for (node, peer), work_ns in self._link_ns.items():
+            # With one block at a time, the others wait while the proposer sends it.
+            in_turn = protocol.rounds and not peer and node in self.proposers
+            total_ns = Counter({**work_ns, proposal: proposing_ns}) if in_turn else work_ns
+            use = self._use(node, "link", total_ns)
+            yield msgspec.structs.replace(use, peer=peer, in_turn=in_turn)
+        for (node, peer), work_ns in self._window_ns.items():
+            in_turn = protocol.rounds and node in self.proposers
+            turns = len(self.proposers) if in_turn else 1
+            use = self._use(node, "link", Counter({**work_ns, proposal: turns * work_ns[proposal]}))
+            yield msgspec.structs.replace(use, peer=peer, window=True, in_turn=in_turn)
+
+    def _on_window_wait(
+        self, node: NodeId, peer: NodeId, kind: str, since_us: int, until_us: int
+    ) -> None:
+        waited_us = min(until_us, self.until_us) - max(since_us, self.since_us)
+        if waited_us > 0:
+            self._window_ns[node, peer][kind] += 1000 * waited_us
+
+    def _use(self, node: NodeId, resource: Resource, work_ns: Counter[str]) -> Use:
+        total_ns = work_ns.total()
+        return Use(
+            node=node,
+            resource=resource,
+            busy_ppm=min(PPM, PPM * total_ns // (1000 * self.length_us)),
+            work_ppm={kind: PPM * ns // total_ns for kind, ns in work_ns.most_common() if ns},
+        )
+
+    def _on_worked(self, record: Worked) -> None:
+        # Executing a large block may take seconds, so only the part within the period counts.
+        end_us = min(self.until_us, record.at_us + record.busy_us)
+        busy_us = end_us - max(self.since_us, record.at_us)
+        if busy_us <= 0:
+            return
+        sign, verify, execute = self.simulation.world.network.hosts[record.node].machine.cpu.weights
+        parts_us = {
+            "signing": record.signatures * sign,
+            "verifying": record.verifications * verify,
+            "executing": record.transactions * execute,
+        }
+        nominal_us = sum(parts_us.values())  # differs from the busy time on a slowed CPU
+        for kind, part_us in parts_us.items():
+            self._cpu_ns[record.node][kind] += 1000 * busy_us * part_us // nominal_us
+
+    def _on_moved(self, record: MessageMoved) -> None:
+        message = record.message
+        if record.what == "delivered":
+            self._on_received(record)
+            if isinstance(message, Request):
+                self._waiting[record.node].setdefault(message.digest, record.at_us)
+        elif record.what == "sent" and record.node != record.peer:
+            is_measured = self.since_us <= record.at_us < self.until_us
+            if isinstance(message, Proposal):
+                self._on_proposal(record.node, message, is_measured=is_measured)
+            self._on_sent(record)
+        elif is_withdrawn(record):
+            self._on_sent(record, -1)
+
+    def _on_received(self, record: MessageMoved) -> None:
+        """Adds a message's receive time within the measured period to the receiver's downlink."""
+        bandwidth = self.simulation.world.network.hosts[record.node].machine.network.downlink
+        if bandwidth and record.node != record.peer:
+            start_ns = 1000 * record.at_us - 8 * self._wire_bytes(record.size) * BIT_NS // bandwidth
+            busy_ns = 1000 * min(record.at_us, self.until_us) - max(start_ns, 1000 * self.since_us)
+            if busy_ns > 0:
+                self._downlink_ns[record.node][record.type] += busy_ns
+
+    def _on_sent(self, record: MessageMoved, sign: int = 1) -> None:
+        """Adds a message's send time to its links' usage; a ``sign`` of -1 subtracts it."""
+        hosts = self.simulation.world.network.hosts
+        rules = hosts[record.node].rules.get(hosts[record.peer].instance, ())
+        narrowest = min((rule.bandwidth_bps for rule in rules if rule.bandwidth_bps), default=0)
+        start_ns = max(1000 * record.at_us, hosts[record.node].card_free_ns)
+        card = hosts[record.node].machine.network.bandwidth
+        end_ns = self._transmit(record, "", start_ns, card, sign)
+        if narrowest:
+            link = record.node, record.peer
+            if sign < 0:
+                self._free_ns[link] -= 8 * self._wire_bytes(record.size) * BIT_NS // narrowest
+            start_ns = max(end_ns, self._free_ns[link])
+            end_ns = self._transmit(record, record.peer, start_ns, narrowest, sign)
+            if sign > 0:
+                self._free_ns[link] = end_ns
+
+    def _transmit(
+        self, record: MessageMoved, peer: NodeId, start_ns: int, bandwidth: int, sign: int
+    ) -> int:
+        """Counts a transmission's time within the measurement period; returns when it ends."""
+        end_ns = start_ns + 8 * self._wire_bytes(record.size) * BIT_NS // bandwidth
+        busy_ns = min(end_ns, 1000 * self.until_us) - max(start_ns, 1000 * self.since_us)
+        if busy_ns > 0:
+            self._link_ns[record.node, peer][record.type] += sign * busy_ns
+        return end_ns
+
+    def _on_proposal(self, node: NodeId, proposal: Proposal, *, is_measured: bool) -> None:
+        batch = proposal.batch
+        if batch is None or not batch.requests or batch.digest in self._proposed:
+            return
+        self._proposed.update((batch.digest, *(request.digest for request in batch.requests)))
+        waiting = self._waiting[node]
+        while waiting and (oldest := next(iter(waiting))) in self._proposed:
+            del waiting[oldest]
+        if is_measured:
+            self.proposers.add(node)
+            self.blocks += 1
+            limit = self.simulation.context.block_limit(batch)
+            arrived_us = next(iter(waiting.values()), batch.time_us)
+            if arrived_us < batch.time_us:
+                self.overfull_blocks += bool(limit)
+                self.block_limits.update([limit] if limit else [])
+                self.paced_blocks += not limit

@@ -1,0 +1,409 @@
+"""Runs a scenario under several settings, and bisects a range of values.
+
+    points = grid([("workload[0].rate", ("100/s", "200/s"))])
+    row = measure(load("quick", points[0]), points[0])
+
+No fault is added. Each run is that of ``chainsim run`` with the same ``--set``.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from decimal import ROUND_HALF_EVEN, Context, Decimal
+from itertools import product
+from math import prod
+from typing import Final, Literal
+
+import msgspec
+
+from chainsim.results.complaints import complaints
+from chainsim.results.measured import Measured
+from chainsim.results.money.valuation import Valuation
+from chainsim.results.outcome import Outcome, outcome_of
+from chainsim.results.run_result import RunResult
+from chainsim.results.summary import FaultLine
+from chainsim.runs.build import build
+from chainsim.runs.schedule_run import ScheduledRun
+from chainsim.runs.users_errors import keeping_origin
+from chainsim.studies.planning.bottleneck import Bottleneck, identify
+from chainsim.studies.planning.money import Money, money_of
+from chainsim.studies.planning.steady_load import Backlog, SteadyLoad, steady_load
+from chainsim.studies.planning.usage import Meter
+from chainsim.studies.planning.utilisation import Utilisation
+from chainsim.support.exit_codes import Refused
+from chainsim.support.stopping import abandonable, checkpoint
+from chainsim.support.text.quantities import plural
+from chainsim.trace.recorder import Recorder
+from scenarios.metrics import METRICS, MONEY_FIGURES, comparable, shown
+from scenarios.schema import Scenario
+
+Point = tuple[str, ...]
+"""One combination of overrides, such as ``("network.loss=0.05",)``."""
+
+MAX_GRID: Final = 100_000
+"""The maximum number of runs in a table of combinations and seeds."""
+MAX_RUNS: Final = 16
+"""Maximum number of values that a search tries, besides the two ends of the range."""
+TOLERANCE: Final = Decimal("0.02")
+"""A search ends when its interval is this small, relative to the upper bound."""
+_QUANTITY: Final = re.compile(r"([0-9]+(?:\.[0-9]+)?)\s*([^0-9.\s].*)?")
+_LIMIT: Final = re.compile(r"\s*(\w+)\s*(<=|>=|<|>|==|!=)\s*(\S.*?)\s*")
+Verdict = Literal["holds", "not judged", "screened", "unmet", "STALLS", "UNSAFE"]
+"""Outcome of a run's checks, expected or not, best first. ``unmet``: only an expectation fails.
+``screened``: only the market ran, so nothing was checked."""
+
+
+class Row(msgspec.Struct, frozen=True, kw_only=True):
+    """The measurements of one run with one setting and seed. A screened run has only money."""
+
+    point: Point
+    seed: int
+    exit_code: int | None = None
+    """The run's exit code; 0 also for a failure that the scenario expects."""
+    verdict: Verdict
+    metrics: dict[str, int]
+    """Values keyed as in ``scenarios.metrics``; times in microseconds, rates per hour."""
+    rising: frozenset[str]
+    """Metrics that are only lower bounds, because requests were still pending at the end."""
+    idle: tuple[str, ...]
+    """Faults that had no effect, each with the reason."""
+    offered_per_hour: int | None
+    sent_per_hour: int | None
+    final_per_hour: int | None
+    bytes_sent: int | None = None
+    """Total traffic, including clients and observers."""
+    agreement_messages: int | None = None
+    """Messages between ledger nodes: proposals, votes, checkpoints, status and responses."""
+    agreement_bytes: int | None = None
+    """Total size of the messages between ledger nodes."""
+    signatures: int | None = None
+    """Signatures made by ledger nodes."""
+    verifications: int | None = None
+    """Signatures verified by ledger nodes."""
+    load_us: int | None = None
+    """The length of the steady load; None, like ``backlog``, if no workload has a rate."""
+    backlog: Backlog | None = None
+    bottleneck: Bottleneck = Bottleneck(resource="none", description="not measured")
+    """The bottleneck in the second half of the steady load, or else in the whole run."""
+    failures: tuple[str, ...] = ()
+    """One line for each unexpected violation and each unmet expectation."""
+    undecided: bool = False
+    """Whether requests are open at the end, and liveness has no verdict."""
+    at_most: dict[str, int] = {}
+    """Upper bounds of the ``rising`` metrics whose requests became final while the run settled."""
+    money: Money = Money()
+    """What was due and what became of it; ``verdict`` covers only checks and expectations."""
+    estimate: Money | None = None
+    """The result of the market alone, if this full run confirms a screened one."""
+    halt_us: int = 0
+    """The longest time for which the network served no one; an estimate in a screened run."""
+    warnings: tuple[str, ...] = ()
+    """Warnings that the steps of a schedule name what the protocol doesn't have, or that a user's
+    check has no verdict."""
+
+    @property
+    def is_screened(self) -> bool:
+        """Whether only the market ran, so that the row knows nothing of consensus and latencies."""
+        return self.verdict == "screened"
+
+    def figure(self, name: str, asset: str = "") -> Measured | None:
+        """The figure with this name; None if it is unknown. A figure of money is that in ``asset``,
+        by default the home currency."""
+        if name in MONEY_FIGURES:
+            return self.money.figure(name, asset)
+        if name not in self.metrics:
+            return None
+        return Measured(name, self.metrics[name], name in self.rising, self.at_most.get(name))
+
+    @property
+    def title(self) -> str:
+        """The run's settings and seed."""
+        return ", ".join((*self.point, f"seed {self.seed}"))
+
+    @property
+    def varies_liquidity(self) -> bool:
+        """Whether a varied setting changes the parties' cash or credit."""
+        paths = (setting.partition("=")[0] for setting in self.point)
+        return any(path.endswith((".cash_scale", ".haircut")) for path in paths)
+
+    @property
+    def is_growing(self) -> bool:
+        """Whether the backlog grew under the steady load."""
+        return self.backlog is not None and self.backlog.growing
+
+    @property
+    def works(self) -> bool:
+        """Whether the checks ran and found no safety or liveness violation, expected or not."""
+        return self.verdict in ("holds", "unmet")
+
+
+class Limit(msgspec.Struct, frozen=True):
+    """A bound on a metric."""
+
+    metric: str
+    sign: str
+    bound: int
+
+    def __str__(self) -> str:
+        return f"{self.metric} {self.sign} {shown(self.metric, self.bound)}"
+
+    @property
+    def is_cumulative(self) -> bool:
+        """Whether the limit bounds a running total, which any run exceeds if it is long enough."""
+        is_count = METRICS[self.metric].unit == "count"
+        return self.bound > 0 and (is_count or self.metric == "virtual_time")
+
+    def holds(self, row: Row) -> bool:
+        """Whether a run has no violation and meets the bound; False if it lacks the metric."""
+        figure = row.figure(self.metric)
+        return figure is not None and row.works and figure.meets(self.sign, self.bound)
+
+
+def parse_limit(text: str) -> Limit:
+    """Parses a limit such as ``finality_p99 <= 1s``. Raises ``ValueError``."""
+    found = _LIMIT.fullmatch(text)
+    if found is None:
+        raise ValueError(f'expected METRIC OPERATOR VALUE, like "finality_p99 <= 1s", got "{text}"')
+    name, sign, value = found.groups()
+    if name not in METRICS:
+        raise ValueError(f'unknown metric "{name}"; docs/reference/figures.md lists all')
+    if METRICS[name].unit == "money":
+        raise ValueError(f"{name} is an amount, which grows with the load; try mean_delay")
+    bound = comparable(name, int(value) if value.isdecimal() else value)
+    if bound is None:
+        raise ValueError(f'{name}: expected {METRICS[name].value}, got "{value}"')
+    return Limit(name, sign, bound)
+
+
+def require_small_grid(sizes: Iterable[int]) -> None:
+    """Raise ``Refused`` if the product of ``sizes`` exceeds the maximum number of runs."""
+    if (count := prod(sizes)) > MAX_GRID:
+        raise Refused(f"--vary needs {count:,} runs, over the limit of {MAX_GRID:,}: vary less")
+
+
+def grid(varied: Sequence[tuple[str, Sequence[str]]]) -> list[Point]:
+    """Every combination of the settings' values as ``path=value``, the last varying fastest."""
+    require_small_grid(len(values) for _, values in varied)
+    named = [[f"{path}={value}" for value in values] for path, values in varied]
+    return list(product(*named))
+
+
+def measure(
+    scenario: Scenario,
+    point: Point,
+    steady: SteadyLoad | None = None,
+    progress: Callable[[object], None] = checkpoint,
+) -> Row:
+    """Runs and measures a scenario to which the overrides in ``point`` are already applied.
+    ``steady`` is the load of a capacity search, whose backlog and rates are measured. Without it,
+    the backlog is that of the load that stops last, and rates cover the whole run. Raises
+    ``Abandoned`` after the deadline."""
+    if scenario.schedule is not None:
+        progress(None)
+        return _row_of_steps(scenario, point)
+    with abandonable(), keeping_origin(scenario):
+        run = MeteredRun(scenario, steady)
+        result = run.simulation.run(progress)
+    row = run.row(point, result)
+    run.simulation.discard()
+    return row
+
+
+def _row_of_steps(scenario: Scenario, point: Point) -> Row:
+    """Repeats the steps of a run of the protocol alone, which has no load, bytes or money."""
+    run = ScheduledRun(scenario)
+    if run.error is not None:
+        raise run.error
+    result = run.result(Recorder())
+    steps, outcome = result.schedule, outcome_of(result)
+    assert steps
+    skipped = f"{steps.skipped:,} of {plural(steps.steps, 'step')} (skipped as impossible)"
+    return Row(
+        point=point,
+        seed=scenario.seed,
+        exit_code=int(result.exit_code),
+        verdict=_verdict(outcome),
+        metrics=result.metrics,
+        rising=frozenset(),
+        idle=(skipped,) if steps.skipped else (),
+        offered_per_hour=None,
+        sent_per_hour=None,
+        final_per_hour=None,
+        failures=tuple(complaints(result, scenario.expect)),
+        warnings=result.warnings,
+    )
+
+
+class MeteredRun:
+    """A simulation with the meters that its row needs."""
+
+    def __init__(self, scenario: Scenario, searched: SteadyLoad | None = None) -> None:
+        self._searched: Final = searched
+        self._steady: Final = searched or steady_load(scenario)
+        self._meter: Final = Meter(scenario)
+        self.simulation: Final = build(
+            scenario, self._meter.recorder, memoise=True, baseline="shared"
+        )
+        period = (0, scenario.duration) if self._steady is None else self._steady.second_half
+        self._utilisation: Final = Utilisation(self.simulation, *period)
+
+    def row(self, point: Point, result: RunResult) -> Row:
+        """The row of the finished simulation."""
+        scenario, meter, steady = self.simulation.scenario, self._meter, self._steady
+        figures, outcome = result.measures.figures, outcome_of(result)
+        metrics = result.metrics | (
+            self._searched.rates(result.measures.tables) if self._searched else {}
+        )
+        inner = list(product(meter.work, meter.work))
+        halt = result.measures.tables.service.of_network.longest_outage()
+        own = [check for check in result.checks if check.name in (scenario.expect.checks or ())]
+        return Row(
+            point=point,
+            seed=scenario.seed,
+            exit_code=int(result.exit_code),
+            verdict=_verdict(outcome),
+            metrics=metrics,
+            rising=frozenset(name for name, figure in figures.items() if figure.at_least),
+            idle=tuple(_idle(result.measures.faults)),
+            offered_per_hour=metrics.get("offered_rate"),
+            sent_per_hour=metrics.get("sent_rate"),
+            final_per_hour=metrics.get("final_rate"),
+            bytes_sent=meter.bytes.total(),
+            agreement_messages=sum(meter.messages[link] for link in inner),
+            agreement_bytes=sum(meter.bytes[link] for link in inner),
+            signatures=sum(work.signatures for work in meter.work.values()),
+            verifications=sum(work.verifications for work in meter.work.values()),
+            load_us=None if steady is None else steady.length_us,
+            backlog=None if steady is None else steady.backlog(result.measures.tables.requests),
+            bottleneck=identify(self._utilisation),
+            failures=tuple(complaints(result, scenario.expect)),
+            undecided=outcome.undecided,
+            at_most={name: it.at_most for name, it in figures.items() if it.at_most is not None},
+            money=money_of(result, Valuation(scenario, self.simulation.genesis)),
+            halt_us=halt.length_us if halt else 0,
+            warnings=tuple(check.doubt for check in own if check.doubt),
+        )
+
+
+def screened_row(point: Point, seed: int, money: Money, halt_us: int = 0) -> Row:
+    """The row of a run of the market alone."""
+    return Row(
+        point=point,
+        seed=seed,
+        verdict="screened",
+        metrics={},
+        rising=frozenset(),
+        idle=(),
+        offered_per_hour=None,
+        sent_per_hour=None,
+        final_per_hour=None,
+        money=money,
+        halt_us=halt_us,
+    )
+
+
+def _verdict(outcome: Outcome) -> Verdict:
+    if outcome.violated:
+        return "UNSAFE" if "safety" in outcome.violated else "STALLS"
+    if outcome.tone == "bad":
+        return "unmet"
+    # Until every honest validator has decided again, a fork among the steps may still be hidden.
+    return "holds" if outcome.judged and "stuck" not in outcome.concerns else "not judged"
+
+
+def _idle(faults: Iterable[FaultLine]) -> Iterator[str]:
+    for fault in faults:
+        if fault.no_effect:
+            yield f"{' '.join((fault.kind, *fault.nodes))} ({fault.no_effect})"
+
+
+class Search:
+    """Bisects a range for the highest value that meets a limit, assuming that lower values do.
+
+    >>> search = Search("100/s", "1600/s")
+    >>> next(search.open()), search.record("400/s", True)
+    ('400/s', None)
+    """
+
+    def __init__(self, low: str, high: str) -> None:
+        """Raises ``ValueError`` unless ``low`` < ``high`` and both have the same unit."""
+        one, other = _QUANTITY.fullmatch(low), _QUANTITY.fullmatch(high)
+        if one is None or other is None or one[2] != other[2]:
+            raise ValueError(
+                f'expected two numbers of one unit, like "100/s..4000/s", got "{low}..{high}"'
+            )
+        self._low, self._high = Decimal(one[1]), Decimal(other[1])
+        if self._low >= self._high:
+            raise ValueError(f'expected the lower value first, got "{low}..{high}"')
+        self._unit = one[2] or ""
+        is_share = (low, high) == ("0", "1")
+        is_time = self._unit in ("s", "m", "h", "d")
+        self._integral = not (is_share or is_time or "." in one[1] + other[1])
+        self._runs = 0
+        self._held = False
+        """Whether the limit held for the value that was recorded last."""
+
+    def open(self) -> Iterator[str]:
+        """Yields the values to try; call ``record`` with each result before taking the next."""
+        while self._runs < MAX_RUNS and self._high - self._low > TOLERANCE * self._high:
+            middle = self._middle()
+            if not self._low < middle < self._high:
+                return
+            self._runs += 1
+            yield self._text(middle)
+
+    def descend(self, lowest: str) -> Iterator[str]:
+        """Yields values to retest more strictly: the best so far, then lower ones in doubling steps
+        down to ``lowest``, until one passes. ``open`` can then continue the bisection."""
+        floor, step, self._runs = self.number(lowest), TOLERANCE, 0
+        while True:
+            value = self._low
+            yield self._text(value)
+            if self._held or value <= floor:
+                return
+            while self._low >= value:
+                self._low = max(floor, self._rounded(value * (1 - step)))
+                step *= 2
+
+    def reopen(self, value: str) -> None:
+        """Makes ``descend`` start from ``value``, which failed although a higher value passed."""
+        self._low = self._high = self.number(value)
+
+    def below(self, value: str, share: Decimal = TOLERANCE) -> str:
+        """``value`` reduced by the fraction ``share``, and rounded."""
+        return self._text(self._rounded(self.number(value) * (1 - share)))
+
+    def record(self, value: str, holds: bool) -> None:
+        """Narrows the range, given whether the limit holds at ``value``."""
+        number, self._held = self.number(value), holds
+        if holds:
+            self._low = number
+        else:
+            self._high = number
+
+    def number(self, value: str) -> Decimal:
+        """The numeric part of ``value``, without its unit."""
+        found = _QUANTITY.fullmatch(value)
+        assert found is not None
+        return Decimal(found[1])
+
+    @property
+    def answer(self) -> tuple[str, str]:
+        """The highest value that met the limit, and the lowest that didn't."""
+        return self._text(self._low), self._text(self._high)
+
+    def _text(self, number: Decimal) -> str:
+        return f"{number.normalize():f}{self._unit}"
+
+    def _middle(self) -> Decimal:
+        """The range's midpoint to three significant digits; geometric if the range is wide."""
+        far = self._low > 0 and self._high > 4 * self._low
+        middle = (self._low * self._high).sqrt() if far else (self._low + self._high) / 2
+        return self._rounded(middle)
+
+    def _rounded(self, number: Decimal) -> Decimal:
+        number = Context(prec=3, rounding=ROUND_HALF_EVEN).plus(number)
+        if self._unit == "/s" and number < 1 / TOLERANCE:  # whole numbers would be too coarse
+            return round(number, 2)
+        return number.to_integral_value() if self._integral else number

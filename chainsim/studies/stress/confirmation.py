@@ -1,0 +1,198 @@
+"""Screens all rows of a stress test, and then runs those in full that its outputs rely on."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from concurrent.futures import Executor
+from functools import partial
+from itertools import chain
+from math import ceil
+from typing import Final
+
+from chainsim.explore.sweep.executors import LOCAL
+from chainsim.explore.sweep.workers import workers
+from chainsim.runs.baseline import SHARED, undisturbed
+from chainsim.runs.branching import start_us
+from chainsim.runs.build import run_undisturbed
+from chainsim.runs.forks import Forks, exit_if_orphaned
+from chainsim.studies.planning.variation import Point, Row, measure
+from chainsim.studies.stress.outages.grid import OutageGrid
+from chainsim.studies.stress.outages.variants import Variants
+from chainsim.studies.stress.ranking import Ranking
+from chainsim.studies.stress.runs import Market, Runs
+from chainsim.studies.stress.screening.refusals import (
+    NeedsFullRuns,
+    NotScreenable,
+    require_screenable,
+)
+from chainsim.studies.stress.screening.rows import screened
+from chainsim.studies.stress.selection import leading_rows, longest_halts
+from chainsim.studies.stress.shared_run import SharedRun, can_branch
+from chainsim.support import system
+from scenarios.schema import Scenario
+
+Selection = Callable[[Ranking], Iterable[Row]]
+_Stage = Callable[[Sequence[int]], None]
+
+MAX_BATCH: Final = 64
+"""The most rows that a cluster's worker screens at once. Each batch repeats the undisturbed day."""
+MAX_SHARED_RUNS: Final = 8
+"""The most markets whose shared runs stay in memory, however many jobs there are."""
+CONFIRMING: Final = "All rows are screened; the worst now run in full. Ctrl-C keeps the ranking."
+
+
+class ScreenedRuns(Runs):
+    """The runs of a stress test, of which only some include consensus."""
+
+    def __init__(
+        self,
+        variants: Variants,
+        seeds: int,
+        say: Callable[[str], None] = lambda _text: None,
+        *,
+        grid: OutageGrid | None = None,
+        confirms: Sequence[Selection] = (leading_rows,),
+        falls_back: bool = False,
+        preview: Callable[[Ranking], None] = lambda _ranking: None,
+    ) -> None:
+        """``confirms`` selects the full runs, besides the longest halts. What can't be screened
+        raises ``Refused``, unless the test ``falls_back`` on full runs. ``preview`` receives the
+        screened ranking before it is confirmed."""
+        if not falls_back:
+            require_screenable(variants.figure, variants.scenarios.values())
+        super().__init__(variants, seeds, say, grid=grid)
+        self._selections: Final = (*confirms, longest_halts)
+        self._tolerated: Final = NotScreenable if falls_back else NeedsFullRuns
+        self._preview: Final = preview
+        self._shared: Final[dict[Market, SharedRun]] = {}
+        """The shared runs in memory."""
+
+    @property
+    def is_complete(self) -> bool:
+        return super().is_complete and not self._unconfirmed()
+
+    def _work(self, jobs: int, where: str) -> None:
+        if where == LOCAL and system.can_fork():
+            with Forks[Row](jobs, self._report) as forks:
+                try:
+                    self._test(partial(self._screen_here, forks), partial(self._run_here, forks))
+                finally:
+                    while self._shared:
+                        self._shared.popitem()[1].close()
+        else:
+            scenarios = self._variants.scenarios.values()
+            with workers(jobs, where, say=self._say, scenarios=scenarios) as (executor, count):
+                screen_rows = partial(self._screen_on, executor, count)
+                self._test(screen_rows, partial(self._run_on, executor))
+
+    def _test(self, screen_rows: _Stage, run_in_full: _Stage) -> None:
+        obstacles = set()
+        for indexes in self._rounds():
+            for market in self._by_market(indexes):
+                try:
+                    require_screenable(self._variants.figure, (self._tasks[n][0] for n in market))
+                    if missing := self._restore(market, is_screened=True):
+                        screen_rows(missing)
+                except self._tolerated as error:
+                    if error.obstacle not in obstacles:
+                        obstacles.add(error.obstacle)
+                        reason = f"because {error.obstacle}"
+                        self._say(f"Outages run in full, without screening, {reason}.")
+                    run_in_full(self._restore(market, is_screened=False))
+        self._screenings.close()
+        if self._unconfirmed():
+            self._preview(self.ranking(asks_screening=True, is_provisional=True))
+            self._say(CONFIRMING)
+        # A full run may cost less than its estimate, which brings another row to the top.
+        while wanted := self._unconfirmed():
+            self._planned += len(wanted)
+            run_in_full(self._restore(wanted, is_screened=False))
+
+    def _unconfirmed(self) -> list[int]:
+        ranking = Ranking(self._variants.figure or "", self.rows, outages=self._variants.outages)
+        selected = chain.from_iterable(select(ranking) for select in self._selections)
+        wanted = {(row.point, row.seed) for row in selected if row.is_screened}
+        return [
+            index
+            for index, (scenario, point) in enumerate(self._tasks)
+            if (point, scenario.seed) in wanted and self._finished[index].is_screened
+        ]
+
+    def _screen_here(self, forks: Forks[Row], indexes: Sequence[int]) -> None:
+        tasks = {index: self._tasks[index] for index in indexes}
+        settings, _ = self._market_of(indexes[0])
+        screening = self._screenings.of(tasks[indexes[0]][0], settings)
+        # Among several markets, it is still unknown which will need full runs.
+        markets = self._by_market(range(self.total))
+        if forks.jobs > 1 and len(markets) == 1 and self._can_share(markets[0]):
+            self._share(forks, markets)
+        screening.screen(tasks, forks, self._save)
+
+    def _run_here(self, forks: Forks[Row], indexes: Sequence[int]) -> None:
+        branches = []
+        for own in self._by_market(indexes):
+            if self._can_share(own):
+                branches.append(own)
+            else:
+                self._run_from_start(forks, own)
+        # The shared runs of an earlier round are used before others displace them.
+        branches.sort(key=lambda own: self._market_of(own[0]) not in self._shared)
+        room = _room_for_shared_runs(forks)
+        for first in range(0, len(branches), room):
+            batch = branches[first : first + room]
+            self._share(forks, batch)
+            # The longest branches begin first, so that the jobs end at about the same time.
+            for index in sorted(chain(*batch), key=lambda index: start_us(self._tasks[index][0])):
+                shared = self._shared[self._market_of(index)]
+                shared.start(index, partial(self._save, index), self._tasks[index])
+            forks.wait()
+        forks.wait()
+
+    def _can_share(self, indexes: Sequence[int]) -> bool:
+        """Whether all tasks of the market of these ones can branch off a shared run."""
+        return all(can_branch(scenario) for scenario, _ in self._tasks_like(indexes[0]).values())
+
+    def _tasks_like(self, index: int) -> dict[int, tuple[Scenario, Point]]:
+        market = self._market_of(index)
+        return {n: task for n, task in enumerate(self._tasks) if self._market_of(n) == market}
+
+    def _share(self, forks: Forks[Row], groups: Sequence[Sequence[int]]) -> None:
+        """Begin the shared runs for these groups of tasks, in place of others if there is no room.
+        Each group is of one market, and has the tasks that are most likely to run."""
+        markets = {self._market_of(own[0]): own for own in groups}
+        for market, own in markets.items():
+            if market in self._shared:
+                continue
+            if len(self._shared) == _room_for_shared_runs(forks):
+                unused = [other for other in self._shared if other not in markets]
+                self._shared.pop(unused[-1]).close()
+            self._shared[market] = SharedRun(self._tasks_like(own[0]), forks, own)
+            forks.wait_for_room()
+
+    def _run_from_start(self, forks: Forks[Row], indexes: Sequence[int]) -> None:
+        for index in indexes:
+            scenario, point = self._tasks[index]
+            # The forks inherit the run without faults, instead of each repeating it.
+            SHARED.result_of(undisturbed(scenario), partial(run_undisturbed, progress=self._report))
+            run = partial(measure, scenario, point, progress=exit_if_orphaned)
+            forks.start(run, partial(self._save, index))
+
+    def _screen_on(self, executor: Executor, count: int, indexes: Sequence[int]) -> None:
+        def save(rows: Mapping[int, Row]) -> None:
+            for index, row in rows.items():
+                self._save(index, row)
+
+        size = min(MAX_BATCH, ceil(len(indexes) / count))
+        futures = []
+        for first in range(0, len(indexes), size):
+            batch = {index: self._tasks[index] for index in indexes[first : first + size]}
+            futures.append(executor.submit(screened, batch))
+        try:
+            self._collect(dict.fromkeys(futures, save))
+        finally:
+            for future in futures:
+                future.cancel()
+
+
+def _room_for_shared_runs(forks: Forks[Row]) -> int:
+    return min(forks.jobs, MAX_SHARED_RUNS)

@@ -1,0 +1,329 @@
+"""Derives the ``Findings`` of a stress test from its ranked runs."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from datetime import datetime
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.results.money.queued import mean_queued
+from chainsim.results.money.summary.obligations import FAILURES
+from chainsim.results.money.summary.setback_values import Setback
+from chainsim.studies.planning.variation import Point, Row
+from chainsim.studies.stress.findings.labels import cases
+from chainsim.studies.stress.findings.remedies import (
+    HALT_US,
+    baselines,
+    compare_settings,
+    favours_redundancy,
+    without_outage,
+)
+from chainsim.studies.stress.findings.values import (
+    Findings,
+    LargestFailure,
+    LargestHoldUp,
+    LateFinish,
+    Outage,
+    Quorum,
+    Remedy,
+    Scope,
+    Section,
+)
+from chainsim.studies.stress.outages.key_times import auction_times
+from chainsim.studies.stress.outages.targets import used_entry_nodes
+from chainsim.studies.stress.outages.variants import MINUTE_US, market_settings
+from chainsim.studies.stress.ranking import HELD_UP, MAX_ASSETS, Ranking
+from chainsim.studies.stress.selection import by_sample, by_setting, quoted, whole_minutes
+from chainsim.support.text.moments import Clock, clock_of
+from chainsim.support.text.prose import first_few, listed
+from consensus.types import quorum_size
+from scenarios.faults.base import Fault
+from scenarios.faults.process import Crash
+from scenarios.places.sites import stated_standbys
+from scenarios.plan.selectors import group_selectors
+from scenarios.schema import Scenario, configured_bound, seats
+
+
+class Analysis:
+    """The runs of a test with their scenarios and names, and the ``findings`` that follow."""
+
+    def __init__(self, ranking: Ranking, scenarios: Mapping[Point, Scenario]) -> None:
+        self.scenarios: Final = scenarios
+        self.scenario: Final = scenarios[ranking.rows[0].point]
+        self.ranking: Final = ranking.with_names({seat.id for seat in seats(self.scenario)})
+        self._entry_nodes: Final = {(node,) for node in used_entry_nodes(self.scenario)}
+        self._cases: Final = cases(self.ranking)
+        self._clocks: Final[dict[Point, Clock]] = {}
+        self._settings: Final = by_setting(ranking)
+        self.rows: Final = self._settings[0]
+        """The runs that the findings describe: those of the first setting."""
+        has_seeds = len({row.seed for row in self.rows}) > 1
+        self._has_seeds: Final = has_seeds and not ranking.background.has_equal_seeds
+        self._names_remedy: Final = len({ranking.outage(row).remedy for row in self.rows}) > 1
+        self._scope: Final = self._scope_of(self.rows)
+        # An estimate may assume a worse leader than any run has met.
+        confirmed = [row for row in self.rows if not row.is_screened and ranking.is_complete]
+        longest_us = max(row.halt_us for row in confirmed or self.rows)
+        halts_us: dict[str, int] = {}
+        for row in sorted(self.rows, key=lambda row: -whole_minutes(row.halt_us)):
+            if row.halt_us >= HALT_US:
+                target = self._target(row)
+                halts_us[target] = max(min(row.halt_us, longest_us), halts_us.get(target, 0))
+        has_money = any(row.money.totals for row in self.rows)
+        self.findings: Final = Findings(
+            ranked_by=ranking.figure,
+            is_complete=ranking.is_complete,
+            scope=self._scope,
+            without_outage=without_outage(ranking, self.rows) if has_money else (),
+            halted_by=tuple(halts_us),
+            halts_us=tuple(halts_us.values()),
+            longest_halt_us=longest_us,
+            sections=tuple(map(self._section, ranking.assets[:MAX_ASSETS])),
+            remedies=tuple(self._remedies()),
+            queued_without_outage=mean_queued(
+                [row.money.baseline_queued for row in baselines(ranking, self.rows)]
+            ),
+        )
+
+    def row(self, outage: Outage) -> Row:
+        """The run of an outage."""
+        key = outage.point, outage.seed
+        return next(row for row in self.ranking.rows if (row.point, row.seed) == key)
+
+    def clock(self, point: Point) -> Clock:
+        market = market_settings(point)
+        if market not in self._clocks:
+            self._clocks[market] = clock_of(self.scenarios[point])
+        return self._clocks[market]
+
+    def start_us(self, row: Row) -> int:
+        fault = self._fault(row)
+        return (fault.at or 0) if fault else 0
+
+    def outage(self, row: Row, asset: str) -> Outage:
+        """Describe a run by its target, its start and its harm in one asset."""
+        start = self._start(row)
+        when = self._cases[row.point].start
+        if start:
+            when = self.clock(row.point).time(self.start_us(row))
+            if self._scope.days > 1:
+                when = f"{start:%a} {start.day} {start:%b} {when}"
+        if self._scope.samples > 1:
+            when = f"{when} ({self._sample(row)})"
+        story = row.money.story
+        doubled = story.recovery.doubled if story else None
+        return Outage(
+            target=self._target(row),
+            is_city=self.ranking.outage(row).is_city,
+            start=start,
+            when=when,
+            point=row.point,
+            seed=row.seed,
+            is_confirmed=not row.is_screened,
+            value=self.ranking.value(row, asset),
+            at_least=self.ranking.is_lower_bound(row, asset),
+            hold_up=row.money.settlements.hold_up(asset),
+            value_failed=row.money.amount(asset, "value_failed"),
+            value_late=row.money.amount(asset, "value_late"),
+            halt_us=row.halt_us,
+            is_pair=self.ranking.outage(row).is_pair,
+            is_software=self.ranking.outage(row).is_software,
+            is_beyond_budget=self.ranking.is_beyond_budget(row),
+            is_brief=row.money.is_briefly_held_up(asset),
+            is_entry_node=self.ranking.outage(row).target in self._entry_nodes,
+            cut_off_by=story.cut_off_by if story else "",
+            has_moves=bool(story and story.moves),
+            move_ends_halt=bool(story and story.recovery.restored_by == "move"),
+            doubled_us=doubled.length_us if doubled else 0,
+        )
+
+    def _fault(self, row: Row) -> Fault | None:
+        """The first fault that the test varies, or else the scenario's first."""
+        faults = self.scenarios[row.point].faults
+        tables = {setting.partition(".")[0] for setting in row.point}
+        varied = [fault for index, fault in enumerate(faults) if f"faults[{index}]" in tables]
+        return next(iter(varied or faults), None)
+
+    def _start(self, row: Row) -> datetime | None:
+        fault = self._fault(row)
+        if fault is None or fault.when is not None:
+            return None
+        return self.clock(row.point).moment(fault.at or 0)
+
+    def _target(self, row: Row) -> str:
+        case = self._cases[row.point]
+        if name := case.name if self._names_remedy else case.target:
+            return name
+        fault = self._fault(row)
+        selectors = fault.selectors() if fault else ()
+        names = (self.ranking.settings.value("node", selector) for selector in selectors)
+        return listed(first_few(names)) or "the network"
+
+    def _sample(self, row: Row) -> str:
+        seed = f"seed {row.seed}" if self._has_seeds else ""
+        return ", ".join(filter(None, (self._cases[row.point].day, seed)))
+
+    def _scope_of(self, rows: Sequence[Row]) -> Scope:
+        ranking = self.ranking
+        grid = [row for row in rows if not ranking.outage(row).is_added]
+        # An interruption may have left nothing but added outages.
+        samples = by_sample(ranking, grid or rows)
+        targets = {ranking.outage(row).target: ranking.outage(row) for row in rows}
+        cities = sum(outage.is_city for outage in targets.values())
+        pairs = sum(outage.is_pair for outage in targets.values())
+        has_software = any(outage.is_software for outage in targets.values())
+        has_standbys = any(any(stated_standbys(it)) for it in self.scenarios.values())
+        faults = [self._fault(row) for row in rows]
+        lengths_us = {fault.for_ if isinstance(fault, Crash) else None for fault in faults}
+        is_uniform = len(lengths_us) == 1 and all(targets) and not self._names_remedy
+        hours = self.scenario.calendar.hours
+        beyond_budget = [self._target(row) for row in rows if ranking.is_beyond_budget(row)]
+        return Scope(
+            outages=len(rows),
+            peaks=len(rows) - len(grid),
+            cities=cities,
+            institutions=len(targets) - cities - pairs - has_software,
+            starts=len(set(map(self.start_us, samples[0]))),
+            days=len({start.date() for row in samples[0] if (start := self._start(row))}),
+            samples=len(samples),
+            length_us=lengths_us.pop() if is_uniform else None,
+            moves_outage=all(targets) or bool(ranking.outage(rows[0]).starts),
+            hours=str(hours) if hours else None,
+            has_real_days=self.clock(rows[0].point).is_real,
+            pairs=pairs,
+            has_software=has_software,
+            hits_standbys=has_standbys and any(it.sites for it in ranking.outages.values()),
+            entry_nodes=len(self._entry_nodes.intersection(targets)),
+            starts_tried=ranking.background.sketched,
+            has_equal_seeds=ranking.background.has_equal_seeds,
+            beyond_budget=tuple(dict.fromkeys(beyond_budget)),
+            held_up_after_us=self.scenario.calendar.held_up_after,
+        )
+
+    def _section(self, asset: str) -> Section:
+        own = quoted(self.ranking, self.rows, asset)
+        order = sorted(
+            self.rows, key=lambda row: list(self.ranking.badness(row, asset)), reverse=True
+        )
+        worst_runs: dict[str, Row] = {}
+        for row in filter(None, (own.worst, *order)):
+            worst_runs.setdefault(self._target(row), row)
+        critical: dict[str, str | None] = {}
+        for rows in by_sample(self.ranking, self.rows) if self._scope.samples > 1 else ():
+            sample = quoted(self.ranking, rows, asset)
+            # The worst run by hold-up may be a brief one, which makes no target critical.
+            worst = sample.hold_up if self.ranking.figure == HELD_UP else sample.worst
+            critical[self._sample(rows[0])] = self._target(worst) if worst else None
+        return Section(
+            asset=asset or next(iter(self.rows[0].money.assets), ""),
+            worst=self._optional(own.worst, asset),
+            hold_up=self._hold_up(own.hold_up, own.institution, asset) if own.hold_up else None,
+            failure=self._failure(own.failure, asset) if own.failure else None,
+            finish=self._finish(own.finish, asset) if own.finish else None,
+            overrun=self._finish(own.overrun, asset) if own.overrun else None,
+            targets=tuple(self.outage(row, asset) for row in worst_runs.values()),
+            critical=critical,
+            has_brief_hold_ups=any(row.money.is_briefly_held_up(asset) for row in self.rows),
+            failures=self._failures(list(filter(None, (own.failure, *order))), asset),
+        )
+
+    def _failures(self, rows: Sequence[Row], asset: str) -> tuple[Outage, ...]:
+        """The largest failure of each target. Of equal ones, the first in ``rows`` is taken."""
+
+        def failed(row: Row) -> int:
+            return row.money.amount(asset, "value_failed") or 0
+
+        largest: dict[str, Row] = {}
+        for row in sorted(filter(failed, rows), key=failed, reverse=True):
+            largest.setdefault(self._target(row), row)
+        return tuple(self.outage(row, asset) for row in largest.values())
+
+    def _optional(self, row: Row | None, asset: str) -> Outage | None:
+        return self.outage(row, asset) if row else None
+
+    def _hold_up(self, row: Row, institution: Row | None, asset: str) -> LargestHoldUp:
+        scenario = self.scenarios[row.point]
+        fault = self._fault(row)
+        hit = set(fault.selectors()) if fault and fault.OUTAGE else set()
+        validators = seats(scenario)
+        lost = [seat for seat in validators if hit & {seat.id, *group_selectors(seat)}]
+        needed = quorum_size(len(validators), configured_bound(scenario))
+        if self.ranking.outage(row).is_institution:
+            institution = None
+        return LargestHoldUp(
+            equals=self._equals(row, lambda other: other.money.lasting_hold_up(asset)),
+            outage=self.outage(row, asset),
+            quorum=Quorum(len(validators), needed, len(lost)),
+            setbacks=_setbacks(row, asset),
+            institution=self._optional(institution, asset),
+        )
+
+    def _failure(self, row: Row, asset: str) -> LargestFailure:
+        failing = [other for other in self.rows if other.money.amount(asset, "value_failed")]
+        return LargestFailure(
+            outage=self.outage(row, asset),
+            setbacks=tuple(part for part in _setbacks(row, asset) if part.result in FAILURES),
+            failing_outages=len(failing),
+            are_all_at_auctions=all(map(self._is_at_auction, failing)),
+            equals=self._equals(row, lambda other: other.money.amount(asset, "value_failed") or 0),
+        )
+
+    def _equals(self, row: Row, harm: Callable[[Row], int]) -> tuple[str, ...]:
+        """The other targets with an outage that does the ``harm`` of ``row``, to within 1 %."""
+        largest = harm(row)
+        targets = [self._target(other) for other in self.rows if 100 * harm(other) >= 99 * largest]
+        return tuple(target for target in dict.fromkeys(targets) if target != self._target(row))
+
+    def _is_at_auction(self, row: Row) -> bool:
+        times = auction_times(self.scenarios[row.point])
+        return any(self._overlaps(row, *time) for time in times)
+
+    def _overlaps(self, row: Row, from_us: int, until_us: int) -> bool:
+        fault = self._fault(row)
+        if fault is None or not fault.for_:
+            return False
+        return from_us - fault.for_ <= self.start_us(row) <= until_us
+
+    def _finish(self, row: Row, asset: str) -> LateFinish | None:
+        overrun = row.money.overrun(asset)
+        assert overrun is not None
+        late_us = whole_minutes(overrun.late_us) * MINUTE_US
+        finish = self.clock(row.point).moment(overrun.close_us + late_us)
+        if finish is None:  # a compressed day has no clock times
+            return None
+        return LateFinish(
+            outage=self.outage(row, asset),
+            value=overrun.value,
+            late_us=late_us,
+            finish=finish,
+            outlasts_close=self._overlaps(row, overrun.close_us, overrun.close_us),
+        )
+
+    def _remedies(self) -> Iterator[Remedy]:
+        asset = self.ranking.assets[0]
+        for setting, rows in zip(compare_settings(self.ranking), self._settings, strict=False):
+            own = quoted(self.ranking, rows, asset)
+            markets = self.scenarios[self.rows[0].point], self.scenarios[rows[0].point]
+            is_favoured = favours_redundancy(setting.judgement, *markets)
+            yield Remedy(
+                setting=replace(setting, favours_redundancy=is_favoured),
+                hold_up=self._optional(own.hold_up, asset),
+                failure=self._optional(own.failure, asset),
+                is_beyond_budget=any(map(self.ranking.is_beyond_budget, rows)),
+            )
+
+
+def _setbacks(row: Row, asset: str) -> tuple[Setback, ...]:
+    """The setbacks of a confirmed outage in the assets that count towards ``asset``."""
+    story = row.money.story
+    if not story:
+        return ()
+    home, *separate = row.money.assets
+    setbacks = []
+    for setback in story.money.setbacks or ():
+        unit = setback.asset if setback.asset in separate else home
+        if setback.origin == "faults" and unit == (asset or home):
+            setbacks.append(setback)
+    return tuple(sorted(setbacks, key=lambda setback: -setback.value))

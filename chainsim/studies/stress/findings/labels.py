@@ -1,0 +1,157 @@
+"""Arranges ranked runs by the target and the start of their fault, and labels both."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from typing import Final, NamedTuple
+
+from chainsim.results.story.names import city_name
+from chainsim.results.story.setting_values import distinct_words
+from chainsim.results.story.settings import Settings, noun
+from chainsim.studies.planning import setting_labels
+from chainsim.studies.planning.variation import Point, Row
+from chainsim.studies.stress.outages.planned import DAY_PATH, path_of
+from chainsim.studies.stress.outages.ranges import START_PATH, TARGET_PATH
+from chainsim.studies.stress.ranking import Ranking
+from scenarios.plan.owners import ALL_VALIDATORS
+from scenarios.syntax.overrides import parse_value
+from scenarios.units import parse_duration, parse_start
+
+DATED: Final = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2} ")
+"""Matches the label of a start that begins with a date."""
+
+
+def labels(ranking: Ranking) -> dict[Point, tuple[str, ...]]:
+    """The labels of each combination's values in words. Different values get different labels."""
+    points = list(dict.fromkeys(row.point for row in ranking.rows))
+    columns = []
+    for column in zip(*points, strict=True):
+        settings = list(dict.fromkeys(column))
+        label_of = dict(zip(settings, _labels_of(ranking, settings), strict=True))
+        columns.append([label_of[setting] for setting in column])
+    return {point: tuple(own[place] for own in columns) for place, point in enumerate(points)}
+
+
+def _labels_of(ranking: Ranking, settings: Sequence[str]) -> list[str]:
+    """The labels of the different values of one setting."""
+    path = path_of(settings[0])
+    texts = [setting.partition("=")[2] for setting in settings]
+    if path == "faults":
+        return [label for (label,) in setting_labels.labels([(own,) for own in settings])]
+    if not is_outage(path):
+        return distinct_words(ranking.settings, path, list(map(parse_value, texts)))
+    plain = [_outage_label(ranking, path, text) for text in texts]
+    return plain if len(set(plain)) == len(texts) else texts
+
+
+def _outage_label(ranking: Ranking, path: str, text: str) -> str:
+    value = parse_value(text)
+    if TARGET_PATH.fullmatch(path):
+        selectors = value if isinstance(value, list) else [value]
+        return " + ".join(_target(ranking, str(selector)) for selector in selectors)
+    if not parse_start(value):
+        return text
+    return ranking.settings.value(path, value if isinstance(value, str) else text)
+
+
+def _target(ranking: Ranking, selector: str) -> str:
+    if selector == ALL_VALIDATORS:
+        # Only the grid of ``chainsim stress`` is sure to hit the standby sites too.
+        return "the validators' software" if ranking.outages else "all validators"
+    city = selector.removeprefix("city:")
+    return ranking.node_label(selector) if city == selector else city_name(city)
+
+
+def other_settings(ranking: Ranking) -> dict[int, str]:
+    """The names of the settings that vary besides target and start, by their place in a point."""
+    paths = [setting.partition("=")[0] for setting in ranking.rows[0].point]
+
+    def name(path: str) -> str:
+        is_replaced = any(path.startswith(f"{array}[") for array in paths)
+        return (Settings() if is_replaced else ranking.settings).name(path)
+
+    return {place: name(path) for place, path in enumerate(paths) if not is_outage(path)}
+
+
+def start_index(point: Point) -> int | None:
+    """The position of the first setting that is a fault's start; None if there is none."""
+    return next(
+        (n for n, it in enumerate(point) if START_PATH.fullmatch(it.partition("=")[0])), None
+    )
+
+
+def is_outage(setting: str) -> bool:
+    """Whether a setting is the target or the start of a fault."""
+    path = setting.partition("=")[0]
+    return bool(TARGET_PATH.fullmatch(path) or START_PATH.fullmatch(path))
+
+
+class Case(NamedTuple):
+    """The labels of one combination of settings; each is empty if no such setting varies."""
+
+    target: str
+    start: str
+    alternative: str
+    """All other settings: ``the calendar extension set to 3 h``."""
+    name: str
+    """A short label of everything but the start: ``bank-b with extension 3 h``."""
+    remedy: str
+    """The other settings that don't choose the day: ``the calendar extension to 3 h``."""
+    remedy_value: str
+    day: str
+    """The values of those that do: ``monday.csv``."""
+
+
+def cases(ranking: Ranking) -> dict[Point, Case]:
+    """The labels of each combination, in the order of the user's values."""
+    first, others = ranking.rows[0].point, other_settings(ranking)
+    index = start_index(first)
+    nouns = others if len(others) > 1 else {n: noun(first[n].partition("=")[0]) for n in others}
+
+    days = [place for place in others if DAY_PATH.fullmatch(path_of(first[place]))]
+    remedies = {place: name for place, name in others.items() if place not in days}
+
+    def case(values: Sequence[str]) -> Case:
+        target = " + ".join(value for n, value in enumerate(values) if n not in (index, *others))
+        brief = " and ".join(f"{name} {values[n]}" for n, name in nouns.items())
+        return Case(
+            target=target,
+            start="" if index is None else values[index],
+            alternative=" and ".join(
+                f"the {name} set to {values[n]}" for n, name in others.items()
+            ),
+            name=" with ".join(filter(None, (target, brief))),
+            remedy=" and ".join(f"the {name} to {values[n]}" for n, name in remedies.items()),
+            remedy_value=" and ".join(
+                # Among several settings, a value alone would not show which it belongs to.
+                f"{name} ({values[n]})" if len(remedies) > 1 else values[n]
+                for n, name in remedies.items()
+            ),
+            day=", ".join(values[place] for place in days),
+        )
+
+    return {point: case(values) for point, values in labels(ranking).items()}
+
+
+class Axes:
+    """Runs by target and start. All varied settings other than the start count as the target."""
+
+    def __init__(self, ranking: Ranking, asset: str) -> None:
+        self.targets: Final[dict[str, dict[str, Row]]] = {}
+        """The worst seed of each target by start; both are in the order of the ranking."""
+        index, times = start_index(ranking.rows[0].point), dict[str, tuple[str, int]]()
+        labelled = cases(ranking)
+        for row in ranking.worst_seeds(asset):
+            case = labelled[row.point]
+            self.targets.setdefault(case.name, {}).setdefault(case.start, row)
+            times[case.start] = _time("" if index is None else row.point[index].partition("=")[2])
+        self.starts: Final = sorted(times, key=times.__getitem__)
+        """All starts, in order of time."""
+
+
+def _time(text: str) -> tuple[str, int]:
+    """A key that sorts starts by time; durations come before dates."""
+    if moment := parse_start(value := parse_value(text)):
+        return moment.isoformat(), 0
+    return "", parse_duration(value) if text else 0

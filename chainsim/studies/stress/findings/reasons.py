@@ -1,0 +1,179 @@
+"""The clauses that explain why an outage held money up or made it fail."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.results.changes.wording import entry_failure
+from chainsim.results.money.summary.obligations import Kind
+from chainsim.results.money.summary.setback_values import Parties, Setback
+from chainsim.results.story.business import NOUNS, counted
+from chainsim.results.story.grounds import ledger_reason
+from chainsim.studies.planning.money import Money
+from chainsim.studies.stress.findings.remedies import HALT_US
+from chainsim.studies.stress.findings.values import LargestHoldUp, Outage
+from chainsim.support.text.prose import first_few, listed
+from chainsim.support.text.quantities import long_duration, plural
+from nodes.ledger.codes import E_DEADLINE, E_FREE_BAL, E_FUNDS
+
+MAX_NAMES: Final = 2
+"""The number of banks or targets that a finding names. More are counted, and listed later."""
+
+
+def few(names: Sequence[str], noun: str) -> str:
+    """One or two names, or else their number: ``5 participants``."""
+    return listed(list(names)) if len(names) <= MAX_NAMES else plural(len(names), noun)
+
+
+def _counted(parties: Parties) -> Parties:
+    """The parties, with one phrase in place of many names."""
+    if parties.count <= MAX_NAMES:
+        return parties
+    return Parties((plural(parties.count, "participant"),), 1)
+
+
+def has_many_parties(setback: Setback) -> bool:
+    """Whether a brief account of a failure counts some parties instead of naming them."""
+    absent = absent_parties([setback])
+    return max(setback.payers.count, setback.payees.count, len(absent)) > MAX_NAMES
+
+
+def of_failure(setback: Setback, money: Money, *, is_brief: bool = False) -> tuple[str, str]:
+    """A clause on who did not receive what, and one on why; the second may be empty."""
+    link = _absence_behind(setback, is_brief=is_brief) or _outage_behind(setback)
+    if is_brief:
+        setback = replace(setback, payers=_counted(setback.payers), payees=_counted(setback.payees))
+    amount = money.spoken(setback.value, setback.asset)
+    business = listed(
+        first_few(
+            counted(part.count, NOUNS[part.kind]) + (f" of {part.series}" if part.series else "")
+            for part in setback.business
+        )
+    )
+    payees = list(setback.payees.largest)
+    if others := setback.payees.count - len(payees):
+        payees.append(plural(others, "other"))
+    if setback.result == "unsold":
+        what = f"a face value of {amount} stayed unsold in {business}"
+    elif payees:
+        what = f"{listed(payees)} did not receive {amount} from {business}"
+    else:
+        what = f"{business} for {amount} did not settle"
+    why = ledger_reason(money.settlements, setback)
+    if setback.ground == "winners-missing":
+        why = "bids that would have won did not arrive in time"
+    return what, "; ".join(filter(None, (why, link)))
+
+
+def _absence_behind(setback: Setback, *, is_brief: bool) -> str:
+    """Link a failure to the outage, if that hit an entry node or other parties than the payers."""
+    cause = setback.cause
+    if cause is None or cause.kind != "absent":
+        return ""
+    who = few(cause.parties, "participant") if is_brief else listed(list(cause.parties))
+    entry = f" while the {entry_failure(dict(cause.entry_nodes))}" if cause.entry_nodes else ""
+    if _lacked_cash(setback) and set(cause.parties).isdisjoint(setback.payers.largest):
+        return f"this is a knock-on effect of what {who} could not send{entry}"
+    return f"{who} could not send{entry}" if entry else ""
+
+
+def _outage_behind(setback: Setback) -> str:
+    """Link a lack of cash or a late instruction to the outage, since the ledger's reason alone
+    would blame the payer. A setback records only its root cause, so the receipt that the payer
+    missed is not named."""
+    cause = setback.cause
+    is_halt = cause is not None and cause.kind == "outage"
+    is_late = setback.code == E_DEADLINE or setback.ground == "not-received"
+    if not _lacked_cash(setback) and not (is_late and is_halt):
+        return ""
+    if not is_halt:
+        return "it does not fail without the outage"
+    payer = "payer" if setback.payers.count == 1 else "payers"
+    return f"it does not fail without the outage, so the cause is the halt and not the {payer}"
+
+
+def _lacked_cash(setback: Setback) -> bool:
+    return setback.ground == "queued" or setback.code in (E_FUNDS, E_FREE_BAL)
+
+
+def stop(outage: Outage) -> str:
+    """Say for how long the ledger stopped, or was out of every party's reach."""
+    if not outage.halt_us:
+        return "the ledger keeps running"
+    length = long_duration(outage.halt_us)
+    if outage.cut_off_by:
+        return f"for {length}, {outage.cut_off_by}"
+    end = ", until a standby site takes over" if outage.move_ends_halt else ""
+    if outage.doubled_us:
+        end = f", of which a doubled time-out takes {long_duration(outage.doubled_us)}"
+    return f"the ledger stops for {length}{end}"
+
+
+def of_hold_up(finding: LargestHoldUp) -> str:
+    """Say whether the ledger lost its quorum, or who could not send."""
+    outage, quorum = finding.outage, finding.quorum
+    unable = ""
+    if absent := absent_parties(finding.setbacks):
+        who = few(absent, "participant")
+        unable = f"{who} can't send instructions{_failed_entry_nodes(finding.setbacks)}"
+    if outage.move_ends_halt and unable:
+        # The halt is shorter than the outage, so it alone would not explain the wait.
+        return f"{stop(outage)}, and {unable}"
+    if outage.halt_us and quorum.total - quorum.lost < quorum.needed:
+        verb = "is" if quorum.lost == 1 else "are"
+        where = f"in {outage.target}" if outage.is_city else "down"
+        need = f"it needs {quorum.needed} of its {quorum.total} servers"
+        return f"{stop(outage)}: {need}, and {quorum.lost} {verb} {where}"
+    if outage.is_pair:
+        # A setback names one sufficient cause, which would put the blame on one of the two.
+        unable = "neither of them can send instructions"
+    if outage.halt_us >= HALT_US or not unable:
+        return stop(outage)
+    # A move may explain why the money waits for less time than the outage lasts.
+    move = "; a standby site takes over during the outage" if outage.has_moves else ""
+    return f"the ledger works, but {unable}{move}"
+
+
+def absent_parties(setbacks: Sequence[Setback]) -> list[str]:
+    """The parties whose absence caused these setbacks."""
+    parties: list[str] = []
+    for setback in setbacks:
+        if setback.cause and setback.cause.kind == "absent":
+            parties += setback.cause.parties
+    return list(dict.fromkeys(parties))
+
+
+def _failed_entry_nodes(setbacks: Sequence[Setback]) -> str:
+    """The end of a clause on absent parties, which names the entry nodes that failed them."""
+    states: dict[str, str] = {}
+    behind_entry = []
+    for setback in setbacks:
+        if setback.cause and setback.cause.entry_nodes:
+            states.update(setback.cause.entry_nodes)
+            behind_entry.append(setback)
+    if not states:
+        return ""
+    parties = absent_parties(behind_entry)
+    failure = entry_failure(states, is_present=True)
+    if len(parties) == len(absent_parties(setbacks)):
+        return f", because {'their' if parties[1:] else 'its'} {failure}"
+    who = f"{len(parties):,} of them" if len(parties) > MAX_NAMES else listed(parties)
+    return f"; for {who}, the {failure}"
+
+
+def main_business(setbacks: Sequence[Setback]) -> str:
+    """Name a business in securities that makes up most of the affected value."""
+    values = Counter[tuple[Kind, str]]()
+    for setback in setbacks:
+        for business in setback.business:
+            values[business.kind, business.series] += business.value
+    if len({setback.asset for setback in setbacks}) != 1 or not values:
+        return ""
+    (kind, series), value = values.most_common(1)[0]
+    if not series or 2 * value <= values.total():
+        return ""
+    return f"most of the affected value is in {NOUNS[kind]}s of {series}"

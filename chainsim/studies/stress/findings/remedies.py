@@ -1,0 +1,249 @@
+"""Compares the settings of a stress test by their total harm, averaged over the same outages.
+
+The first setting is the reference, and ``results.money.remedy`` judges each other one against it.
+Total harm includes what a setting loses without any outage. The harm that an outage adds would
+favour a market in which so much fails anyway that little is left to lose. So that is
+judged separately, as is the day without an outage, only to say where a difference comes from.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Final, NamedTuple
+
+import msgspec
+from msgspec.structs import replace
+
+from chainsim.results.money import remedy
+from chainsim.results.money.remedy import Harm, Judgement
+from chainsim.results.money.summary.values import TotalHarm
+from chainsim.results.story.settings import Value
+from chainsim.studies.planning.variation import Point, Row
+from chainsim.studies.stress.findings.labels import Case, cases
+from chainsim.studies.stress.findings.labels import labels as value_labels
+from chainsim.studies.stress.outages.planned import PlannedOutage, path_of
+from chainsim.studies.stress.ranking import Ranking
+from chainsim.studies.stress.selection import by_sample
+from chainsim.support.text.prose import listed
+from scenarios.places.sites import stated_standbys
+from scenarios.schema import Scenario, seats
+from scenarios.syntax.overrides import parse_value
+
+HALT_US: Final = 60_000_000
+"""The shortest stop of the network that counts as a halt. Replacing a leader takes seconds."""
+
+
+class Rise(msgspec.Struct, frozen=True):
+    """An outage that leaves more of the home currency unsettled than under the first setting."""
+
+    target: str
+    start: str
+    asset: str
+    value: int
+
+
+class Setting(msgspec.Struct, frozen=True, kw_only=True):
+    """The harm under one value of the varied settings."""
+
+    overrides: Point
+    name: str
+    """``the calendar extension to 3 h``."""
+    value: str
+    """``3 h``."""
+    change: str
+    """The difference from the first setting: ``moving Alder's server from North to West``."""
+    outages: int
+    """The number of outages over which ``mean`` is taken; it is the same for all settings."""
+    is_interrupted: bool
+    mean: Harm
+    without_outage: Harm
+    halted_by: tuple[str, ...]
+    """The targets whose outage halts the network."""
+    judgement: Judgement | None
+    """The verdict against the first setting, which has none itself."""
+    largest_rise: Rise | None
+    longest_halt_us: int = 0
+    added: Harm = ()
+    """The part of ``mean`` that the outages add to the harm without them."""
+    on_normal_day: Judgement | None = None
+    in_outages: Judgement | None = None
+    """The verdicts on ``without_outage`` and on ``added`` alone."""
+    dishonest_validators: int | None = None
+    """The number of validators that can be dishonest without being able to fork the ledger."""
+    cuts_off_all: bool = False
+    """Whether in some halt the ledger worked, but no party could reach it."""
+    favours_redundancy: bool = False
+    """Whether the verdict favours the setting with a further standby site or more validators."""
+
+
+class _Harms(NamedTuple):
+    """The total harm under one setting, with an outage and without it."""
+
+    total: Harm
+    baseline: Harm
+
+
+_Runs = dict[tuple[PlannedOutage, int], Row]
+"""The runs of one setting, by the outage without its remedy, and the seed."""
+_Compared = tuple[Point, list[_Harms]]
+"""An outage, and its harm under each setting."""
+
+
+def compare_settings(ranking: Ranking) -> list[Setting]:
+    """The settings in the user's order; none if there is only one, or no money."""
+    runs: dict[Point, _Runs] = {}
+    for row in ranking.rows:
+        outage = ranking.outage(row)
+        runs.setdefault(outage.remedy, {})[replace(outage, remedy=()), row.seed] = row
+    if len(runs) < 2 or not any(row.money.totals for row in ranking.rows):
+        return []
+
+    # After an interruption, the outage that decides the verdict may be missing.
+    outages = list(_same_outages(list(runs.values()))) if ranking.is_complete else []
+    labels = cases(ranking)
+    settings: list[Setting] = []
+    for place, (overrides, own) in enumerate(runs.items()):
+        rows = list(own.values())
+        halting = (labels[row.point].target for row in rows if row.halt_us >= HALT_US)
+        mean = remedy.average([harms[place].total for _, harms in outages])
+        added = _added(mean, remedy.average([harms[place].baseline for _, harms in outages]))
+        change = _change(ranking, ranking.rows[0], rows[0])
+        if settings and remedy.has_credit(mean) and not remedy.has_credit(settings[0].mean):
+            change = _change(ranking, ranking.rows[0], rows[0], " (no credit)")
+        setting = Setting(
+            overrides=overrides,
+            name=labels[rows[0].point].remedy,
+            value=labels[rows[0].point].remedy_value,
+            change=change,
+            largest_rise=_largest_rise(outages, place, labels),
+            outages=len(outages),
+            is_interrupted=not ranking.is_complete,
+            mean=mean,
+            without_outage=without_outage(ranking, rows),
+            halted_by=tuple(dict.fromkeys(target or "the target" for target in halting)),
+            judgement=remedy.judge(settings[0].mean, mean) if settings else None,
+            longest_halt_us=max(row.halt_us for row in rows),
+            added=added,
+            cuts_off_all=any(row.money.story and row.money.story.cut_off_by for row in rows),
+            dishonest_validators=ranking.background.dishonest.get(overrides),
+        )
+        if settings:
+            setting = replace(
+                setting,
+                on_normal_day=remedy.judge(settings[0].without_outage, setting.without_outage),
+                in_outages=remedy.judge(settings[0].added, added),
+            )
+        settings.append(setting)
+    return settings
+
+
+def favours_redundancy(judgement: Judgement | None, first: Scenario, other: Scenario) -> bool:
+    """Whether the verdict on ``other`` speaks for more validators, or for a standby site that only
+    one of the two markets has. A remedy whose removal makes things worse is favoured too."""
+    if judgement is None or judgement.verdict not in ("helps", "trade-off", "worse"):
+        return False
+    worse, better = (other, first) if judgement.verdict == "worse" else (first, other)
+
+    def standbys(market: Scenario) -> set[object]:
+        return {(holder.id, standby) for _, holder, standby in stated_standbys(market)}
+
+    return len(seats(better)) > len(seats(worse)) or bool(standbys(better) - standbys(worse))
+
+
+def _change(ranking: Ranking, first: Row, other: Row, remark: str = "") -> str:
+    """Describe the change from one run's setting to another's. The ``remark`` explains the old
+    value, if only one setting differs."""
+    changed = set(ranking.outage(other).remedy) - set(first.point)
+    if len(changed) > 1:
+        remark = ""
+    values = value_labels(ranking)
+    phrases = []
+    for place, setting in enumerate(other.point):
+        if setting in changed:
+            old = Value(_stated(first.point[place]), values[first.point][place] + remark)
+            new = Value(_stated(setting), values[other.point][place])
+            phrases.append(ranking.settings.change(path_of(setting), old, new))
+    return listed(phrases)
+
+
+def _stated(setting: str) -> object:
+    """The parsed value of a ``PATH=VALUE``."""
+    return parse_value(setting.partition("=")[2])
+
+
+def _largest_rise(
+    outages: Sequence[_Compared], place: int, labels: Mapping[Point, Case]
+) -> Rise | None:
+    rises = []
+    for point, harms in outages:
+        if harms[0].total and harms[place].total:
+            before, after = harms[0].total[0], harms[place].total[0]
+            value = after.value_unsettled - before.value_unsettled
+            if value > 0 and labels[point].target:
+                rises.append(Rise(labels[point].target, labels[point].start, after.asset, value))
+    return max(rises, key=lambda rise: rise.value, default=None)
+
+
+def baselines(ranking: Ranking, rows: Sequence[Row]) -> list[Row]:
+    """For each day and seed, the run that knows the day without an outage best."""
+    return [min(sample, key=lambda row: row.is_screened) for sample in by_sample(ranking, rows)]
+
+
+def without_outage(ranking: Ranking, rows: Sequence[Row]) -> Harm:
+    """The harm of one setting without any outage, as the mean over its days and seeds."""
+    return remedy.average([row.money.baseline_harm for row in baselines(ranking, rows)])
+
+
+def _same_outages(settings: Sequence[_Runs]) -> Iterator[_Compared]:
+    """Yield the outages whose harm is known under all settings."""
+    targets = [{outage.target for outage, _ in runs} for runs in settings]
+    samples = [
+        {(outage.day, seed): row for (outage, seed), row in runs.items()} for runs in settings
+    ]
+    for key in dict.fromkeys(key for runs in settings for key in runs):
+        outage, seed = key
+        rows = [runs[key] for runs in settings if key in runs]
+        # An estimate is compared with estimates, so that its error isn't taken for an effect.
+        is_estimate = any(row.is_screened for row in rows)
+        harms = []
+        for runs, own_targets, own_samples in zip(settings, targets, samples, strict=True):
+            if key in runs:
+                harms.append(_harms(runs[key], is_estimate=is_estimate))
+            elif outage.target not in own_targets and (outage.day, seed) in own_samples:
+                # Only another setting uses this city or party, so its loss changes nothing here.
+                # Leaving the outage out would hide a halt that a remedy only moves to a new city.
+                _, baseline = _harms(own_samples[outage.day, seed], is_estimate=is_estimate)
+                harms.append(_Harms(baseline, baseline))
+        if len(harms) == len(settings):
+            yield rows[0].point, harms
+
+
+def _harms(row: Row, *, is_estimate: bool) -> _Harms:
+    money = row.estimate if is_estimate and row.estimate else row.money
+    # The amounts of a ledger that has forked can't be trusted.
+    return _Harms(() if row.verdict == "UNSAFE" else money.total_harm, money.baseline_harm)
+
+
+def _added(total: Harm, baseline: Harm) -> Harm:
+    """The harm that outages add; empty if it is unknown."""
+    if not baseline:
+        return ()
+    anyway = {harm.asset: harm for harm in baseline}
+    return tuple(_beyond(harm, anyway.get(harm.asset)) for harm in total)
+
+
+def _beyond(harm: TotalHarm, anyway: TotalHarm | None) -> TotalHarm:
+    if anyway is None:
+        return harm
+    delay_us = harm.mean_delay_us and max(0, harm.mean_delay_us - (anyway.mean_delay_us or 0))
+    return replace(
+        harm,
+        value_unsettled=max(0, harm.value_unsettled - anyway.value_unsettled),
+        value_settled_late=max(0, harm.value_settled_late - anyway.value_settled_late),
+        overnight_credit=max(0, harm.overnight_credit - anyway.overnight_credit),
+        mean_delay_us=delay_us,
+        # What never settles counts until the end in both runs, so the difference is no bound.
+        delay_at_least=False,
+        urgent=_beyond(harm.urgent, anyway.urgent or None) if harm.urgent else harm.urgent,
+        unblocked=harm.unblocked and _beyond(harm.unblocked, anyway.unblocked or anyway),
+    )

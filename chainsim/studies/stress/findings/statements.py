@@ -1,0 +1,252 @@
+"""The findings of the first sheet and the terminal, in at most three sentences each."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final, NamedTuple
+
+from chainsim.results.money.summary.row_wording import hours
+from chainsim.results.money.summary.values import HoldUp
+from chainsim.results.money.summary.wording import waits
+from chainsim.studies.stress.findings import reasons
+from chainsim.studies.stress.findings.remedies import HALT_US
+from chainsim.studies.stress.findings.values import LargestHoldUp, Outage
+from chainsim.studies.stress.findings.wording import Wording
+from chainsim.studies.stress.outages.variants import MINUTE_US
+from chainsim.studies.stress.ranking import HELD_UP
+from chainsim.studies.stress.selection import whole_minutes
+from chainsim.support.text.prose import listed, sentences
+from chainsim.support.text.quantities import long_duration, plural
+
+MAX_REASONS: Final = 2
+"""The number of ways of failing that the details of the largest failure describe."""
+
+
+class Statement(NamedTuple):
+    """One finding in words. ``outage``, ``summary`` and ``remark`` are one clause each, or empty,
+    so a finding has at most three sentences. Anything further belongs in ``details``."""
+
+    heading: str
+    amount: str
+    outage: str = ""
+    summary: str = ""
+    remark: str = ""
+    details: tuple[str, ...] = ()
+    """Clauses for a later sheet, which may list banks."""
+    is_loss: bool = False
+
+    @property
+    def label(self) -> str:
+        """The sentence that names the outage. A target's id keeps its spelling."""
+        return f"{self.outage}." if self.outage else ""
+
+    @property
+    def reason(self) -> str:
+        """The sentences after the label."""
+        return sentences([self.summary, self.remark])
+
+
+def statements(wording: Wording) -> Iterator[Statement]:
+    """Yield the findings, after the worst outage if another figure ranks the test."""
+    findings, worst = wording.findings, wording.section.worst
+    if worst and findings.ranked_by not in (HELD_UP, "value_failed"):
+        heading = f"Worst by {wording.figure_name}"
+        yield Statement(heading, wording.figure(worst), _named(worst), reasons.stop(worst))
+    if findings.without_outage:
+        yield _hold_up(wording)
+        yield from _single_institution(wording)
+        yield from _other_halts(wording)
+        yield _failure(wording)
+        if findings.scope.has_real_days:
+            yield from _lateness(wording)
+
+
+def _named(outage: Outage, remark: str = "") -> str:
+    words = f"{outage.target}, from {outage.when}" if outage.when else outage.target
+    if outage.is_software:  # this target has no name, and its phrase begins a sentence
+        words = words[0].upper() + words[1:]
+    if not outage.is_confirmed:
+        words += " (an estimate)"
+    return words + remark
+
+
+def _ties(equals: Sequence[str], of_many: str, of_one: str) -> str:
+    """The end of a label, which names or counts the targets that do equal harm. ``of_many`` and
+    ``of_one`` are the predicate in the plural and in the singular."""
+    if len(equals) > reasons.MAX_NAMES:
+        return f"; {len(equals):,} other targets {of_many}"
+    return f"; an outage of {' or '.join(equals)} {of_one}" if equals else ""
+
+
+def _nothing(wording: Wording, heading: str, predicate: str) -> Statement:
+    return Statement(heading, "none", summary=f"{wording.no_outage} {predicate}")
+
+
+def _hold_up(wording: Wording) -> Statement:
+    heading = "Largest hold-up"
+    finding = wording.section.hold_up
+    if finding is None or (held := finding.outage.hold_up) is None:
+        predicate = f"delays a settlement{wording.shortest_wait()}"
+        return _nothing(wording, heading, predicate)._replace(remark=_halts(wording))
+    remark = _ties(finding.equals, "hold up as much", "holds up as much")
+    if not remark and wording.findings.scope.starts > 1 and finding.outage.when:
+        remark = ", the worst of the tested starts"
+    return Statement(
+        heading,
+        wording.amount(held.value_held_up),
+        _named(finding.outage, remark),
+        reasons.of_hold_up(finding),
+        _wait(wording, finding.outage, held),
+        details=tuple(filter(None, _details_of_hold_up(wording, finding))),
+    )
+
+
+def _details_of_hold_up(wording: Wording, finding: LargestHoldUp) -> Iterator[str]:
+    if (held := finding.outage.hold_up) and (longer := held.longer):
+        length = long_duration(longer.duration_us)
+        yield f"outside the peak, {wording.amount(longer.value)} waits up to {length}"
+    absent = reasons.absent_parties(finding.setbacks)
+    if len(absent) > reasons.MAX_NAMES:
+        yield f"{listed(absent)} could not send instructions"
+    if len(finding.equals) > reasons.MAX_NAMES:
+        yield f"an outage of {' or '.join(finding.equals)} holds up as much"
+    yield reasons.main_business(finding.setbacks)
+    yield _halts(wording)
+    if (single := finding.institution) and single.hold_up and not finding.outage.is_pair:
+        amount = wording.amount(single.hold_up.value_held_up)
+        yield f"among single institutions, {single.target} holds up most: {amount}"
+
+
+def _wait(wording: Wording, outage: Outage, held: HoldUp) -> str:
+    if held.never_settled == held.value_held_up:
+        return "none of this value settles"
+    wait = f"waits {waits(held)}"
+    if held.never_settled:
+        # More may fail after the peak, so the amount must not read as the outage's whole failure.
+        never = wording.amount(held.never_settled)
+        return f"of the value held up, {never} never settles, and the rest {wait}"
+    if outage.value_failed:  # after the peak
+        return f"the money {wait}, and later {wording.amount(outage.value_failed)} fails"
+    if outage.value_late:
+        return f"the money {wait}, and {wording.amount(outage.value_late)} settles late"
+    return f"the money {wait}, and then all of it settles"
+
+
+def _single_institution(wording: Wording) -> Iterator[Statement]:
+    """Pairs would otherwise push every single institution off the terminal's screen."""
+    finding = wording.section.hold_up
+    if finding and finding.outage.is_pair and (single := finding.institution) and single.hold_up:
+        amount = wording.amount(single.hold_up.value_held_up)
+        yield Statement("Largest hold-up by one institution", amount, _named(single))
+
+
+def _halts(wording: Wording) -> str:
+    """Say that few outages stop all settlement, unless a finding of their own names them."""
+    findings = wording.findings
+    if not findings.is_complete or _has_other_halts(wording):
+        return ""
+    if findings.halted_by:
+        return f"of the tested outages, only those of {findings.halted_by[0]} stop all settlement"
+    return "no tested outage stops the ledger for as long as a minute"
+
+
+def _has_other_halts(wording: Wording) -> bool:
+    """Whether the largest hold-up leaves untold the longest halt, or a target that has one."""
+    finding = wording.section.hold_up
+    told = finding.outage.target if finding and finding.outage.halt_us >= HALT_US else None
+    longest_minutes = whole_minutes(wording.findings.longest_halt_us)
+    if finding and told and longest_minutes > whole_minutes(finding.outage.halt_us):
+        return True
+    return any(name != told for name in wording.findings.halted_by)
+
+
+def _other_halts(wording: Wording) -> Iterator[Statement]:
+    """A halt is never left to the later sheets, however little it holds up."""
+    if not _has_other_halts(wording):
+        return
+    findings = wording.findings
+    halts_us = dict(zip(findings.halted_by, findings.halts_us, strict=True))
+    minutes = whole_minutes(findings.longest_halt_us)
+    longest = [name for name, us in halts_us.items() if whole_minutes(us) == minutes]
+    groups = [(longest, "all settlement")]
+    # A standby site shortens a halt, so the heading's length may not be true of every target.
+    if shorter := [name for name in halts_us if name not in longest]:
+        length = long_duration(max(halts_us[name] for name in shorter))
+        groups.append(
+            (shorter, f"all settlement for {'up to' if shorter[1:] else 'only'} {length}")
+        )
+    clauses, details = [], []
+    for names, what in groups:
+        clause = f"an outage of {' or '.join(names)} stops {what}"
+        if len(names) > reasons.MAX_NAMES:
+            details.append(clause)
+            clause = f"outages of {len(names):,} targets stop {what}"
+        clauses.append(clause)
+    yield Statement(
+        "Longest halt",
+        long_duration(findings.longest_halt_us),
+        summary=clauses[0],
+        remark=clauses[1] if shorter else "",
+        details=tuple(details),
+    )
+
+
+def _failure(wording: Wording) -> Statement:
+    heading = "Largest failure"
+    finding = wording.section.failure
+    if finding is None:
+        return _nothing(wording, heading, "makes a settlement fail")
+    outage, setbacks = finding.outage, finding.setbacks
+    summary = remark = ""
+    if setbacks:
+        summary, remark = reasons.of_failure(setbacks[0], wording.money, is_brief=True)
+    if setbacks[1:]:
+        summary = f"of this amount, {summary}"
+
+    details: list[str] = []
+    main = [part for part in setbacks[:MAX_REASONS] if 10 * part.value >= setbacks[0].value]
+    if setbacks[1:] or (main and reasons.has_many_parties(main[0])):
+        for setback in main:
+            details += reasons.of_failure(setback, wording.money)
+    if rest := sum(setback.count for setback in setbacks[len(main) :]):
+        details.append(f"the rest is in {plural(rest, 'further settlement')}")
+    if len(finding.equals) > reasons.MAX_NAMES:
+        details.append(f"an outage of {' or '.join(finding.equals)} makes as much fail")
+    outages = plural(wording.findings.scope.outages, "outage")
+    details.append(f"something fails in {finding.failing_outages:,} of the {outages}")
+    if finding.are_all_at_auctions:
+        details.append("each of these overlaps an auction's bidding or settlement")
+
+    halt = f"; {reasons.stop(outage)}" if outage.halt_us >= HALT_US else ""
+    amount = wording.largest_failure(outage)
+    named = _named(outage, halt + _ties(finding.equals, "make as much fail", "makes as much fail"))
+    return Statement(heading, amount, named, summary, remark, tuple(details), is_loss=True)
+
+
+def _lateness(wording: Wording) -> Iterator[Statement]:
+    """Yield the latest finish, after the most value that is late if that is more."""
+    heading, scope = "Latest finish", wording.findings.scope
+    close = "the close" if scope.hours else "midnight"
+    finding = wording.section.finish
+    if finding is None:
+        yield _nothing(wording, heading, f"makes anything settle after {close}")
+        return
+    if (overrun := wording.section.overrun) and overrun.value > finding.value:
+        yield Statement(
+            f"Most after {close}",
+            wording.amount(overrun.value),
+            _named(overrun.outage),
+            f"it settles up to {hours(overrun.late_us // MINUTE_US)} late",
+        )
+    end = finding.finish
+    time = f"{end:%H:%M}"
+    if finding.outage.start and finding.outage.start.date() != end.date():
+        time += f" on {end:%A} {end.day} {end:%B}"
+    summary = f"{wording.amount(finding.value)} settles after {close}, by about {time}"
+    advice = ""
+    if finding.outlasts_close:
+        summary += ", because the outage ends too late"
+        if not scope.starts_tried:  # a search tries the last instruction
+            advice = "a later start could finish later still"
+    length = hours(finding.late_us // MINUTE_US)
+    yield Statement(heading, f"{length} late", _named(finding.outage), summary, advice)

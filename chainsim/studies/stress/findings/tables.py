@@ -1,0 +1,248 @@
+"""The tables of a stress test, which the terminal and the page share."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final, NamedTuple
+
+from chainsim.results.story.settings import noun
+from chainsim.studies.planning.money import HARM
+from chainsim.studies.planning.variation import Row
+from chainsim.studies.stress.findings.labels import Axes, cases, labels, other_settings
+from chainsim.studies.stress.findings.opening import losses_anyway
+from chainsim.studies.stress.findings.remedies import compare_settings, without_outage
+from chainsim.studies.stress.findings.verdicts import losses_without_outage, verdict_on
+from chainsim.studies.stress.ranking import BY_MONEY, DELAY, HELD_UP, Ranking
+from chainsim.studies.stress.selection import by_sample
+from chainsim.support.text.names import fit_names
+from chainsim.support.text.quantities import plural
+from scenarios.metrics import ESCAPED, METRICS, OVERNIGHT, URGENT_FIGURES
+
+SHOWN: Final = 10
+"""The number of runs, and of targets, that are shown for each asset."""
+NAMES_WIDTH: Final = 160
+MORE: Final = " and {} more"
+OPTIONAL: Final = (OVERNIGHT, HELD_UP, DELAY, *URGENT_FIGURES, "time_down", "extra_liquidity")
+"""The figures that a narrow table may leave out, the most important first."""
+STILL_OPEN: Final = "still_open"
+"""The column that explains why failed and late value is only a lower bound. It is no figure."""
+
+Column = tuple[str, ...]
+"""A heading and its cells."""
+
+
+class Grid(NamedTuple):
+    """A table whose columns of ``labels`` stand before those of its ``figures``."""
+
+    title: str
+    rows: Sequence[Row]
+    """The run that each line shows."""
+    labels: list[Column]
+    figures: list[Column]
+    notes: Sequence[str] = ()
+    optional: Sequence[Column] = ()
+    """The figures that a narrow table may leave out, the least important first."""
+
+
+class StressTables:
+    """The tables of one asset of a ranking. All count in one scale, which their titles state."""
+
+    def __init__(self, ranking: Ranking, asset: str) -> None:
+        self._ranking: Final = ranking
+        self._asset: Final = asset
+        self._rows: Final = ranking.worst_seeds(asset)
+        self._labels: Final = labels(ranking)
+        names = [
+            name for name in self._names() if name in METRICS and METRICS[name].unit == "money"
+        ]
+        amounts = (row.money.amount(asset, name) or 0 for row in self._rows for name in names)
+        self._scale: Final = self._rows[0].money.scale(amounts, asset)
+        self._unit: Final = f", in {self._scale.label}" if ranking.is_money else ""
+
+    def worst(self) -> Grid:
+        """The worst runs. Among several assets, only those that do harm in this one."""
+        ranking = self._ranking
+        rows = [it for it in self._rows if not ranking.assets[1:] or self._value(it)][:SHOWN]
+        figures = self._figures(rows, self._names())
+        minor = [it for it in OPTIONAL if it != ranking.figure]
+        optional = [column for column in reversed(self._figures(rows, minor)) if column in figures]
+        figures += self._methods(rows)
+        return Grid(self._title(), rows, self._settings(rows), figures, optional=optional)
+
+    def _names(self) -> list[str]:
+        """The figures in the table of the worst runs, beginning with the one that ranks them."""
+        ranking = self._ranking
+        names = [*HARM] if ranking.figure == BY_MONEY else [ranking.figure]
+        if not ranking.is_money:
+            names.append("longest_wait")
+        elif any(row.money.impacts for row in self._rows):
+            names += [*HARM, STILL_OPEN, HELD_UP, "extra_liquidity"]
+        else:
+            names.append("value_unsettled")
+        if ranking.figure == HELD_UP or any(row.money.has_queue for row in self._rows):
+            names.append(DELAY)
+        for name in (ESCAPED, OVERNIGHT):
+            if any(row.money.amount(self._asset, name) for row in self._rows):
+                names.append(name)
+        for name in URGENT_FIGURES:
+            if any(row.figure(name, self._asset) for row in self._rows):
+                names.append(name)
+        return [*names, "time_down"]
+
+    def targets(self) -> Grid | None:
+        """The worst start for each target, if the runs differ in both and any does harm."""
+        axes = Axes(self._ranking, self._asset)
+        harmful = [
+            it for it, runs in axes.targets.items() if any(map(self._may_harm, runs.values()))
+        ]
+        if len(axes.starts) < 2 or len(axes.targets) < 2 or not harmful:
+            return None
+        groups = [axes.targets[it] for it in harmful[:SHOWN]]
+        others = {
+            "Further targets with harm": harmful[SHOWN:],
+            f"{self._ranking.metric.label.capitalize()} is zero for": [
+                it for it in axes.targets if it not in harmful
+            ],
+        }
+        return self._worst_of_each(
+            "The worst start for each target",
+            [list(it.values()) for it in groups],
+            [("target", *harmful[:SHOWN]), ("start", *(next(iter(it)) for it in groups))],
+            [f"{head}: {fit_names(it, NAMES_WIDTH, MORE)}" for head, it in others.items() if it],
+        )
+
+    def alternatives(self) -> Grid | None:
+        """The worst outage for each value of the settings that vary besides target and start."""
+        labelled = cases(self._ranking)
+        groups: dict[str, list[Row]] = {case.alternative: [] for case in labelled.values()}
+        for row in self._rows:
+            groups[labelled[row.point].alternative].append(row)
+        rows = [runs[0] for runs in groups.values()]
+        first = labelled[rows[0].point]
+        if len(groups) < 2 or not (first.target or first.start):
+            return None
+        columns: list[Column] = [
+            (name, *(self._labels[row.point][place] for row in rows))
+            for place, name in other_settings(self._ranking).items()
+        ]
+        worst = [labelled[row.point] if self._may_harm(row) else None for row in rows]
+        if first.target:
+            columns.append(("target", *(case.target if case else "-" for case in worst)))
+        if first.start:
+            columns.append(("start", *(case.start if case else "-" for case in worst)))
+        title = "The worst case with each setting"
+        notes = [*self._verdicts(), *self._mildest(groups)]
+        return self._worst_of_each(title, list(groups.values()), columns, notes)
+
+    def _verdicts(self) -> Iterator[str]:
+        """Yield the verdicts on total harm. They cover all assets, so only the first has them."""
+        if self._asset != self._ranking.assets[0]:
+            return
+        settings = compare_settings(self._ranking)
+        money = self._rows[0].money
+        for setting in settings[1:]:
+            yield " ".join(verdict_on(setting, settings[0], money))
+        yield from losses_without_outage(settings, money)
+
+    def anyway(self) -> list[str]:
+        """Sentences on what fails or is late without any outage, unless the verdicts have them."""
+        ranking, money = self._ranking, self._rows[0].money
+        if settings := compare_settings(ranking):
+            return [] if self.alternatives() else list(losses_without_outage(settings, money))
+        is_mean = len(by_sample(ranking, ranking.rows)) > 1
+        losses = losses_anyway(without_outage(ranking, ranking.rows), money, is_mean=is_mean)
+        return [losses] if losses else []
+
+    def _mildest(self, groups: dict[str, list[Row]]) -> Iterator[str]:
+        """Without money, yield a sentence on the settings whose worst case is certainly mildest."""
+        ranking = self._ranking
+        if ranking.is_money or ranking.outage(ranking.rows[0]).day:
+            return
+        if not ranking.is_complete or not all(map(self._is_exact, ranking.rows)):
+            return
+        worst = {name: self._value(runs[0]) or 0 for name, runs in groups.items()}
+        mildest = max(worst.values()) if ranking.metric.lower_is_worse else min(worst.values())
+        best = [name for name in worst if worst[name] == mildest]
+        if len(best) == len(worst):
+            yield f"By {ranking.figure}, the worst case is the same with each setting."
+        else:
+            yield f"By {ranking.figure}, the worst case is mildest with {' or '.join(best)}."
+
+    def _worst_of_each(
+        self, title: str, groups: Sequence[list[Row]], names: list[Column], notes: list[str]
+    ) -> Grid:
+        ranking, rows = self._ranking, [runs[0] for runs in groups]
+        shown = [*HARM] if ranking.figure == BY_MONEY else [ranking.figure]
+        figures = self._figures(rows, [*shown, *[STILL_OPEN] * ranking.is_money])
+        # The harm of a fixed fault, or of the market itself, would make every run look harmful.
+        if ranking.is_money and ranking.metric.needs_baseline and not ranking.fixed_faults:
+            figures.append(("harmful runs", *map(self._harmful, groups)))
+        return Grid(title + self._unit, rows, names, [*figures, *self._methods(rows)], notes)
+
+    def _harmful(self, runs: Sequence[Row]) -> str:
+        count = sum(bool(self._value(it)) for it in runs)
+        return f"{'>=' * (count < sum(map(self._may_harm, runs)))}{count} of {len(runs)}"
+
+    def _title(self) -> str:
+        ranking = self._ranking
+        runs, figure = plural(len(ranking.rows), "run"), ranking.figure
+        if not ranking.is_money:
+            return (
+                f"The {'lowest' if ranking.metric.lower_is_worse else 'highest'} {figure} of {runs}"
+            )
+        if any(map(self._may_harm, ranking.rows)):
+            return f"The worst of {runs} by {ranking.metric.label}{self._unit}"
+        where = f"all {runs}" if ranking.rows[1:] else "the only run"
+        zero = f"{ranking.metric.label.capitalize()} is zero in {where}"
+        return f"{zero}; the worst by the other figures{self._unit}"
+
+    def _settings(self, rows: Sequence[Row]) -> list[Column]:
+        paths = [setting.partition("=")[0] for setting in rows[0].point]
+        heads = list(map(noun, paths))
+        if len(set(heads)) < len(heads):
+            heads = list(map(self._ranking.settings.name, paths))
+        return list(zip(heads, *(self._labels[it.point] for it in rows), strict=True))
+
+    def _figures(self, rows: Sequence[Row], names: Sequence[str]) -> list[Column]:
+        columns: list[Column] = []
+        for name in dict.fromkeys(names):
+            if name == STILL_OPEN:
+                amounts = [row.money.impact(self._asset).still_open for row in rows]
+                if any(amounts):
+                    columns.append(("still open", *map(self._number, amounts)))
+                continue
+            columns.append(
+                (METRICS[name].heading or name, *(self._cell(row, name) for row in rows))
+            )
+            if name == HELD_UP:
+                # The amount alone would make a hold-up of a minute look like one of a day.
+                lengths = (row.money.settled_within(self._asset) for row in rows)
+                columns.append(("settled within", *lengths))
+        return columns
+
+    def _cell(self, row: Row, name: str) -> str:
+        figure = row.figure(name, self._asset)
+        if figure is None:
+            return "-"
+        if figure.metric.unit != "money":
+            return figure.shown(">=")
+        number = self._number(figure.value)
+        if figure.at_least:
+            return f">={number}" if number[0].isdecimal() else ">0"
+        return number
+
+    def _number(self, minor: int) -> str:
+        return self._scale.number(minor) if minor else "0"
+
+    def _methods(self, rows: Sequence[Row]) -> Iterator[Column]:
+        if self._ranking.is_screened:
+            yield ("run", *("screened" if it.is_screened else "full" for it in rows))
+
+    def _value(self, row: Row) -> int | None:
+        return self._ranking.value(row, self._asset)
+
+    def _is_exact(self, row: Row) -> bool:
+        return self._value(row) is not None and not self._ranking.is_lower_bound(row, self._asset)
+
+    def _may_harm(self, row: Row) -> bool:
+        return not self._ranking.is_money or bool(self._value(row)) or not self._is_exact(row)

@@ -1,0 +1,191 @@
+"""The findings of a stress test, from which the terminal, the page and JSON are rendered.
+
+Amounts are in minor units of their section's asset, and lengths of time in microseconds.
+"""
+
+from __future__ import annotations
+
+from datetime import datetime
+
+import msgspec
+
+from chainsim.results.money.queued import Queued
+from chainsim.results.money.remedy import Harm
+from chainsim.results.money.summary.setback_values import Setback
+from chainsim.results.money.summary.values import HoldUp
+from chainsim.studies.planning.variation import Point
+from chainsim.studies.stress.findings.remedies import Setting
+
+
+class Outage(msgspec.Struct, frozen=True, kw_only=True):
+    """One run of the test, and its harm in one asset. An unknown figure is None."""
+
+    target: str
+    """The name of the city or institution."""
+    is_city: bool
+    start: datetime | None
+    when: str
+    """The label of the start: with the date in a test of several days, and with any sample."""
+    point: Point
+    seed: int
+    is_confirmed: bool
+    value: int | None
+    """The figure that ranks the test."""
+    at_least: bool
+    hold_up: HoldUp | None
+    value_failed: int | None
+    value_late: int | None
+    halt_us: int
+    is_pair: bool = False
+    is_beyond_budget: bool = False
+    """Whether the search left out starts of this target, whose worst harm may thus be larger."""
+    is_brief: bool = False
+    """Whether value is held up, but all of it for less than a minute."""
+    is_entry_node: bool = False
+    cut_off_by: str = ""
+    """The story's clause on the halt, if the ledger worked but no party could reach it."""
+    has_moves: bool = False
+    """Whether a server or a party resumed at a standby site; False unless confirmed."""
+    move_ends_halt: bool = False
+    """Whether such a move ended the longest halt."""
+    doubled_us: int = 0
+    """The part of that halt in which a quorum was back, but waited for a doubled time-out."""
+    is_software: bool = False
+    """Whether the target is all validators together."""
+
+
+class Quorum(msgspec.Struct, frozen=True):
+    """The numbers of validators that the ledger has, that it needs, and that an outage hits."""
+
+    total: int
+    needed: int
+    lost: int
+
+
+class LargestHoldUp(msgspec.Struct, frozen=True, kw_only=True):
+    """The outage with the highest ``value_held_up``, unless all its waits last under a minute."""
+
+    outage: Outage
+    quorum: Quorum
+    setbacks: tuple[Setback, ...]
+    """All that the outage delayed or made fail; empty unless it is confirmed."""
+    equals: tuple[str, ...]
+    """The other targets whose outage holds up as much, to within 1 %."""
+    institution: Outage | None
+    """If the target is a city or a pair, the largest hold-up by a single institution."""
+
+
+class LargestFailure(msgspec.Struct, frozen=True, kw_only=True):
+    """The outage with the highest ``value_failed``."""
+
+    outage: Outage
+    setbacks: tuple[Setback, ...]
+    """The failed settlements, the largest value first; empty unless the outage is confirmed."""
+    failing_outages: int
+    are_all_at_auctions: bool
+    """Whether each failing outage overlaps an auction's bidding or settlement."""
+    equals: tuple[str, ...] = ()
+    """The other targets whose outage makes as much fail, to within 1 %."""
+
+
+class LateFinish(msgspec.Struct, frozen=True, kw_only=True):
+    """An outage after which settlement went on past the close."""
+
+    outage: Outage
+    value: int
+    late_us: int
+    """Rounded to whole minutes, like ``finish``."""
+    finish: datetime
+    outlasts_close: bool
+    """Whether the outage itself lasted until the close."""
+
+
+class Section(msgspec.Struct, frozen=True, kw_only=True):
+    """The findings in one asset under the first setting; None where no outage does that harm."""
+
+    asset: str
+    worst: Outage | None
+    """The worst outage by the figure that ranks the test."""
+    hold_up: LargestHoldUp | None
+    failure: LargestFailure | None
+    finish: LateFinish | None
+    """The outage after which settlement went on for longest."""
+    overrun: LateFinish | None
+    """The outage in which most value settles after the close. It often starts earlier."""
+    targets: tuple[Outage, ...]
+    """The worst outage of each target, the worst first."""
+    critical: dict[str, str | None]
+    """With several days or seeds, the worst target of each; None if nothing harms it."""
+    has_brief_hold_ups: bool = False
+    """Whether any outage holds up value only for less than a minute, and so gets no finding."""
+    failures: tuple[Outage, ...] = ()
+    """The largest failure of each target that has any, on whichever day; the largest first."""
+
+
+class Remedy(msgspec.Struct, frozen=True, kw_only=True):
+    """A setting's total harm, and its worst cases in the asset of the first section."""
+
+    setting: Setting
+    hold_up: Outage | None
+    failure: Outage | None
+    is_beyond_budget: bool = False
+    """Whether the search left out starts under this setting, so that more may fail."""
+
+
+class Scope(msgspec.Struct, frozen=True, kw_only=True):
+    """The targets and starts that were tested under the first setting."""
+
+    outages: int
+    peaks: int
+    """The number of those outages whose start the search has added to the common starts."""
+    cities: int
+    institutions: int
+    starts: int
+    """The number of common starts in one sample."""
+    days: int
+    samples: int
+    """The number of combinations of a varied day and a seed."""
+    length_us: int | None
+    """None unless all runs take a varied target down for the same time."""
+    moves_outage: bool
+    """False if ``run --vary --rank`` varies neither a fault's target nor its start."""
+    hours: str | None
+    has_real_days: bool
+    pairs: int = 0
+    """The number of targets that are two institutions together."""
+    starts_tried: int = 0
+    """The number of starts among which the search has chosen the added ones."""
+    has_equal_seeds: bool = False
+    """Whether several seeds replay the same business, and so count as one sample."""
+    beyond_budget: tuple[str, ...] = ()
+    """The targets with starts that the search could not afford. If there are any, the largest
+    failure is a lower bound."""
+    held_up_after_us: int | None = None
+    """The scenario's ``calendar.held_up_after``, if it has one."""
+    entry_nodes: int = 0
+    """The number of the ``institutions`` that are entry nodes."""
+    has_software: bool = False
+    """Whether one target is all validators together."""
+    hits_standbys: bool = False
+    """Whether the outage of any target includes its standby sites."""
+
+
+class Findings(msgspec.Struct, frozen=True, kw_only=True):
+    """All that a stress test concludes."""
+
+    ranked_by: str
+    is_complete: bool
+    scope: Scope
+    without_outage: Harm
+    """The mean over the samples; empty if it is unknown, or nothing is due."""
+    halted_by: tuple[str, ...]
+    """The targets whose outage halts the ledger, the longest halt first."""
+    longest_halt_us: int
+    sections: tuple[Section, ...]
+    """One for the home currency and for each asset without a rate to it, if they come to harm."""
+    remedies: tuple[Remedy, ...]
+    """The compared settings, beginning with the reference; empty if there is only one."""
+    queued_without_outage: tuple[Queued, ...] = ()
+    """The value that waits for cash on a day without an outage, as the mean over the samples."""
+    halts_us: tuple[int, ...] = ()
+    """The longest halt of each target in ``halted_by``."""

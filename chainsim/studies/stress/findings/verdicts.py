@@ -1,0 +1,222 @@
+"""Puts the comparison of settings into words."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.results.money import remedy
+from chainsim.results.money.remedy import Harm, Judgement, Shift
+from chainsim.studies.planning.money import Money
+from chainsim.studies.stress.findings.remedies import HALT_US, Setting
+from chainsim.support.text.prose import first_few, listed, sentences
+from chainsim.support.text.quantities import long_duration, plural
+
+EFFECTS: Final[dict[remedy.Figure, str]] = {
+    "value_escaped": "{size} {money} escapes an order",
+    "value_unsettled": "{size} {money} fails",
+    "mean_delay": "{money} waits {size}",
+    "value_settled_late": "{size} {money} settles late",
+    "overnight_credit": "{size} credit stays overnight",
+}
+"""The phrase for each changed figure. The first that applies sums up a change. Delay comes before
+late value, which jumps by a whole payment when an outage ends a moment later."""
+_EFFECTIVE: Final = ("helps", "worse", "trade-off")
+
+
+def verdict_on(
+    setting: Setting, first: Setting, money: Money, *, is_brief: bool = False, results: str = ""
+) -> tuple[str, str]:
+    """A sentence with the verdict on a setting, and those with its reasons. ``money`` is that of
+    any run, and formats the amounts. Brief reasons keep the warnings, but not the averages.
+    ``results`` is a further clause on the tested outages."""
+    judgement = setting.judgement
+    assert judgement is not None
+    verdict, *reasons = remedy.clauses(judgement, money.spoken, setting.change)
+    if setting.is_interrupted:
+        return sentences([verdict]), sentences(
+            ["the test was interrupted, and a verdict needs all its runs", results]
+        )
+    if not setting.outages:
+        return sentences([verdict]), sentences(["the settings have no start in common", results])
+
+    has_effect = judgement.verdict in _EFFECTIVE
+    normal_day, in_outages = setting.on_normal_day, setting.in_outages
+    assert normal_day is not None
+    assert in_outages is not None
+    changes_normal_day = normal_day.verdict in _EFFECTIVE
+    if judgement.verdict == normal_day.verdict == "helps" and in_outages.verdict == "no-difference":
+        verdict += " on a normal day, but not against outages"
+    # "Helped" alone would let a reader believe that all harm is gone.
+    verdict += _gain_and_rest(judgement, setting.mean)
+    if has_effect and is_brief:
+        reasons = [remedy.ALL_REPAID] if judgement.repays_credit else []
+    elif changes_normal_day and not is_brief:
+        remarks = replace(judgement, improved=(), worsened=())
+        reasons = [
+            f"on a day without an outage, {_shifts(normal_day, money)}",
+            _effect_in_outages(in_outages, money),
+            *remedy.clauses(remarks, money.spoken)[1:],
+        ]
+    elif has_effect:
+        if setting.outages > 1:
+            reasons[0] = f"{_scope(first, setting)}, {reasons[0]}"
+        if normal_day.verdict == "no-difference":
+            reasons.insert(0, "it changes nothing on a day without an outage")
+    if has_effect and judgement.improved and not is_brief:
+        reasons += _caveat(min(judgement.improved, key=_importance))
+    reasons += _halts(first, setting)
+    # An average can hide that one outage has become worse, and it doesn't say which.
+    if rise := setting.largest_rise:
+        outage = " from ".join(filter(None, (rise.target, rise.start)))
+        amount = money.spoken(rise.value, rise.asset)
+        reasons.append(f"an outage of {outage} now leaves {amount} more unsettled")
+    reasons += [*_other_business(first, setting, money), results]
+    if setting.favours_redundancy:  # last, or else a figure would read as one for the software
+        reasons.append("standby sites and more validators don't help if the software fails")
+    return sentences([verdict, _lost_safety(first, setting)]), sentences(reasons)
+
+
+def _caveat(gain: Shift) -> Iterator[str]:
+    """Yield the reason why the size of the main gain is not exact, if it isn't."""
+    if _depends_on_duration(gain):
+        yield (
+            "what never settles counts as waiting until the run ends, so the percentage depends "
+            "on the scenario's duration"
+        )
+
+
+def _scope(first: Setting, setting: Setting) -> str:
+    scope = "on average over the same outages"
+    if any(harm.value_unsettled for harm in (*first.without_outage, *setting.without_outage)):
+        scope += ", and counting what fails anyway"
+    return scope
+
+
+def _shifts(judgement: Judgement, money: Money) -> str:
+    """The figures that a judgement found changed, in one clause."""
+    bare = Judgement(
+        verdict="helps",
+        improved=judgement.improved,
+        worsened=judgement.worsened,
+        assets=judgement.assets,
+    )
+    return listed(remedy.clauses(bare, money.spoken)[1:])
+
+
+def _effect_in_outages(judgement: Judgement, money: Money) -> str:
+    if judgement.verdict == "no-difference":
+        return "an outage adds the same harm under both settings"
+    if judgement.verdict == "unknown":
+        return "it is unknown whether an outage adds more harm or less"
+    return f"of the harm that an outage adds to that on average, {_shifts(judgement, money)}"
+
+
+def _lost_safety(before: Setting, after: Setting) -> str:
+    """No outage tests dishonesty, so a setting that gives up this protection would look free."""
+    old, new = before.dishonest_validators, after.dishonest_validators
+    if old is None or new is None or new >= old:
+        return ""
+    tolerated = plural(new, "dishonest validator") if new else "no dishonest validator"
+    return (
+        f"but the ledger then tolerates {tolerated} instead of {old}, a risk that this test omits"
+    )
+
+
+def _importance(shift: Shift) -> tuple[bool, int]:
+    return shift.is_urgent, list(EFFECTS).index(shift.figure)
+
+
+def _percent_less(gain: Shift) -> int:
+    """The size of a gain. It is 100 only if no harm remains."""
+    return min(99, round(100 * (1 - gain.after / gain.before))) if gain.after else 100
+
+
+def _depends_on_duration(shift: Shift) -> bool:
+    """Whether a mean delay includes value that never settles, which counts until the run ends."""
+    return shift.figure == "mean_delay" and (shift.before_at_least or shift.after_at_least)
+
+
+def rank_of_gain(judgement: Judgement) -> tuple[bool, int, int, int]:
+    """A key that sorts helpful changes by their main gain, the best first."""
+    gain = min(judgement.improved, key=_importance)
+    return *_importance(gain), judgement.assets.index(gain.asset), -_percent_less(gain)
+
+
+def _main_effect(shifts: Sequence[Shift], judgement: Judgement) -> str:
+    shift = min(shifts, key=_importance)
+    if shift.after > shift.before:
+        size = "longer" if shift.figure == "mean_delay" else "more"
+    elif shift.after or shift.figure == "mean_delay":
+        about = "about " if _depends_on_duration(shift) else ""
+        size = f"{about}{_percent_less(shift)} % less"
+    else:
+        size = "no"
+    money = "urgent money" if shift.is_urgent else "money"
+    phrase = EFFECTS[shift.figure].format(size=size, money=money)
+    if shift.after or shift.figure == "mean_delay":  # the worst outage may have changed far less
+        phrase += " on average"
+    return f"{phrase} in {shift.asset}" if len(judgement.assets) > 1 else phrase
+
+
+def _gain_and_rest(judgement: Judgement, harm: Harm) -> str:
+    """The end of a verdict's sentence, on the main gain and on the ``harm`` that remains."""
+    if judgement.verdict == "worse":
+        return f": {_main_effect(judgement.worsened, judgement)}"
+    if judgement.verdict not in ("helps", "trade-off"):
+        return ""
+    gain = _main_effect(judgement.improved, judgement)
+    rest = []
+    if losses := [shift for shift in judgement.worsened if shift.figure != "overnight_credit"]:
+        rest.append(_main_effect(losses, judgement))
+    changed = {shift.figure for shift in (*judgement.improved, *losses) if not shift.is_urgent}
+    if "value_unsettled" not in changed and any(part.value_unsettled for part in harm):
+        rest.append("as much fails")
+    if judgement.overnight:
+        rest.append("banks owe the central bank overnight")
+    return f": {gain}, but {listed(rest)}" if rest else f": {gain}"
+
+
+def _halts(before: Setting, after: Setting) -> Iterator[str]:
+    changes = {
+        "no longer": [name for name in before.halted_by if name not in after.halted_by],
+        "now": [name for name in after.halted_by if name not in before.halted_by],
+        "still": [name for name in after.halted_by if name in before.halted_by],
+    }
+    what = "all settlement" if before.cuts_off_all or after.cuts_off_all else "the ledger"
+    for adverb, names in changes.items():
+        if not names:
+            continue
+        words = f"an outage of {' or '.join(first_few(names))} {adverb} stops {what}"
+        if adverb == "still" and abs(after.longest_halt_us - before.longest_halt_us) >= HALT_US:
+            # A standby site shortens a halt without preventing it.
+            old, new = map(long_duration, (before.longest_halt_us, after.longest_halt_us))
+            words += f", for up to {new} instead of {old}"
+        yield words
+
+
+def _other_business(before: Setting, after: Setting, money: Money) -> Iterator[str]:
+    """A setting may seem to help only because less is to be settled."""
+    due = {harm.asset: harm.value_due for harm in before.without_outage}
+    for harm in after.without_outage:
+        old = due.get(harm.asset, 0)
+        if abs(harm.value_due - old) > remedy.TOLERANCE * old:
+            amounts = [money.spoken(value, harm.asset) for value in (old, harm.value_due)]
+            yield f"the settings differ in the value that is due: {listed(amounts)}"
+
+
+def losses_without_outage(settings: Sequence[Setting], money: Money) -> Iterator[str]:
+    """Yield sentences on what the settings lose anyway, unless that is unknown."""
+    if not all(setting.without_outage for setting in settings):
+        return
+    losses = [
+        remedy.losses(setting.without_outage, money.spoken) or "nothing unsettled or late"
+        for setting in settings
+    ]
+    if len(set(losses)) == 1:
+        yield f"Without any outage, each setting leaves {losses[0]}."
+        return
+    for setting, loss in zip(settings, losses, strict=True):
+        yield f"Without any outage, setting {setting.name} leaves {loss}."

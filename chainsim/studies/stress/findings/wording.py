@@ -1,0 +1,208 @@
+"""Puts the ``Findings`` into the sentences that the terminal and the page share."""
+
+from __future__ import annotations
+
+from collections import ChainMap
+from collections.abc import Iterator
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.results.measured import FORMATS
+from chainsim.results.money.summary.values import HoldUp
+from chainsim.studies.planning.money import Money
+from chainsim.studies.stress.findings.analysis import Analysis
+from chainsim.studies.stress.findings.values import Findings, Outage, Remedy, Section
+from chainsim.studies.stress.ranking import HELD_UP
+from chainsim.support.text.prose import first_few, listed, sentences
+from chainsim.support.text.quantities import long_duration, percent
+from scenarios.metrics import METRICS
+
+ESTIMATE: Final = "~"
+
+
+class Wording:
+    """The sentences on one section of the findings."""
+
+    def __init__(self, findings: Findings, section: Section, money: Money) -> None:
+        """``money`` is that of any run, and formats the amounts."""
+        self.findings: Final = findings
+        self.section: Final = section
+        self.money: Final = money
+        self._metric: Final = METRICS[findings.ranked_by]
+        self.figure_name: Final = self._metric.label or findings.ranked_by
+        self._extreme: Final = "lowest" if self._metric.lower_is_worse else "highest"
+        self.no_outage: Final = "no tested outage" if findings.is_complete else "so far, no outage"
+
+    def amount(self, minor: int | None) -> str:
+        return "unknown" if minor is None else self.money.spoken(minor, self.section.asset)
+
+    def figure(self, outage: Outage) -> str:
+        """An outage's value of the figure that ranks the test."""
+        if outage.value is None or self._metric.unit == "money":
+            text = self.amount(outage.value)
+        else:
+            text = FORMATS[self._metric.unit](outage.value)
+        return f"at least {text}" if outage.at_least else text
+
+    def title(self) -> str:
+        """The main finding, and the largest failure if there is one."""
+        worst = self.section.worst
+        if self.findings.ranked_by == HELD_UP:
+            nothing = f"{self.no_outage} holds up any {self.section.asset}{self.shortest_wait()}"
+            return sentences(self._harms()) or sentences([nothing])
+        if all(outage.value is None for outage in self.section.targets):
+            return sentences([f"{self.figure_name} is unknown", *self._harms()])
+        if worst is None:  # this alone would read as if no outage mattered
+            return sentences([f"{self.no_outage} causes any {self.figure_name}", *self._harms()])
+        if not self.findings.scope.moves_outage:
+            return f"The {self._extreme} {self.figure_name} is {self.figure(worst)}."
+        figure = f"{self.figure_name} is {self._extreme} in {self._outage_of(worst)}"
+        return sentences([f"{figure}: {self.figure(worst)}"])
+
+    def shortest_wait(self) -> str:
+        """The limit that a sentence needs if it denies any hold-up; empty if there is none."""
+        if self.section.has_brief_hold_ups:
+            return " for as long as a minute"
+        after_us = self.findings.scope.held_up_after_us
+        return f" for more than {long_duration(after_us)}" if after_us else ""
+
+    def largest_failure(self, outage: Outage) -> str:
+        """The amount of the largest failure, which a start beyond the budget may exceed."""
+        amount = self.amount(outage.value_failed)
+        return f"at least {amount}" if self.findings.scope.beyond_budget else amount
+
+    def _outage_of(self, outage: Outage) -> str:
+        length_us = self.findings.scope.length_us
+        length = f" that lasts {long_duration(length_us)}" if length_us else ""
+        return f"an outage of {outage.target}{length}"
+
+    def _harms(self) -> Iterator[str]:
+        largest = self.section.hold_up.outage if self.section.hold_up else None
+        if largest and (held := largest.hold_up):
+            words = f"{self._outage_of(largest)} holds up {self._share(held)}"
+            if not held.never_settled:  # otherwise no one length describes it
+                words += f", for {long_duration(held.mean_wait_us)} on average"
+            yield words
+        if failure := self.section.failure:
+            subject = f"an outage of {failure.outage.target}"
+            if largest and failure.outage.target == largest.target:
+                subject = "it" if failure.outage == largest else "at another time, it"
+            yield f"{subject} makes {self.largest_failure(failure.outage)} fail to settle"
+
+    def _share(self, held: HoldUp) -> str:
+        amount = self.amount(held.value_held_up)
+        if (
+            held.carried_over
+            or not held.value_held_up <= held.day_value <= 100 * held.value_held_up
+        ):
+            return amount
+        day = "a" if self.findings.scope.days > 1 else "the"
+        unit = f" in {held.asset}" if len(self.findings.without_outage) > 1 else ""
+        share = percent(held.value_held_up, held.day_value)
+        return f"{amount}, {share} of {day} day's value{unit}"
+
+    def worst_cases(self, remedy: Remedy) -> tuple[str, str]:
+        """Phrases for a setting's largest hold-up and its largest failure."""
+        hold_up = failure = "none" if remedy.setting.without_outage else "unknown"
+        if (outage := remedy.hold_up) and (held := outage.hold_up):
+            wait = f"average wait: {mean_wait(outage)}" if held.mean_wait_us else "never settles"
+            case = f"{outage.target}, {outage.when}; {wait}"
+            hold_up = f"{marked(self.amount(held.value_held_up), outage)} ({case})"
+        if outage := remedy.failure:
+            amount = marked(self.amount(outage.value_failed), outage)
+            if remedy.is_beyond_budget:
+                amount = f"at least {amount}"
+            failure = f"{amount} ({outage.target}, {outage.when})"
+        return hold_up, failure
+
+    def targets(self) -> tuple[list[str], list[list[str]]]:
+        """The headings and lines of a table with each target's worst outage and largest failure."""
+        outages = self.section.targets
+        held = [outage.hold_up.value_held_up for outage in outages if outage.hold_up]
+        is_scaled = bool(held) and self._metric.unit == "money"
+        ranked = [outage.value or 0 for outage in outages if is_scaled]
+        scale = self.money.scale([*held, *ranked], self.section.asset)
+
+        def number(minor: int | None, outage: Outage) -> str:
+            return marked(scale.number(minor) if minor else "0", outage)
+
+        has_own_figure = self.findings.ranked_by != HELD_UP
+        headings = [f"Amounts in {scale.label}" if held else "Target", "worst start"]
+        if has_own_figure:
+            headings.append(self._metric.heading or self.figure_name)
+        if held:
+            headings += ["held up", "average wait", "failed"]
+        failures = {outage.target: outage for outage in self.section.failures}
+        if held and failures:
+            headings.append("largest failure")
+        lines = []
+        for outage in outages:
+            line = [outage.target, outage.when if outage.value or outage.value_failed else "-"]
+            if has_own_figure and is_scaled and outage.value is not None and not outage.at_least:
+                line.append(number(outage.value, outage))
+            elif has_own_figure:
+                line.append(self.figure(outage))
+            if own := outage.hold_up:
+                wait = mean_wait(outage)
+                line += [
+                    number(own.value_held_up, outage),
+                    wait,
+                    number(outage.value_failed, outage),
+                ]
+                if largest := failures.get(outage.target):
+                    line.append(f"{number(largest.value_failed, largest)} ({largest.when})")
+                elif failures:
+                    line.append("-")
+            lines.append(line)
+        return headings, lines
+
+    def samples(self) -> str:
+        """Say whether the days or seeds agree on the most critical target."""
+        return " ".join(filter(None, (self._agreement(), self._equal_seeds())))
+
+    def _equal_seeds(self) -> str:
+        if not self.findings.scope.has_equal_seeds:
+            return ""
+        return (
+            "All seeds replay the same business, so they count as one sample. To see whether the "
+            "findings hold on other days, test the logs of those days."
+        )
+
+    def _agreement(self) -> str:
+        samples: dict[str | None, list[str]] = {}
+        for sample, target in self.section.critical.items():
+            samples.setdefault(target, []).append(sample)
+        if not any(samples) or not self.findings.is_complete:
+            return ""
+        parts = [
+            f"{target or 'none'} ({'; '.join(first_few(own))})" for target, own in samples.items()
+        ]
+        if len(parts) == 1:
+            return f"The most critical target is the same in all samples: {parts[0]}."
+        return f"The most critical target differs between the samples: {listed(first_few(parts))}."
+
+
+def wordings(analysis: Analysis) -> list[Wording]:
+    """The wording of each section."""
+    # A series that only some runs deliver has its unit only in those.
+    units = dict(ChainMap(*(row.money.units for row in analysis.ranking.rows)))
+    money = replace(analysis.rows[0].money, units=units)
+    return [Wording(analysis.findings, section, money) for section in analysis.findings.sections]
+
+
+def marked(amount: str, outage: Outage) -> str:
+    """A table's cell with an amount, which has a sign unless a full run has confirmed it."""
+    is_plain = outage.is_confirmed or amount.startswith("<")  # a bound needs no second sign
+    return amount if is_plain else ESTIMATE + amount
+
+
+def mean_wait(outage: Outage) -> str:
+    """A table's cell on how long an outage's held-up value waited before it settled."""
+    held = outage.hold_up
+    if held is None or not held.value_held_up:
+        return "-"
+    if not held.mean_wait_us:
+        return "never settles"
+    wait = long_duration(held.mean_wait_us)
+    return f"{wait}, or never" if held.never_settled else wait

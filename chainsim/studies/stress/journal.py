@@ -1,0 +1,144 @@
+"""Keeps the finished rows of a stress test, so that it can resume after any interruption."""
+
+from __future__ import annotations
+
+from glob import escape
+from hashlib import sha256
+from itertools import chain, count
+from pathlib import Path
+from typing import Final
+
+import msgspec
+
+from chainsim import __version__
+from chainsim.explore.sweep.journal_file import NAME, JournalFile
+from chainsim.protocols.external.protocol_code import UNKNOWN, running_digest
+from chainsim.studies.planning.variation import Point, Row
+from chainsim.studies.stress.outages.planned import Target
+from chainsim.studies.stress.outages.variants import Variants
+from chainsim.support.exit_codes import writing
+from chainsim.support.text.quantities import plural
+from scenarios.loader import resolved_toml
+from scenarios.users_code import code_in, users_code
+from scenarios.workload.coupons import Coupons
+
+FORMAT: Final = 1
+STARTS: Final = "starts.jsonl"
+"""The file beside the journal that keeps the results of the search."""
+
+
+class Searched(msgspec.Struct, frozen=True):
+    """The result of the search among some targets of one market."""
+
+    settings: Point
+    seed: int
+    targets: tuple[Target, ...]
+    picks: tuple[tuple[Target, int], ...]
+    """The worst starts, each with its target."""
+    sketched: int
+    """The number of starts that were tried."""
+    beyond_budget: tuple[Target, ...] = ()
+    """The targets that have starts which the search could not afford."""
+
+
+class _Header(msgspec.Struct, frozen=True):
+    """All that decides a row, apart from its own settings and seed."""
+
+    format: int
+    version: str
+    inputs: str
+
+
+class Journal:
+    """The screened and the full rows of one test. Raises ``Refused`` if it can't be opened.
+
+    It is only a cache. A resumed test takes the same steps as a new one and looks each row up, so
+    both confirm the same outages, wherever the first attempt stopped.
+    """
+
+    def __init__(self, folder: Path, variants: Variants, *, resume: bool) -> None:
+        """If ``folder`` has a test of other inputs, the journal takes a numbered one beside it."""
+        names = code_in(variants.scenarios.values())
+        code = {name: running_digest(name) for name in names}
+        resume = resume and UNKNOWN not in code.values()
+        header = _Header(FORMAT, __version__, _digest(variants, code))
+        self._rows: Final[dict[tuple[Point, int, bool], Row]] = {}
+        self._searches: Final[list[Searched]] = []
+        with writing(folder):
+            self.folder: Final = _own_folder(folder, header)
+            self._file: Final = JournalFile(self.folder)
+            self._starts: Final = JournalFile(self.folder, STARTS)
+            is_begun = self._file.header(_Header) == header
+            if resume and is_begun:
+                for row in self._file.entries(Row):
+                    self._rows[row.point, row.seed, row.is_screened] = row
+                self._file.resume()
+            else:
+                self._file.restart(header)
+            if resume and is_begun and self._starts.header(_Header) == header:
+                self._searches.extend(self._starts.entries(Searched))
+                self._starts.resume()
+            else:
+                self._starts.restart(header)
+        self.note = ""
+        """A sentence on any earlier test with the same options."""
+        if self.folder != folder and not is_begun:
+            self.note = (
+                "The scenario, one of its files or chainsim's version has changed, so the test "
+                f"starts again in a new folder. The earlier one stays in {folder}."
+            )
+        elif resume and is_begun:
+            self.note = f"The test resumes after {plural(len(self._rows), 'finished run')}."
+        elif resume:
+            self.note = (
+                "No test with these options was begun here, so it starts from the beginning."
+            )
+
+    def row(self, point: Point, seed: int, *, is_screened: bool) -> Row | None:
+        """The row of an earlier attempt, if there is one."""
+        return self._rows.get((point, seed, is_screened))
+
+    def add(self, row: Row) -> None:
+        self._file.append(row)
+
+    def searched(self, settings: Point, seed: int, targets: tuple[Target, ...]) -> Searched | None:
+        """The search of an earlier attempt, if there is one."""
+        for search in self._searches:
+            if (search.settings, search.seed, search.targets) == (settings, seed, targets):
+                return search
+        return None
+
+    def add_search(self, search: Searched) -> None:
+        self._starts.append(search)
+
+    def close(self) -> None:
+        try:
+            self._file.close()
+        finally:
+            self._starts.close()
+
+
+def _own_folder(first: Path, header: _Header) -> Path:
+    """The folder in which this test was begun, or else one that doesn't exist yet."""
+    for journal in sorted(first.parent.glob(f"{escape(first.name)}*/{NAME}")):
+        if JournalFile(journal.parent).header(_Header) == header:
+            return journal.parent
+    numbered = (first.with_name(f"{first.name}-{number}") for number in count(2))
+    return next(folder for folder in chain([first], numbered) if not folder.exists())
+
+
+def _digest(variants: Variants, code: dict[str, str]) -> str:
+    """A hash of one scenario for each setting. A resolved scenario contains its data files, and
+    ``code`` has the digest of each protocol, behaviour and check of the user's."""
+    markets = {}
+    for point, outage in variants.outages.items():
+        markets[outage.settings] = variants.scenarios[point]
+    digest = sha256()
+    for scenario in markets.values():
+        digest.update(resolved_toml(scenario).encode())
+        if any(isinstance(workload, Coupons) for workload in scenario.workload):
+            # Journals without this mark counted the repayment of unissued units as held up.
+            digest.update(b"only issued units")
+        for name in users_code(scenario):
+            digest.update(code[name].encode())
+    return digest.hexdigest()

@@ -1,0 +1,100 @@
+"""The times at which an outage does special harm, and the starts that a grid needs to hit them."""
+
+from __future__ import annotations
+
+import datetime
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Final, NamedTuple
+
+from chainsim.support.text.moments import clock_of
+from scenarios.plan.openings import hours_of
+from scenarios.schema import Scenario
+from scenarios.workload.auction import Auction
+
+_MINUTE_US: Final = 60_000_000
+
+
+class KeyTime(NamedTuple):
+    """A period that an outage must cover to do its worst."""
+
+    from_us: int
+    until_us: int
+
+    def covering_starts(self, length_us: int) -> range:
+        """The starts of the outages that cover it; none if they are too short."""
+        return range(self.until_us - length_us + 1, self.from_us + 1)
+
+
+def _moment(at_us: int) -> KeyTime:
+    # An outage that starts or ends at the very moment only races with it.
+    return KeyTime(at_us - 1, at_us)
+
+
+def bidding_of(auction: Auction) -> KeyTime:
+    """A bid is lost only if its bidder is down from the time of the bid until bidding ends."""
+    return KeyTime(auction.first_bid, auction.closes)
+
+
+def auction_times(scenario: Scenario) -> Iterator[KeyTime]:
+    """Yield the bidding and the settlement of each auction of the run."""
+    for auction in scenario.workload:
+        if isinstance(auction, Auction):
+            for time in (bidding_of(auction), _moment(auction.settles)):
+                if time.until_us <= scenario.duration:
+                    yield time
+
+
+def closes(scenario: Scenario) -> Iterator[KeyTime]:
+    """Yield the close of each day, if the market has opening hours."""
+    if hours := hours_of(scenario):
+        for _, close_us in hours.periods(0, scenario.duration + 1):
+            if close_us <= scenario.duration:
+                yield _moment(close_us)
+
+
+def _cut_offs_us(scenario: Scenario) -> list[int]:
+    """The close of each day, with any extension."""
+    hours = hours_of(scenario)
+    extension_us = scenario.calendar.extension or 0
+    return [hours.extended(us, extension_us) for _, us in closes(scenario)] if hours else []
+
+
+def clear_of_close(scenario: Scenario, start_us: int, length_us: int) -> int:
+    """The start, or a minute earlier if the outage would end exactly at the close or at midnight.
+    Its whole backlog would be late by a second, which any trifle could cure."""
+    end_us = start_us + length_us
+    end = clock_of(scenario).moment(end_us)
+    if end_us in _cut_offs_us(scenario) or (end and end.time() == datetime.time.min):
+        return max(0, start_us - _MINUTE_US)
+    return start_us
+
+
+def between_closes(one: Scenario, other: Scenario, length_us: int) -> Iterator[KeyTime]:
+    """Yield the periods whose outages end after one setting's close, but before the other's.
+    Without such an outage, a later close would seem to make no difference."""
+    for pair in zip(_cut_offs_us(one), _cut_offs_us(other), strict=False):
+        early_us, late_us = sorted(pair)
+        time = KeyTime(min(early_us, late_us - length_us) - _MINUTE_US, early_us + _MINUTE_US)
+        if time.covering_starts(length_us):
+            yield time
+
+
+def with_covering_starts(
+    regular_us: Sequence[int], length_us: int, times: Iterable[KeyTime]
+) -> list[int]:
+    """Add an outage that is centred on each key time which none covers; return all starts."""
+    starts_us = list(regular_us)
+    for time in times:
+        covering = time.covering_starts(length_us)
+        if not covering:
+            # The bidding is longer than the outage. One that just outlasts it loses most bids.
+            first_us = time.until_us - length_us + 1
+            covering = range(first_us, first_us + min(length_us - 1, _MINUTE_US))
+        if not covering or any(at_us in covering for at_us in starts_us):
+            continue
+        start_us = covering[len(covering) // 2]
+        # A whole minute makes a better label. The clock's minutes begin with the first opening.
+        earlier_us = start_us - (start_us - regular_us[0]) % _MINUTE_US
+        whole_us = [us for us in (earlier_us, earlier_us + _MINUTE_US) if us in covering]
+        starts_us.append(max(0, whole_us[0] if whole_us else start_us))
+    return sorted(starts_us)

@@ -1,0 +1,105 @@
+"""One outage of a stress test as a value, and the overrides of a scenario that stand for it."""
+
+from __future__ import annotations
+
+import re
+from datetime import datetime
+from functools import lru_cache
+from typing import Final
+
+import msgspec
+
+from chainsim.studies.planning.variation import MAX_GRID, Point
+from chainsim.studies.stress.outages.ranges import START_PATH, TARGET_PATH, as_value
+from scenarios.plan.owners import ALL_VALIDATORS, OWNER
+from scenarios.syntax.overrides import parse_value
+from scenarios.syntax.toml_writer import inline
+from scenarios.units import parse_duration, parse_start
+
+DAY_PATH: Final = re.compile(r"seed|duration|calendar\.start|workload\[[0-9]+\]\.rows(\.file)?")
+"""The settings that choose another sample of the market's business. They are no remedies."""
+CITY: Final = "city:"
+
+Target = tuple[str, ...]
+"""The selectors that go down together, such as ``("city:nairobi",)`` or a pair of banks."""
+
+
+class PlannedOutage(msgspec.Struct, frozen=True, kw_only=True):
+    """The target, start and settings of one outage in a stress test. In a run of ``run --vary``,
+    a field is empty if the user varies nothing of its kind."""
+
+    target: Target = ()
+    starts: tuple[datetime | int, ...] = ()
+    """The start of each varied fault, as a date and time or in microseconds of the run."""
+    day: Point = ()
+    remedy: Point = ()
+    is_added: bool = False
+    """Whether the search found this start. The starts of the grid are common to all targets."""
+
+    @property
+    def is_city(self) -> bool:
+        return any(selector.startswith(CITY) for selector in self.target)
+
+    @property
+    def is_software(self) -> bool:
+        return self.target == (ALL_VALIDATORS,)
+
+    @property
+    def is_pair(self) -> bool:
+        return len(self.target) == 2 and not self.is_city
+
+    @property
+    def is_institution(self) -> bool:
+        """Whether this is no more than one institution, unlike a city, a pair or all validators."""
+        return len(self.target) <= 1 and not (self.is_city or self.is_software)
+
+    @property
+    def sites(self) -> Point:
+        """The override with which ``chainsim stress`` takes the target's standby sites down too.
+        These share their owner and their software with the first sites."""
+        if self.is_software or any(selector.startswith(OWNER) for selector in self.target):
+            return ("faults[0].sites=both",)
+        return ()
+
+    @property
+    def settings(self) -> Point:
+        """The overrides that make the market."""
+        return self.remedy + self.day
+
+    def point(self) -> Point:
+        """The overrides of an outage of ``chainsim stress``, which has one fault."""
+        (start,) = self.starts
+        assert isinstance(start, datetime), "a stress test has real days"
+        target = f"faults[0].node={as_value(self.target[0])}"
+        if self.target[1:]:
+            target = f"faults[0].nodes={inline(list(self.target))}"
+        return target, f"faults[0].at={start.isoformat()}", *self.settings
+
+
+def path_of(setting: str) -> str:
+    """The path of a ``PATH=VALUE``."""
+    return setting.partition("=")[0]
+
+
+@lru_cache(MAX_GRID)
+def read_outage(point: Point) -> PlannedOutage:
+    """The outage that a user of ``run --vary`` has written as overrides."""
+    target: list[str] = []
+    starts: list[datetime | int] = []
+    day: list[str] = []
+    remedy: list[str] = []
+    for setting in point:
+        path, _, text = setting.partition("=")
+        if TARGET_PATH.fullmatch(path):
+            value = parse_value(text)
+            target += map(str, value) if isinstance(value, list) else [str(value)]
+        elif START_PATH.fullmatch(path):
+            value = parse_value(text)
+            starts.append(parse_start(value) or parse_duration(value))
+        elif DAY_PATH.fullmatch(path):
+            day.append(setting)
+        else:
+            remedy.append(setting)
+    return PlannedOutage(
+        target=tuple(target), starts=tuple(starts), day=tuple(day), remedy=tuple(remedy)
+    )

@@ -1,0 +1,140 @@
+"""The ranges of a stress test: all targets of one kind for a fault, and its starts in steps.
+
+faults[0].node=every:party,every:city
+faults[0].at=every:2h
+faults[0].at=2021-03-04T09:00..2021-03-04T17:00/30m
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator, Sequence
+from typing import Final
+
+from chainsim.studies.planning.variation import require_small_grid
+from chainsim.support.exit_codes import Refused
+from chainsim.support.text.moments import clock_of, parse_time
+from scenarios.errors import did_you_mean
+from scenarios.plan.attackers import client_parties
+from scenarios.plan.clients import active_parties
+from scenarios.plan.newcomers import governance_verbs, newcomers
+from scenarios.plan.openings import hours_of, real_weeks_of
+from scenarios.plan.owners import OWNER, owners
+from scenarios.plan.submissions import plan_of
+from scenarios.schema import Scenario, client_id
+from scenarios.syntax.overrides import parse_value
+from scenarios.syntax.toml_writer import inline
+from scenarios.units import UnitError, parse_duration, show_duration
+from scenarios.validation.placement import missing_cities, occupied_cities
+
+EVERY: Final = "every:"
+TARGET_PATH: Final = re.compile(r"faults\[[0-9]+\]\.nodes?")
+START_PATH: Final = re.compile(r"faults\[[0-9]+\]\.at")
+_PERIOD: Final = re.compile(r"(.+?)\.\.(.+)/(.+)")
+
+
+def _parties(scenario: Scenario) -> list[str]:
+    """The clients of the parties. The members of a crowd have no ids that a fault could name."""
+    active = set(active_parties(scenario, plan_of(scenario)))
+    late = newcomers(scenario)
+    clients = client_parties(scenario) | {party: party for party in late.parties}
+    return [client_id(node, late.nodes) for node, party in clients.items() if party in active]
+
+
+def _validators(scenario: Scenario) -> list[str]:
+    """The first validators, and those that ``admit`` adds."""
+    admitted = (verb.admit for verb in governance_verbs(scenario) if verb.admit)
+    return list(dict.fromkeys((*(seat.id for seat in scenario.validators), *admitted)))
+
+
+def _cities(scenario: Scenario) -> list[str]:
+    """The selector of each city. Raises ``UnitError`` if it is unknown who is there."""
+    if reasons := list(missing_cities(scenario)):
+        raise UnitError("; also, ".join(reasons))
+    return [f"city:{city}" for city in occupied_cities(scenario)]
+
+
+TARGETS: Final[dict[str, Callable[[Scenario], list[str]]]] = {
+    "party": _parties,
+    "validator": _validators,
+    "city": _cities,
+    "owner": lambda scenario: [OWNER + it for it in owners(scenario)],
+}
+"""For each word after ``every:``, the selectors that it stands for."""
+
+
+def is_range(path: str, value: str) -> bool:
+    """Whether a value of a varied setting stands for the targets or the starts of a fault."""
+    if START_PATH.fullmatch(path) and _PERIOD.fullmatch(value):
+        return True
+    return value.startswith(EVERY) and path.startswith("faults[")
+
+
+def expanded(path: str, values: Sequence[str], scenario: Scenario) -> list[str]:
+    """The distinct values of a setting, with each range spelled out. Raises ``Refused``."""
+    found: list[str] = []
+    for value in values:
+        try:
+            found += _spelled_out(path, value, scenario) if is_range(path, value) else [value]
+        except UnitError as error:
+            raise Refused(f"--vary {path}={value}: {error}") from None
+    return list(dict.fromkeys(found))
+
+
+def _spelled_out(path: str, value: str, scenario: Scenario) -> list[str]:
+    if START_PATH.fullmatch(path):
+        clock = clock_of(scenario)
+        moments = ((at_us, clock.moment(at_us)) for at_us in starts_us(value, scenario))
+        return [it.isoformat() if it else show_duration(at_us) for at_us, it in moments]
+    if not TARGET_PATH.fullmatch(path):
+        raise UnitError("only a fault's node, nodes or at can have such a range")
+    if (kind := value.removeprefix(EVERY)) not in TARGETS:
+        listed = ", ".join(EVERY + it for it in TARGETS)
+        raise UnitError(f"expected one of {listed}{did_you_mean(kind, TARGETS)}")
+    selectors = TARGETS[kind](scenario)
+    if path.endswith(".nodes"):
+        return [inline([it]) for it in selectors]
+    return list(map(as_value, selectors))
+
+
+def as_value(selector: str) -> str:
+    """A selector as the value of an override, in quotes if it could be read as a number."""
+    return selector if parse_value(selector) == selector else inline(selector)
+
+
+def starts_us(value: str, scenario: Scenario) -> list[int]:
+    """The starts within opening hours: from each opening on, or from the stated first time."""
+    period = _PERIOD.fullmatch(value)
+    step_us = parse_duration(period[3] if period else value.removeprefix(EVERY))
+    if not step_us:
+        raise UnitError("expected a step above zero")
+    if period is None:
+        first_us, last_us = 0, _last_useful_us(scenario)
+    else:
+        first_us, last_us = (parse_time(it.strip(), scenario) for it in period.group(1, 2))
+        if last_us < first_us:
+            raise UnitError("expected the earlier time first")
+        if last_us > scenario.duration:
+            raise UnitError("the period ends after the run; end it earlier, or raise duration")
+    ranges = [
+        range(from_us + (first_us - from_us) % step_us if period else from_us, until_us, step_us)
+        for from_us, until_us in open_periods(scenario, first_us, last_us + 1)
+    ]
+    require_small_grid([sum(map(len, ranges))])
+    if not any(ranges):
+        raise UnitError("none of these times is within the opening hours of a business day")
+    return [at_us for each in ranges for at_us in each]
+
+
+def _last_useful_us(scenario: Scenario) -> int:
+    """The last moment of a run in real days; otherwise the time of its last planned step."""
+    last_us = scenario.duration - 1
+    if clock_of(scenario).is_real:
+        return last_us
+    return min(last_us, max((step.at_us for step in plan_of(scenario)), default=last_us))
+
+
+def open_periods(scenario: Scenario, from_us: int, until_us: int) -> Iterator[tuple[int, int]]:
+    """Yield the start and the end of each period between two times in which the market is open."""
+    opened = hours_of(scenario) or real_weeks_of(scenario)
+    return opened.periods(from_us, until_us) if opened else iter([(from_us, until_us)])

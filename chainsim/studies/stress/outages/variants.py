@@ -1,0 +1,228 @@
+"""Builds the scenarios of a variation, and decides by which figure their runs are ranked."""
+
+from __future__ import annotations
+
+import re
+from collections import ChainMap
+from collections.abc import Callable, Iterator, Sequence
+from datetime import datetime
+from itertools import product, starmap
+from typing import Final
+
+from chainsim.protocols.external.commands import flag
+from chainsim.runs.baseline import BESIDE, is_comparison
+from chainsim.studies.planning.variation import Point, Row, grid, require_small_grid
+from chainsim.studies.stress.outages.planned import PlannedOutage
+from chainsim.studies.stress.outages.ranges import expanded, is_range
+from chainsim.studies.stress.outages.untried import Gap, untried_starts
+from chainsim.studies.stress.ranking import BY_MONEY, BY_WAIT
+from chainsim.studies.stress.screening.refusals import obstacle_in
+from chainsim.support.exit_codes import Refused
+from chainsim.support.text.quantities import long_duration, plural
+from scenarios.by_hand import as_option
+from scenarios.errors import did_you_mean
+from scenarios.faults.base import Fault
+from scenarios.market.genesis import has_assets
+from scenarios.metrics import METRICS, MONEY_FIGURES
+from scenarios.moved_outages import with_moved_outages
+from scenarios.plan.submissions import plan_of
+from scenarios.schema import Scenario
+
+Varied = Sequence[tuple[str, Sequence[str]]]
+"""The path and the values of each varied setting."""
+
+MINUTE_US: Final = 60_000_000
+LONG_MINUTES: Final = 5
+TRANSACTION_US: Final = 600
+"""The CPU time of a transaction for each validator, on the machine of the manual's benchmarks."""
+
+_NOT_OF_THE_MARKET: Final = re.compile(r"(faults|expect)\b.*", re.DOTALL)
+"""Matches the paths that leave the run without faults as it is."""
+WITHOUT_FAULTS: Final = ("faults=[]", "expect={}")
+"""The overrides under which ranges are read, since the fault may still lack a target or start."""
+_LONG_CRASH: Final = 'faults=[{kind="crash",for="2h"}]'
+NEEDS_FAULT: Final = (
+    "A stress test moves a fault that has `for`, and no `until` or `when`. To replace the "
+    f"scenario's faults with one, add {as_option(_LONG_CRASH)}, and vary both "
+    'faults[0].node and faults[0].at. The kind "isolate" cuts the target off the network.'
+)
+
+
+class Variants:
+    """The validated scenario of each combination of settings."""
+
+    def __init__(
+        self,
+        load: Callable[[Point], Scenario],
+        varied: Varied,
+        rank: str | None = None,
+        *,
+        outages: Sequence[PlannedOutage] = (),
+        reloads: bool = True,
+        on_size: Callable[[Variants], None] = lambda _variants: None,
+        progress: Callable[[int, int], None] = lambda _done, _total: None,
+    ) -> None:
+        """``load`` applies overrides to the user's scenario. Unless it ``reloads``, it is not
+        called for a variant that only moves an outage. Loading them all may take minutes, so
+        ``on_size`` is called once the points and the first scenario are known, and ``progress``
+        with the numbers of loaded and of all scenarios. The ``outages`` of an ``OutageGrid`` take
+        the place of ``varied``. Raises ``Refused``."""
+        self._has_ranges: Final = any(_has_range(*it) for it in varied)
+        self.is_grid: Final = bool(outages)
+        self.is_stress_test: Final = bool(outages) or self._has_ranges
+        self._load: Final = load
+        self._reloads: Final = reloads
+        self.outages: Final = {outage.point(): outage for outage in outages}
+        """The outage of each combination, if they were given as such."""
+        points = list(self.outages or (_points(load, varied) if self._has_ranges else grid(varied)))
+        first = self._first(load, (*points[0], *self._sites(points[0])))
+        if rank is not None:
+            require_figure("--rank", rank, first)
+        default = BY_MONEY if has_assets(first) else BY_WAIT
+        self.figure: Final = rank or (default if self.is_stress_test else None)
+        """The figure by which the runs are ranked; None if they keep their order."""
+        compares = self.is_stress_test or is_comparison(rank or "")
+        self._implied: Final = (BESIDE,) if compares and not first.expect.beside else ()
+        if self._implied:
+            first = load((*points[0], *self._sites(points[0]), *self._implied))
+        self.scenarios: Final = {points[0]: first}
+        self.points: Final = points
+        """The combinations in the user's order, in which one may occur twice."""
+        on_size(self)
+        self._loaded: Final = {(_loading_key(points[0]), self._sites(points[0])): first}
+        for point in points[1:]:
+            progress(len(self.scenarios), len(points))
+            self._build(point)
+
+    def add(self, outage: PlannedOutage) -> Point:
+        """Build the scenario of a further outage, and return its overrides."""
+        point = outage.point()
+        if point not in self.scenarios:
+            self.outages[point] = outage
+            self._build(point)
+        return point
+
+    def _build(self, point: Point) -> None:
+        settings = market_settings(point)
+        sites = self._sites(point)
+        key = _loading_key(point), sites
+        like = None if self._reloads else self._loaded.get(key)
+        moved = like and with_moved_outages(like, [it for it in point if it not in settings])
+        self.scenarios[point] = moved or self._load((*point, *sites, *self._implied))
+        self._loaded.setdefault(key, self.scenarios[point])
+
+    def _sites(self, point: Point) -> Point:
+        """The overrides that follow from a grid's target. They are not part of its combination,
+        since all combinations must have the same settings."""
+        return self.outages[point].sites if point in self.outages else ()
+
+    def _first(self, load: Callable[[Point], Scenario], point: Point) -> Scenario:
+        try:
+            return load(point)
+        except Refused as error:
+            raise Refused(f"{error}\n{NEEDS_FAULT}") if self._has_ranges else error from None
+
+    @property
+    def fixed_faults(self) -> int:
+        """The number of faults that no setting varies, if another fault is varied."""
+        paths = {it.partition("=")[0].partition(".")[0] for it in self.points[0]}
+        count = len(self.scenarios[self.points[0]].faults)
+        varied = sum(f"faults[{index}]" in paths for index in range(count))
+        return count - varied if varied else 0
+
+    @property
+    def untried(self) -> dict[Gap, datetime]:
+        """The costly starts that the varied outages leave out in some market."""
+        if self.is_grid:  # it has added them
+            return {}
+        markets: dict[Point, tuple[Scenario, list[Fault]]] = {}
+        for point, scenario in self.scenarios.items():
+            paths = {setting.partition("=")[0] for setting in point}
+            _, outages = markets.setdefault(market_settings(point), (scenario, []))
+            outages += (
+                fault
+                for index, fault in enumerate(scenario.faults)
+                if f"faults[{index}].at" in paths
+            )
+        return dict(ChainMap(*starmap(untried_starts, markets.values())))
+
+    def long_run_warning(self, seeds: int, jobs: int, *, may_screen: bool = True) -> str:
+        """A warning if the transactions of a stress test take long to run in full; else empty."""
+        first, runs = self.scenarios[self.points[0]], len(self.points) * seeds
+        count = len(plan_of(first)) if self.is_stress_test else 0
+        minutes = runs * count * len(first.validators) * TRANSACTION_US // jobs // MINUTE_US
+        if minutes < LONG_MINUTES:
+            return ""
+        text = (
+            f"{plural(runs, 'full run')} of {count:,} transactions may take "
+            f"{long_duration(minutes * MINUTE_US)} or more"
+        )
+        if not may_screen or self.figure not in MONEY_FIGURES or obstacle_in(first):
+            return text
+        return f"{text}; --screen (screen=True in Python) runs only the worst in full"
+
+    def command(
+        self,
+        start: str,
+        fixed: Sequence[str],
+        row: Row,
+        *,
+        seeded: bool,
+        complete: Callable[[Point], Point] = tuple,
+    ) -> str:
+        """The command line that repeats one run. ``start`` ends with the scenario's name, and
+        ``fixed`` are the overrides of all runs. ``complete`` turns a combination into overrides."""
+        overrides = (*fixed, *complete(row.point), *self._sites(row.point), *self._implied)
+        settings = map(as_option, overrides)
+        words = " ".join((start, *settings, *[f"--seed {row.seed}"] * seeded))
+        return words + flag(self.scenarios[row.point].consensus.protocol)
+
+
+def business_of(market: Scenario) -> list[tuple[int, bytes]]:
+    """The times and transactions of the plan, without the routine with which a day begins."""
+    routine = ("DAY_OPEN", "FX_FIX")
+    return [(step.at_us, step.operation) for step in plan_of(market) if step.type not in routine]
+
+
+def market_settings(point: Point) -> Point:
+    """The overrides of a combination that also change the run without faults."""
+    return tuple(setting for setting in point if not _NOT_OF_THE_MARKET.fullmatch(setting))
+
+
+def _loading_key(point: Point) -> tuple[Point, bool]:
+    """Equal for the combinations that can share one loaded scenario. The first that selects a city
+    is loaded too, since only that gives the warnings about cities."""
+    return market_settings(point), any("city:" in setting for setting in point)
+
+
+def require_figure(option: str, name: str, scenario: Scenario) -> None:
+    """Raise ``Refused`` unless runs of the scenario can be ranked by the figure ``name``."""
+    if name not in METRICS:
+        hint = did_you_mean(name, METRICS)
+        hint = hint or "; docs/reference/figures.md lists them"
+        raise Refused(f'{option}: there is no metric "{name}"{hint}')
+    if name in MONEY_FIGURES and not has_assets(scenario):
+        raise Refused(f"{option}: {scenario.name} has no assets; try {option} {BY_WAIT}")
+
+
+def _has_range(path: str, values: Sequence[str]) -> bool:
+    return any(is_range(path, it) for it in values)
+
+
+def _points(load: Callable[[Point], Scenario], varied: Varied) -> Iterator[Point]:
+    """Yield all combinations. Other settings may change what a range stands for, as the number of
+    validators does, so it is spelled out for each of their combinations."""
+    others = [it for it in varied if not _NOT_OF_THE_MARKET.fullmatch(it[0])]
+    require_small_grid(len(values) for _, values in others)
+    count = 0
+    for chosen in product(*(values for _, values in others)):
+        fixed = dict(zip((path for path, _ in others), chosen, strict=True))
+        base = load((*(f"{path}={value}" for path, value in fixed.items()), *WITHOUT_FAULTS))
+        points = grid(
+            [
+                (path, [fixed[path]] if path in fixed else expanded(path, values, base))
+                for path, values in varied
+            ]
+        )
+        require_small_grid([count := count + len(points)])
+        yield from points

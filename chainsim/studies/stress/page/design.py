@@ -1,0 +1,90 @@
+"""Describes the entry nodes and standby sites of the market that was tested."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from chainsim.results.story.names import city_name, own_system
+from chainsim.results.story.setting_values import standby_site
+from chainsim.results.story.settings import Settings
+from chainsim.studies.stress.findings.reasons import MAX_NAMES
+from chainsim.support.text.prose import listed
+from chainsim.support.text.quantities import long_duration, plural
+from scenarios.places.sites import NEAREST, entry_nodes, party_standbys
+from scenarios.places.standby_spec import Standby
+from scenarios.plan.clients import active_parties
+from scenarios.plan.submissions import plan_of
+from scenarios.schema import Scenario, ledger_nodes
+
+MAX_CLAUSES: Final = 2
+"""The number of different standby sites, and of routes, that the first sheet describes."""
+
+
+class Design:
+    """Clauses on one scenario: ``brief`` for the first sheet, ``full`` with every name."""
+
+    def __init__(self, scenario: Scenario, settings: Settings) -> None:
+        self._scenario: Final = scenario
+        self._settings: Final = settings
+        self._parties: Final = active_parties(scenario, plan_of(scenario))
+        standbys, routes = self._standbys(), self._routes()
+        self.full: Final = [
+            *(_clause(names, "has", "have", site) for site, names in standbys.items()),
+            *(_clause(names, "sends", "send", route) for route, names in routes.items()),
+        ]
+        self.brief: Final = [
+            *_brief(standbys, "system", ("has", "have"), "standby sites"),
+            *_brief(routes, "participant", ("sends", "send"), "through entry nodes"),
+        ]
+
+    def _standbys(self) -> dict[str, list[str]]:
+        """The servers and the parties' own systems, by the phrase for their standby site."""
+        name = self._settings.node
+        holders: list[tuple[str, Standby | None]] = []
+        for node in ledger_nodes(self._scenario):
+            holders.append((f"{name(node.id)}'s server", node.second_site))
+        of_parties = party_standbys(self._scenario)
+        holders += [(own_system(name(party)), of_parties.get(party)) for party in self._parties]
+        groups: dict[str, list[str]] = {}
+        for holder, standby in holders:
+            if standby:
+                site = standby_site(city_name(standby.city), long_duration(standby.after))
+                groups.setdefault(site, []).append(holder)
+        return groups
+
+    def _routes(self) -> dict[str, list[str]]:
+        """The parties that have entry nodes, by the phrase for these nodes."""
+        scenario, name = self._scenario, self._settings.node
+        routes = entry_nodes(scenario)
+        is_nearest = scenario.clients is not None and scenario.clients.via == NEAREST
+        cities = {node.id: city_name(node.city) for node in ledger_nodes(scenario)}
+        groups: dict[str, list[str]] = {}
+        for party in self._parties:
+            nodes = [f"{name(node)} in {cities[node]}" for node in routes.of(party)]
+            if not nodes:
+                continue
+            if is_nearest and party not in routes.own:
+                route = "through the nearest node that answers"
+            else:
+                route = f"through the entry node {', or else '.join(nodes)}"
+            groups.setdefault(route, []).append(name(party))
+        return groups
+
+
+def _clause(names: Sequence[str], singular: str, verb: str, rest: str) -> str:
+    return f"{listed(list(names))} {verb if names[1:] else singular} {rest}"
+
+
+def _brief(
+    groups: dict[str, list[str]], noun: str, verbs: tuple[str, str], summary: str
+) -> Iterator[str]:
+    """Yield a clause for each group, or one ``summary`` for many. Many names are counted."""
+    if len(groups) > MAX_CLAUSES:
+        yield f"{plural(sum(map(len, groups.values())), noun)} {verbs[1]} {summary}"
+        return
+    for phrase, names in groups.items():
+        if len(names) > MAX_NAMES:
+            yield f"{plural(len(names), noun)} {verbs[1]} {phrase}"
+        else:
+            yield _clause(names, *verbs, phrase)

@@ -1,0 +1,187 @@
+"""The grid of the first sheet: the worst targets at each start of the worst day, and the worst
+outage and the largest failure of each on any day. The terminal shows these extremes too."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from math import ceil
+from typing import Final, NamedTuple
+
+from chainsim.studies.planning.variation import Row
+from chainsim.studies.stress.findings.analysis import Analysis
+from chainsim.studies.stress.findings.values import Outage
+from chainsim.studies.stress.findings.wording import ESTIMATE, Wording, marked, mean_wait
+from chainsim.studies.stress.ranking import HELD_UP
+from chainsim.support.text.quantities import plural
+
+MAX_COLUMNS: Final = 12
+
+
+class Cell(NamedTuple):
+    """The worst of one target's outages in a column."""
+
+    number: str
+    shade: int = 0
+    """The value in per cent of the grid's worst."""
+    failed: str = ""
+    start: str = ""
+    """Set if the column has no common start."""
+    is_brief: bool = False
+    """Whether the amount waited for less than a minute."""
+
+
+class Line(NamedTuple):
+    """One target's cells on the worst day, and its extremes in the whole test."""
+
+    target: str
+    name: str
+    """The target with its kind, if that is a city or an entry node."""
+    cells: list[Cell]
+    worst: Cell
+    wait: str
+    """The mean wait in the ``worst`` outage."""
+    failure: Cell
+
+
+class Grid:
+    """At most ``max_lines`` targets, with a caption and a sentence on all others."""
+
+    def __init__(self, analysis: Analysis, wording: Wording, max_lines: int) -> None:
+        self._wording: Final = wording
+        self._metric: Final = analysis.ranking.metric
+        ranking, section, scope = analysis.ranking, wording.section, analysis.findings.scope
+        self._failures: Final = {outage.target: outage for outage in section.failures}
+        self.shows_waits: Final = ranking.figure == HELD_UP
+        self.shows_failures: Final = bool(self._failures)
+        worst = section.targets[0]
+        self.day = self.weekday = ""
+        """The long and the short name of the worst day, if the test has several."""
+        if scope.days > 1 and worst.start:
+            self.day = f"{worst.start:%A} {worst.start.day} {worst.start:%B}"
+            self.weekday = f"{worst.start:%a}"
+        self.scope: Final = " on any day" if self.day or section.critical else ""
+        """The end of the headings whose columns cover more than the worst day."""
+        runs = [(row, analysis.outage(row, section.asset)) for row in analysis.rows]
+        self._has_estimates: Final = any(row.is_screened for row, _ in runs)
+        values = [outage.value or 0 for _, outage in runs]
+        self._best: Final = max(values) if self._metric.lower_is_worse else 0
+        self._range: Final = abs((worst.value or 0) - self._best)
+        amounts = [outage.value_failed or 0 for outage in section.failures]
+        if self._metric.unit == "money":
+            amounts += values
+        self._scale: Final = wording.money.scale(amounts, section.asset)
+        self.unit: Final = self._scale.label if amounts else ""
+        """The unit of all amounts; empty if the grid has none."""
+        heading = self._metric.heading or wording.figure_name
+        self.figure_heading: Final = "held up" if self.shows_waits else heading
+
+        worst_day = _day(analysis, analysis.row(worst), worst)
+        common = [
+            (analysis.start_us(row), outage)
+            for row, outage in runs
+            if _day(analysis, row, outage) == worst_day and not ranking.outage(row).is_added
+        ]
+        # More starts than a sheet has room for share their columns.
+        starts_us = sorted({at_us for at_us, _ in common})
+        width = ceil(len(starts_us) / MAX_COLUMNS) or 1
+        self.headings: Final = list(map(analysis.clock(worst.point).time, starts_us[::width]))
+        column_of = {at_us: place // width for place, at_us in enumerate(starts_us)}
+        columns: dict[str, list[list[Outage]]] = {
+            outage.target: [[] for _ in self.headings] for outage in section.targets
+        }
+        for at_us, outage in common:
+            columns[outage.target][column_of[at_us]].append(outage)
+
+        shown = self._chosen(section.targets, max_lines)
+        self.lines: Final = [self._line(outage, columns[outage.target]) for outage in shown]
+        self.rest: Final = self._rest([outage for outage in section.targets if outage not in shown])
+        self.caption: Final = self._caption(width)
+
+    def _badness(self, outage: Outage) -> int:
+        if self.shows_waits and outage.is_brief:  # however large, it ranks below longer harm
+            return 0
+        return -1 if outage.value is None else abs(outage.value - self._best)
+
+    def _chosen(self, targets: Sequence[Outage], max_lines: int) -> list[Outage]:
+        """The head of the ranking, without any harmless targets at its end."""
+        shown = list(targets[:max_lines])
+        while shown and not self._badness(shown[-1]) and shown[-1].target not in self._failures:
+            shown.pop()
+        return shown or list(targets[:max_lines])
+
+    def _line(self, worst: Outage, columns: Sequence[Sequence[Outage]]) -> Line:
+        name = worst.target
+        if worst.is_city:
+            name += " (whole city)"
+        elif worst.is_entry_node:
+            name += " (entry node)"
+        start = worst.when if self._badness(worst) > 0 else ""
+        overall = self._cell([worst])._replace(failed="", start=start)
+        # That nothing fails rests on all outages of the target, not only on the confirmed one.
+        none = f"{ESTIMATE}0" if self._has_estimates else "0"
+        failure = Cell("unknown" if worst.value_failed is None else none)
+        if largest := self._failures.get(worst.target):
+            number = marked(self._scale.number(largest.value_failed or 0), largest)
+            if largest.is_beyond_budget:
+                number += " or more"
+            failure = Cell(number, start=largest.when)
+        cells = list(map(self._cell, columns))
+        return Line(worst.target, name, cells, overall, mean_wait(worst), failure)
+
+    def _cell(self, outages: Sequence[Outage]) -> Cell:
+        if not outages:
+            return Cell("not run")
+        worst = max(outages, key=lambda outage: (self._badness(outage), outage.is_brief))
+        shade = 100 * max(0, self._badness(worst)) // (self._range or 1)
+        if self._metric.unit != "money" or worst.value is None:
+            return Cell(self._wording.figure(worst), shade)
+        number = marked(self._scale.number(worst.value) if worst.value else "0", worst)
+        failing = max(outages, key=lambda outage: outage.value_failed or 0)
+        failed = failing.value_failed
+        return Cell(
+            f"{number} or more" if worst.at_least else number,
+            shade,
+            marked(self._scale.number(failed), failing) if failed else "",
+            is_brief=self.shows_waits and worst.is_brief,
+        )
+
+    def _caption(self, width: int) -> str:
+        words = self._wording.figure_name.capitalize()
+        if self.shows_waits:
+            words = "The most that was held up at one time"
+        if self._metric.unit == "money":
+            words += f", in {self._scale.label}"
+        words += ", by start of the outage"
+        words += "."
+        if self._wording.section.critical:
+            words += " The single starts are those of the worst sample."
+        if self.shows_failures and self._metric.unit != "money":
+            words += f" Failures are in {self._scale.label}."
+        if width > 1:
+            words += f" Each column shows the worst of {width} starts."
+        if self._has_estimates:
+            words += f" The sign {ESTIMATE} marks an estimate."
+        return words
+
+    def _rest(self, others: Sequence[Outage]) -> str:
+        """A sentence on the targets without a line, given their worst outages in order."""
+        if not others:
+            return ""
+        worst = others[0]
+        figure = self._wording.figure(worst) if worst.value or worst.at_least else "zero"
+        noun = "largest hold-up" if self.shows_waits else "worst figure"
+        words = f"Not shown: {plural(len(others), 'other target')}, whose {noun} is {figure}"
+        if self.shows_waits and worst.is_brief:
+            words += " for under a minute"
+        names = {outage.target for outage in others}
+        if failures := [outage for name, outage in self._failures.items() if name in names]:
+            failed = self._wording.amount(failures[0].value_failed)
+            if any(outage.is_beyond_budget for outage in others):
+                failed = f"at least {failed}"
+            return f"{words}, and whose largest failure is {failed}."
+        return f"{words}." if worst.value_failed is None else f"{words}, with no failure."
+
+
+def _day(analysis: Analysis, row: Row, outage: Outage) -> object:
+    """Equal for the outages that start on one date of one sample."""
+    return analysis.ranking.outage(row).day, outage.seed, outage.start and outage.start.date()

@@ -1,0 +1,148 @@
+"""The page of a stress test: one sheet with the findings, and then the details and the method."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import Final, NamedTuple
+
+from markupsafe import Markup
+from msgspec.structs import replace
+
+from chainsim import __version__
+from chainsim.report.curve import curve_figure
+from chainsim.report.templates import environment
+from chainsim.results.money import remedy
+from chainsim.results.story.facts import Story
+from chainsim.results.story.recovery import Recovery
+from chainsim.results.story.wording import sentences_of
+from chainsim.studies.planning.money import Money
+from chainsim.studies.planning.variation import Row
+from chainsim.studies.stress.findings import opening
+from chainsim.studies.stress.findings.analysis import Analysis
+from chainsim.studies.stress.findings.notes import notes
+from chainsim.studies.stress.findings.statements import Statement, statements
+from chainsim.studies.stress.findings.values import Outage
+from chainsim.studies.stress.findings.wording import Wording, wordings
+from chainsim.studies.stress.outages.variants import MINUTE_US
+from chainsim.studies.stress.page import method
+from chainsim.studies.stress.page.design import Design
+from chainsim.studies.stress.page.grid import Grid
+from chainsim.support.text.prose import sentences
+from chainsim.support.text.quantities import long_duration
+
+GRID_LINES: Final = 10
+GRID_LINES_BELOW_REMEDIES: Final = 4
+"""The numbers of targets for which the first sheet has room."""
+
+
+class Sheet(NamedTuple):
+    """The findings in one asset, with their curve and grid."""
+
+    wording: Wording
+    statements: list[Statement]
+    curve: Markup
+    grid: Grid | None
+
+
+class Case(NamedTuple):
+    """A full run that a later sheet describes."""
+
+    outage: Outage
+    row: Row
+    story: Story
+
+
+def stress_page(
+    analysis: Analysis, command: Callable[[Row], str | None], gaps: Sequence[str] = ()
+) -> str:
+    """Render the page. ``command`` gives the command line that repeats a run, and ``gaps`` are
+    sentences on outages that were left out."""
+    ranking, findings = analysis.ranking, analysis.findings
+    sheets = [_sheet(analysis, wording) for wording in wordings(analysis)]
+    money = sheets[0].wording.money
+    template = environment("chainsim.studies.stress.page").get_template("stress_test.html")
+    return template.render(
+        name=analysis.scenario.title or analysis.scenario.name,
+        findings=findings,
+        ranking=ranking,
+        sheets=sheets,
+        tested=opening.tested(findings) or method.trial(ranking, analysis.scenarios),
+        without_outage=opening.without_outage(findings, money),
+        waiting_for_cash=opening.waiting_for_cash(findings, money),
+        verdicts=list(opening.verdicts(findings, money)),
+        losses=lambda harm: _losses(harm, money),
+        notes=list(notes(ranking)),
+        gaps=[*gaps, *method.assumed_cities(analysis)],
+        auctions=method.auctions(analysis),
+        design=Design(analysis.scenario, ranking.settings),
+        sentences=sentences,
+        basis=method.basis(analysis),
+        cases=list(_cases(analysis)),
+        recoveries=_recoveries(analysis.rows),
+        time_to_recover=_time_to_recover,
+        assumptions=list(method.assumptions(ranking, analysis.scenarios)),
+        command=command,
+        sentences_of=sentences_of,
+        summary=opening.best_remedy([own.setting for own in findings.remedies], money),
+        version=__version__,
+    )
+
+
+def _losses(harm: remedy.Harm, money: Money) -> str:
+    """A cell of the table of remedies. Whole minutes could hide the gain behind a verdict."""
+    words = remedy.losses(harm, money.spoken, remedy.exact_delay)
+    return words or ("no harm" if harm else "unknown")
+
+
+def _sheet(analysis: Analysis, wording: Wording) -> Sheet:
+    section = wording.section
+    outage = section.hold_up.outage if section.hold_up else section.targets[0]
+    curve = Markup()
+    if story := analysis.row(outage).money.story:
+        clock = analysis.clock(outage.point)
+        when = ", before the change" if analysis.findings.remedies else ""
+        curve = curve_figure(story.money, section.asset, clock, f"{outage.target} down{when}")
+    lines = GRID_LINES_BELOW_REMEDIES if analysis.findings.remedies else GRID_LINES
+    has_grid = section.worst and analysis.findings.scope.moves_outage
+    grid = Grid(analysis, wording, lines) if has_grid else None
+    return Sheet(wording, list(statements(wording)), curve, grid)
+
+
+def _cases(analysis: Analysis) -> Iterator[Case]:
+    """Yield the runs of the findings and the longest halt, each once."""
+    outages = []
+    for section in analysis.findings.sections:
+        findings = (section.hold_up, section.failure, section.finish, section.overrun)
+        outages += [section.worst, *(finding.outage for finding in findings if finding)]
+    rows = [analysis.row(outage) for outage in outages if outage]
+    full = [row for row in analysis.rows if row.halt_us and not row.is_screened]
+    if full:
+        # Of equally long halts, one that is described anyway is taken.
+        rows.append(max([*rows, *full], key=lambda row: round(row.halt_us / MINUTE_US)))
+    for row in {(row.point, row.seed): row for row in rows}.values():
+        if story := row.money.story:
+            if row.verdict == "unmet":
+                # The expectations were written for the scenario's own fault. A note counts them.
+                story = replace(story, alarms=())
+            if row.works:  # this page shows no amber mark that the story would have to explain
+                story = replace(story, outcome=replace(story.outcome, tone="good"))
+            yield Case(analysis.outage(row, ""), row, story)
+
+
+def _recoveries(rows: Sequence[Row]) -> list[Recovery]:
+    """The recovery of each full run in which the ledger stopped."""
+    stories = [row.money.story for row in rows]
+    return [story.recovery for story in stories if story and story.recovery.objectives]
+
+
+def _time_to_recover(recoveries: Sequence[Recovery]) -> str:
+    """Sentences on the slowest of some recoveries. The objective of two hours is left out, because
+    the assumed length of the outage decides it."""
+    longest = max(recoveries, key=lambda recovery: (not recovery.is_over, recovery.longest_us))
+    slowest = max(recoveries, key=lambda recovery: recovery.after_fault_us or -1)
+    stop = "the longest stop" if recoveries[1:] else "the stop"
+    at_least = "" if longest.is_over else "at least "
+    recovery = slowest.after_fault
+    if recovery and recoveries[1:]:
+        recovery += " in the slowest case"
+    return sentences([f"{stop} lasted {at_least}{long_duration(longest.longest_us)}", recovery])

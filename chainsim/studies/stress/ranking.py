@@ -1,0 +1,175 @@
+"""Ranks the runs of ``--vary`` by a figure, the worst first."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from copy import copy
+from datetime import datetime
+from typing import Final, NamedTuple
+
+from chainsim.results.story.settings import Settings
+from chainsim.studies.planning.variation import Point, Row
+from chainsim.studies.stress.outages.planned import PlannedOutage, Target, read_outage
+from chainsim.studies.stress.outages.untried import Gap
+from chainsim.support.text.names import shown_node
+from scenarios.metrics import METRICS
+from scenarios.plan.owners import OWNER
+
+BY_MONEY: Final = "value_failed_or_late"
+BY_WAIT: Final = "longest_wait"
+"""The default figures of a stress test, with assets and without."""
+MAX_ASSETS: Final = 4
+"""The number of assets without a common rate that get their own findings and tables."""
+HELD_UP: Final = "value_held_up"
+DELAY: Final = "mean_delay"
+HARM_TIE_BREAKERS: Final = (BY_MONEY, "value_failed")
+MINOR_TIE_BREAKERS: Final = (HELD_UP, "value_on_others", "extra_liquidity")
+TIE_BREAKERS: Final = ("time_down", "longest_wait")
+
+
+class Place(NamedTuple):
+    """A run's place in one order, from 1; ``asset`` is that of the figure if it is money."""
+
+    rank: int
+    asset: str
+    row: Row
+
+
+class Background(NamedTuple):
+    """The facts about a test that its rows don't show."""
+
+    sketched: int = 0
+    """The number of starts that the search tried under the first setting."""
+    has_equal_seeds: bool = False
+    """Whether several seeds all replay the same business, as they do with a log."""
+    dishonest: Mapping[Point, int] = {}
+    """The number of dishonest validators that the ledger tolerates, by remedy."""
+    is_provisional: bool = False
+    """Whether all rows are screened, and full runs are about to confirm the worst."""
+    beyond_budget: Collection[tuple[Point, Target]] = ()
+    """The targets that have starts which the search could not afford, each with its remedy."""
+    has_own_checks: bool = False
+    """Whether a scenario has ``expect.checks``, which only full runs apply."""
+
+
+class Ranking:
+    """The runs in the order of a figure.
+
+    Amounts that no rate connects can't be compared, so each such asset has an order of its own.
+    """
+
+    def __init__(
+        self,
+        figure: str,
+        rows: Sequence[Row],
+        fixed_faults: int = 0,
+        *,
+        is_complete: bool = True,
+        asks_screening: bool = False,
+        settings: Settings | None = None,
+        untried: Mapping[Gap, datetime] | None = None,
+        outages: Mapping[Point, PlannedOutage] | None = None,
+        background: Background | None = None,
+    ) -> None:
+        self.figure: Final = figure
+        self.rows: Final = rows
+        """The runs in the order of the user's values."""
+        self.is_complete: Final = is_complete
+        """False after an interruption, when the worst run may be missing."""
+        self.settings: Final = settings or Settings()
+        """The wording of the varied settings."""
+        self.untried: Final = untried or {}
+        """The costly starts that none of the runs has."""
+        self.outages: Final = outages or {}
+        self.background: Final = background or Background()
+        self.node_label: Callable[[str], str] = shown_node
+        self.is_screened: Final = any(it.is_screened or it.estimate is not None for it in rows)
+        self.asks_screening: Final = asks_screening or self.is_screened
+        """Whether exports say how each row ran, even if all had to run in full."""
+        self.fixed_faults: Final = fixed_faults
+        """The number of faults that all runs have besides the varied ones."""
+        self.metric: Final = METRICS[figure]
+        self.is_money: Final = self.metric.per_asset
+        known = dict.fromkeys(asset for row in rows for asset in row.money.assets)
+        harmed = [it for it in known if self.is_money and any(self.value(r, it) for r in rows)]
+        self.assets: Final = harmed or (list(known)[:1] if self.is_money and known else [""])
+        """The assets in which the figure is above zero in any run, or else the first; for a
+        metric, one empty name."""
+        self.orders: Final = {asset: self._order(rows, asset) for asset in self.assets}
+
+    def with_names(self, validators: Collection[str] = ()) -> Ranking:
+        """A copy that labels targets with full names, for which a table of runs has no room."""
+
+        def label(selector: str) -> str:
+            name = self.settings.node(selector.removeprefix(OWNER))
+            return f"{name}'s validator" if selector in validators else name
+
+        named = copy(self)
+        named.node_label = label
+        return named
+
+    def outage(self, row: Row) -> PlannedOutage:
+        """The target, the start and the settings of a run."""
+        return self.outages.get(row.point) or read_outage(row.point)
+
+    def value(self, row: Row, asset: str) -> int | None:
+        """A run's figure; None if it is unknown."""
+        figure = row.figure(self.figure, asset)
+        return None if figure is None else figure.value
+
+    def is_lower_bound(self, row: Row, asset: str) -> bool:
+        """Whether a run's cost may be higher than its ``value``."""
+        figure = row.figure(self.figure, asset)
+        return figure is not None and figure.at_least
+
+    def is_beyond_budget(self, row: Row) -> bool:
+        """Whether a run's target may do more harm from a start that the search left out."""
+        outage = self.outage(row)
+        return (outage.remedy, outage.target) in self.background.beyond_budget
+
+    def _order(self, rows: Sequence[Row], asset: str) -> list[Row]:
+        return sorted(rows, key=lambda row: list(self.badness(row, asset)), reverse=True)
+
+    def badness(self, row: Row, asset: str) -> Iterator[int]:
+        """Yield the ranking's figure and then the tie-breakers, so that higher is worse."""
+        value = self.value(row, asset)
+        yield value is not None
+        if self.figure == HELD_UP:
+            # A change of the leader can hold up the day's largest payment, but only for seconds.
+            yield row.money.lasting_hold_up(asset)
+        yield -(value or 0) if self.metric.lower_is_worse else value or 0
+        if self.figure == HELD_UP and value:
+            # The figure ignores duration. A confirmed run keeps its estimate here: its latencies
+            # differ slightly, which could put it behind each equal run that is only screened.
+            # Milliseconds don't count, or they would put a pair before the bank that explains it.
+            yield round((row.estimate or row.money).amount(asset, DELAY) or 0, -6)
+        if self.is_money:
+            yield row.money.impact(asset).still_open
+            yield from (row.money.amount(asset, name) or 0 for name in HARM_TIE_BREAKERS)
+            yield row.money.lasting_hold_up(asset)
+            yield from (row.money.amount(asset, name) or 0 for name in MINOR_TIE_BREAKERS)
+        # An outage of the grid may do its harm only by ending exactly at a deadline. A start of the
+        # search is the last that catches an instruction, and so leaves the widest margin.
+        yield self.outages[row.point].is_added if row.point in self.outages else False
+        yield from (row.metrics.get(name, 0) for name in TIE_BREAKERS)
+
+    def worst_seeds(self, asset: str) -> list[Row]:
+        """The worst run of each combination of settings, in the order of one asset."""
+        found: dict[Point, Row] = {}
+        for row in self.orders[asset]:
+            found.setdefault(row.point, row)
+        return list(found.values())
+
+    def places(self) -> list[Place]:
+        """Every run once, at its highest place among the assets in which it does harm."""
+        places = [
+            Place(rank, asset, row)
+            for asset, order in self.orders.items()
+            for rank, row in enumerate(order, 1)
+            if asset == self.assets[0] or self.value(row, asset)
+        ]
+        places.sort(key=lambda it: (self.is_money and not self.value(it.row, it.asset), it.rank))
+        best: dict[tuple[Point, int], Place] = {}
+        for place in places:
+            best.setdefault((place.row.point, place.row.seed), place)
+        return list(best.values())

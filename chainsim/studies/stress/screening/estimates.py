@@ -1,0 +1,257 @@
+"""Estimates the cost of an outage from the part of the market's run that it changes.
+
+An outage starts from the undisturbed market. It stops at the first *landmark* after it at which
+nothing is open and the ledger equals the undisturbed one, since the rest of both runs is the same.
+Only the rows that end in between are compared; all others are those of the undisturbed run.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from functools import cached_property
+from typing import Final, Literal, NamedTuple, get_args
+
+from msgspec import UNSET
+from msgspec.structs import replace
+
+from chainsim.results.money.baseline import Join
+from chainsim.results.money.credit import spliced
+from chainsim.results.money.held_up import DayValues, hold_ups
+from chainsim.results.money.impact import impacts
+from chainsim.results.money.liquidity import Peaks
+from chainsim.results.money.movement import Movement
+from chainsim.results.money.overrun import overruns
+from chainsim.results.money.queued import queued
+from chainsim.results.money.summary.totals import condense
+from chainsim.results.money.table import SettlementTable
+from chainsim.results.money.total_harm import total_harm
+from chainsim.results.money.turns import Turns
+from chainsim.results.money.valuation import Valuation
+from chainsim.results.spans import NEVER_US, Spans
+from chainsim.results.transactions.requests import Requests
+from chainsim.runs.build import Simulation
+from chainsim.studies.planning.money import Harm, Money, has_queue
+from chainsim.studies.stress.screening.market import Market
+from chainsim.studies.stress.screening.punctual import Punctual
+from chainsim.studies.stress.screening.schedule import Pace, Schedule
+from chainsim.support.stopping import checkpoint
+from chainsim.support.text.moments import clock_of
+from chainsim.trace.records import Executed
+from consensus.messages import Request
+from consensus.types import NodeId
+from nodes.ledger import kinds
+from nodes.ledger.market_records import Instruction
+from nodes.ledger.receipts import NETTING, Receipt
+
+LANDMARKS: Final = 100
+"""The approximate number of landmarks, which are spread evenly over the steps of the plan."""
+_HISTORY: Final = frozenset((kinds.PAYMENT, kinds.REFERENCE, kinds.QUEUE))
+"""The kinds of ledger entry that record when, and in which order, payments arrived."""
+_HARMS: Final[tuple[Literal["failed", "late", "open"], ...]] = ("failed", "late", "open")
+_SELF_CONTAINED: Final = ("payment", "transfer")
+"""The kinds of row that nothing changes once they have ended, unlike a refused bid."""
+
+
+class _Landmark(NamedTuple):
+    """A moment of the undisturbed run."""
+
+    at_us: int
+    state: object
+    """The result of ``state_of``."""
+    peaks: Peaks
+    """The largest net debits from this landmark to the next."""
+
+
+class Window(NamedTuple):
+    """The part of a run from an outage's start until the market has recovered, if it does."""
+
+    start_us: int
+    stop_us: int
+
+    def may_change(self, row: Movement) -> bool:
+        """Whether a row may differ between the runs with and without the outage."""
+        if (ended_us := row.ended_us) is None:
+            return self.stop_us == NEVER_US
+        is_past = ended_us < self.start_us and row.kind in _SELF_CONTAINED
+        return ended_us < self.stop_us and not is_past
+
+
+class Undisturbed:
+    """The whole run of the market alone without faults, with which outages are compared."""
+
+    def __init__(self, setup: Simulation, pace: Pace) -> None:
+        self._setup: Final = setup
+        self._clock: Final = clock_of(setup.scenario)
+        self.landmarks: Final[list[_Landmark]] = []
+        market, stride = Market(setup, pace), len(setup.plan) // LANDMARKS + 1
+        self.other_receipts: Final[list[tuple[int, Receipt]]] = []
+        """The times and the receipts of all but queued payments that changed a balance."""
+        market.audit.followers.append(self._on_receipt)
+        validators = market.ledger.configuration
+        for at_us in sorted({0, *(step.at_us for step in setup.plan[::stride])}):
+            checkpoint()
+            market.run(at_us)
+            self.landmarks.append(_Landmark(at_us, state_of(market), market.restart_peaks()))
+        market.run()
+        self.changes_validators: Final = market.ledger.configuration != validators
+        """If so, the probe's network, which has the validators of genesis, is the wrong one."""
+        requests, table = market.tables()
+        self.requests: Final = requests
+        self.table: Final = replace(table, liquidity=self._peaks_from(0, {}))
+        self.unchanged: Final = _joined_with_itself(self.table)
+        """The rows as a joined table has them if an outage doesn't change them."""
+        self._valuation: Final = Valuation(setup.scenario, setup.genesis)
+        self._harm: Final = total_harm(self.table, self._valuation)
+        self._queued: Final = queued(self.table, self._valuation)
+        self._days: Final = DayValues(self.table, self._valuation)
+
+    @cached_property
+    def has_race(self) -> bool:
+        """Whether an order blocks a step that may not wait for it. After an outage, the clients'
+        retries and the leader's pool decide which comes first, and the market has neither."""
+        places = self._setup.places
+        blocked = [row for row in self.table.rows if row.blocked_by]
+        types = {order.type for row in blocked for order in row.blocked_by.values()}
+        for step, place in zip(self._setup.plan, places, strict=True):
+            if step.type in types and (place is None or place.order_groups):
+                return True
+        return any(row.plan.step is not None and not places[row.plan.step] for row in blocked)
+
+    def _on_receipt(self, record: Executed, receipt: Receipt, _request: Request | None) -> None:
+        if receipt.postings and receipt.type != NETTING:
+            self.other_receipts.append((record.at_us, receipt))
+
+    def estimate(self, market: Market, schedule: Schedule) -> Money:
+        """The cost of ``schedule`` to a market that has run without faults until its start."""
+        window = self.run_outage(market, schedule)
+        requests, own = market.tables(window.may_change)
+        twins = list(filter(window.may_change, self.table.rows))
+        unchanged = (row for row in self.unchanged if not window.may_change(row))
+        table = self.joined(own, twins, unchanged, window)
+        return self.money(table, schedule.away, market.turns(), Punctual(), requests)
+
+    def run_outage(self, market: Market, schedule: Schedule) -> Window:
+        """Let a market follow ``schedule`` until it has recovered, or else to its end."""
+        start_us = market.now_us
+        market.disturb(schedule)
+        return Window(start_us, self._run_until_recovered(market, schedule.end_us))
+
+    def joined(
+        self,
+        own: SettlementTable,
+        twins: Sequence[Movement],
+        unchanged: Iterable[Movement],
+        window: Window,
+    ) -> SettlementTable:
+        """The table of a whole run, from its ``own`` rows that may differ from their ``twins``."""
+        table = Join(own, replace(self.table, rows=twins), None).table
+        return replace(
+            table,
+            rows=[*table.rows, *unchanged],
+            units={**self.table.units, **table.units},
+            liquidity=self._peaks_from(window.stop_us, table.liquidity),
+            credit=spliced(table.credit, self.table.credit, self._clock, window.stop_us),
+        )
+
+    def money(
+        self,
+        table: SettlementTable,
+        away: Mapping[NodeId, Spans],
+        turns: Turns,
+        punctual: Punctual,
+        requests: Requests | None = None,
+    ) -> Money:
+        """The figures of a joined table, and of the ``punctual`` payments that it lacks.
+        A plan without orders of authorities doesn't need the outage's own ``requests``."""
+        scenario = self._setup.scenario
+        requests = replace(requests or self.requests, away=away)
+        whole = replace(table, rows=[*table.rows, *punctual.equivalent_rows()])
+        totals = condense(table, with_parties=False)
+        lines = punctual.added_to(totals.totals)
+        lines.sort(key=lambda line: (line.asset in table.units, line.asset))
+        harms: set[Harm] = {harm for harm in _HARMS if totals.count(harm)}
+        if any(day.overnight for day in table.credit):
+            harms.add("owed overnight")
+        return Money(
+            harms=tuple(harm for harm in get_args(Harm) if harm in harms),
+            totals=tuple(lines),
+            queue_overflow=totals.queue_overflow,
+            units=totals.units,
+            decimals=totals.details.decimals,
+            impacts=impacts(table, requests, scenario, self._valuation),
+            total_harm=total_harm(whole, self._valuation),
+            has_queue=has_queue(requests),
+            overruns=overruns(table, self._valuation),
+            baseline_harm=self._harm,
+            baseline_queued=self._queued,
+            hold_ups=hold_ups(
+                table, self._days, self._valuation, turns, scenario.calendar, punctual.waits
+            ),
+        )
+
+    def _run_until_recovered(self, market: Market, served_us: int) -> int:
+        """Return the time of the landmark at which the market stopped, or else ``NEVER_US``."""
+        after_us = max(served_us, market.now_us)
+        later = [
+            mark for mark in self.landmarks if mark.at_us > after_us and mark.state is not None
+        ]
+        # A market recovers soon or never, and a comparison is slow. So the steps double.
+        number = 1
+        while number <= len(later):
+            landmark = later[number - 1]
+            market.run(landmark.at_us)
+            if state_of(market) == landmark.state:
+                return landmark.at_us
+            number *= 2
+        market.run()
+        return NEVER_US
+
+    def _peaks_from(self, at_us: int, earlier: Peaks) -> Peaks:
+        """The largest net debits of a run that had ``earlier`` ones, and then was undisturbed."""
+        return highest([earlier, *(mark.peaks for mark in self.landmarks if mark.at_us >= at_us)])
+
+
+def highest(periods: Iterable[Peaks]) -> Peaks:
+    """The largest net debits of several periods together."""
+    peaks: Peaks = {}
+    for period in periods:
+        for key, debit in period.items():
+            if debit > peaks.get(key, 0):
+                peaks[key] = debit
+    return peaks
+
+
+def _joined_with_itself(table: SettlementTable) -> list[Movement]:
+    # The join would leave a payment that is on time as it is, and most rows are such.
+    skipped: list[Movement] = []
+    rows: list[Movement] = []
+    for row in table.rows:
+        is_plain = row.kind in _SELF_CONTAINED and row.outcome == "on-time"
+        (skipped if is_plain else rows).append(row)
+    rest = replace(table, rows=rows)
+    return [*Join(rest, rest, None).table.rows, *skipped]
+
+
+def _timeless(entry: object) -> object:
+    """A ledger entry without the arrival of a trade that has left the queue."""
+    if isinstance(entry, Instruction) and entry.status != "MATCHED":
+        return replace(entry, arrival=UNSET)
+    return entry
+
+
+def state_of(market: Market) -> object:
+    """All that decides the rest of an undisturbed run; None while a step is under way."""
+    if not market.is_quiet:
+        return None
+    ledger, reader = market.ledger, market.ledger.reader()
+    queued = [reader.existing((kinds.PAYMENT, id_)) for id_ in reader.group("queued")]
+    queued.sort(key=lambda payment: (payment.payer, payment.turn))
+    return (
+        market.settlements.liquidity.positions(),
+        [(payment.lot, payment.clock_us, payment.urgent) for payment in queued],
+        {
+            key: _timeless(entry)
+            for key, entry in ledger.entries().items()
+            if key[0] not in _HISTORY
+        },
+    )

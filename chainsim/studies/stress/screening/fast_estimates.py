@@ -1,0 +1,157 @@
+"""Estimates outages on the fast path, and proves that path against the ordinary one.
+
+A payment that an outage doesn't change costs one comparison. One that stays on time is added to
+sums. Only the others get rows, which the code of a full run judges and compares.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.results.money.ending import Ending
+from chainsim.results.money.movement import Movement
+from chainsim.results.money.rows import deals
+from chainsim.results.money.turns import Turns
+from chainsim.results.spans import NEVER_US
+from chainsim.results.transactions.request_log import Agreement, RequestRow
+from chainsim.studies.planning.money import Money
+from chainsim.studies.stress.screening.estimates import Undisturbed, Window, highest, state_of
+from chainsim.studies.stress.screening.fast_market import EXPIRED, QUEUED, FastMarket, Fate
+from chainsim.studies.stress.screening.plain_plan import PlannedPayment
+from chainsim.studies.stress.screening.punctual import Punctual
+from chainsim.studies.stress.screening.schedule import Schedule
+from chainsim.support.stopping import checkpoint
+from nodes.ledger.codes import OK
+from nodes.ledger.transactions import PaymentQueue
+from scenarios.plan.order import body_of
+
+
+class FastEstimates:
+    """Compares fast markets with the undisturbed run of an ordinary one."""
+
+    def __init__(self, baseline: Undisturbed, payments: Mapping[int, PlannedPayment]) -> None:
+        self._baseline: Final = baseline
+        self._payments: Final = payments
+        self._punctual: Final = Punctual(baseline.table.tolerance_us)
+        self._twins: Final[dict[int, Movement]] = {}
+        """The undisturbed row of each payment, by position."""
+        self._on_time: Final[dict[int, tuple[int, int]]] = {}
+        """For each payment that is punctual without faults: when it settles, and its limit."""
+        self._others: Final[list[Movement]] = []
+        for row in baseline.table.rows:
+            if row.kind != "payment":
+                self._others.append(row)
+                continue
+            payment = payments[_position(row)]
+            self._twins[payment.step] = row
+            close_us = baseline.table.clock.cut_off(payment.planned_us)
+            limit_us = min(close_us, row.due.at_us or NEVER_US)
+            if row.settled_us is not None and row.settled_us <= limit_us:
+                self._on_time[payment.step] = row.settled_us, limit_us
+                self._punctual.add(payment, row.settled_us)
+        self._unchanged_others: Final = [row for row in baseline.unchanged if row.kind != "payment"]
+        self._unpunctual: Final = {
+            _position(row): row
+            for row in baseline.unchanged
+            if row.kind == "payment" and row.plan.step not in self._on_time
+        }
+
+    def is_reproduced_by(self, market: FastMarket) -> bool:
+        """Run a new market without faults; return whether it has the ordinary path's states, net
+        debits, times of settlement and figures."""
+        baseline = self._baseline
+        peaks = []
+        for landmark in baseline.landmarks:
+            checkpoint()
+            market.run(landmark.at_us)
+            if landmark.state is not None and state_of(market) != landmark.state:
+                return False
+            peaks.append(market.restart_peaks())
+        market.run()
+        ends = {step: at_us for step, (_, at_us) in market.fates.items()}
+        if any(ends.get(step) != row.ended_us for step, row in self._twins.items()):
+            return False
+        if _outcomes(market.tables()[1].rows) != _outcomes(self._others):
+            return False
+        market.settlements.liquidity.peaks = highest(peaks)
+        if highest(peaks) != baseline.table.liquidity:
+            return False
+        table = replace(
+            baseline.table, rows=baseline.unchanged, baseline_liquidity=baseline.table.liquidity
+        )
+        expected = baseline.money(table, {}, Turns(), Punctual())
+        return self._money(market, Window(0, NEVER_US)) == expected
+
+    def estimate(self, market: FastMarket, schedule: Schedule) -> Money:
+        """The cost of ``schedule`` to a market that has run without faults until its start."""
+        return self._money(market, self._baseline.run_outage(market, schedule))
+
+    def _money(self, market: FastMarket, window: Window) -> Money:
+        punctual, listed = self._sort(market.fates, window)
+        steps = []
+        accepted = []
+        for position in sorted(listed):
+            step, row = self._records(position, market.fates[position])
+            steps.append(step)
+            if row:
+                accepted.append(row)
+        requests, own = market.tables(
+            lambda row: row.kind == "payment" or window.may_change(row), steps, accepted
+        )
+        twins = [
+            *filter(window.may_change, self._others),
+            *map(self._twins.__getitem__, sorted(listed)),
+        ]
+        unchanged = [row for row in self._unchanged_others if not window.may_change(row)]
+        unchanged += (row for step, row in self._unpunctual.items() if step not in listed)
+        table = self._baseline.joined(own, twins, unchanged, window)
+        return self._baseline.money(table, requests.away, market.turns(), punctual)
+
+    def _sort(self, fates: Mapping[int, Fate], window: Window) -> tuple[Punctual, set[int]]:
+        """The sums of the punctual payments, and the positions of those that need a new row."""
+        punctual = self._punctual.copy()
+        listed = set()
+        for step, (state, at_us) in fates.items():
+            if at_us is None and window.stop_us != NEVER_US:
+                continue  # the market has recovered, so it ends as it does without faults
+            if step not in self._on_time:
+                listed.add(step)
+                continue
+            undisturbed_us, limit_us = self._on_time[step]
+            if state != OK or at_us is None or at_us > limit_us:
+                punctual.remove(self._payments[step], undisturbed_us)
+                listed.add(step)
+            elif at_us != undisturbed_us:
+                punctual.move(self._payments[step], undisturbed_us, at_us)
+        return punctual, listed
+
+    def _records(self, position: int, fate: Fate) -> tuple[RequestRow, Movement | None]:
+        """A payment's request and, if the queue accepted it, its obligation."""
+        state, at_us = fate
+        planned = self._baseline.requests.planned[position]
+        step = RequestRow(
+            planned.client, 0, planned.due_us, step=position, type=planned.type, plan=planned.plan
+        )
+        if state not in (OK, EXPIRED, QUEUED):
+            return replace(step, code=state, batch=Agreement(executed_us=at_us)), None
+        id_ = self._payments[position].id
+        step.digest = id_.encode()
+        body = step.plan and body_of(step.plan)
+        assert isinstance(body, PaymentQueue)
+        ending = None
+        if state != QUEUED:
+            ending = Ending("settled" if state == OK else "expired", at_us=at_us)
+        row = deals.payment(id_, body, body.deadline_us, step.due_us)
+        return step, replace(row, ending=ending, opened_by=step.digest)
+
+
+def _position(payment: Movement) -> int:
+    assert payment.plan.step is not None, "each payment of a screened run is planned"
+    return payment.plan.step
+
+
+def _outcomes(rows: Iterable[Movement]) -> list[object]:
+    return [(row.kind, row.reference, row.amounts, row.ending, row.outcome) for row in rows]

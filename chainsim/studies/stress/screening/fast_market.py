@@ -1,0 +1,300 @@
+"""The fast path: a market whose plain payments need no transactions, blocks or receipts.
+
+Payments keep the times that blocks would give them, but go straight to the rules of the queue. The
+ledger executes a block only if that has another transaction, or may settle or expire a trade.
+A payment also skips the dispatcher if it waits for no step, and no step can come to wait for it.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections.abc import Mapping, Sequence
+from heapq import heappush
+from typing import Final, cast
+
+import msgspec
+
+from chainsim.results.spans import NEVER_US
+from chainsim.runs.build import Simulation
+from chainsim.simulation.dispatch.driver import drive
+from chainsim.simulation.dispatch.interface import Netted, Note, Submit
+from chainsim.simulation.dispatch.steps import Step
+from chainsim.studies.stress.screening.market import Market, Waiting
+from chainsim.studies.stress.screening.net_debits import NetDebits
+from chainsim.studies.stress.screening.plain_plan import PlannedPayment
+from chainsim.studies.stress.screening.schedule import Pace, Schedule
+from chainsim.support.text.moments import clock_of
+from chainsim.trace import records
+from consensus.messages import Request
+from consensus.types import NodeId
+from nodes.ledger.codes import OK, Refused
+from nodes.ledger.plain_payments import PlainPayments
+
+EXPIRED: Final = "EXPIRED"
+QUEUED: Final = "QUEUED"
+Fate = tuple[str, int | None]
+"""A payment's state, and when it ended. The state is ``OK`` once it has settled, ``EXPIRED``, the
+code of a refusal, ``QUEUED``, or empty while it is due and not yet executed."""
+
+
+class _Ticket(msgspec.Struct, gc=False):
+    """Stands for a payment's request in the pool, with the fields that the pool reads."""
+
+    sender: str
+    number: int
+    operation: bytes
+    digest: bytes
+    payment: PlannedPayment
+    padding: None = None
+
+
+class FastMarket(Market):
+    """A market that reports on its payments in ``fates``, and leaves them out of its tables."""
+
+    def __init__(
+        self, setup: Simulation, pace: Pace, payments: Mapping[int, PlannedPayment]
+    ) -> None:
+        super().__init__(setup, pace)
+        self._payments: Final = payments
+        self._logged = [step for step in self._steps if step.index not in payments]
+        self._queue: Final[PlainPayments[PlannedPayment]] = self.ledger.plain_payments()
+        self._debits: Final = NetDebits(self.audit, self._queue.free, payments.values())
+        self._timetable: Final = clock_of(setup.scenario).timetable
+        self._answer_us: Final = setup.world.settings.answer_us
+        self._unawaited: Final = _unawaited(self._steps, payments, self._answer_us)
+        self.fates: dict[int, Fate] = {}
+        """The due payments by position, except those that ended during ``advance``."""
+        self._offered: PlannedPayment | None = None
+        """The payment that the dispatcher is about to submit."""
+        self._open_steps: Final[list[Step]] = []
+        """The steps other than payments that may be unfinished."""
+        self._starts_us = [NEVER_US]
+        self._midnight_us = 0
+        self._expiry_us = NEVER_US
+
+    @property
+    def is_quiet(self) -> bool:
+        return super().is_quiet and not (self._waiting or self._pool)
+
+    def disturb(self, schedule: Schedule) -> None:
+        super().disturb(schedule)
+        self._starts_us = [*schedule.starts_us, NEVER_US]
+
+    def run(self, until_us: int = NEVER_US) -> None:
+        super().run(until_us)
+        self._store()
+
+    def advance(self, until_us: int) -> None:
+        """Run without faults, and drop the fates that no later outage can change."""
+        self.run(until_us)
+        self.fates = {step: fate for step, fate in self.fates.items() if fate[1] is None}
+
+    # Sending
+
+    def _on_due(self, until_us: int) -> None:
+        if self._pay_singly(until_us):
+            return
+        step = self._steps[self._due]
+        if step.index not in self._payments:
+            self._store()
+            if step.place:
+                self._open_steps.append(step)
+        else:
+            self.fates[step.index] = "", None
+            if self._send_directly(step):
+                return
+        super()._on_due(until_us)
+
+    def _pay_singly(self, until_us: int) -> bool:
+        """Execute the next payments, as long as each needs no dispatcher and has a block to itself;
+        return whether there was one. Most payments take only this loop."""
+        if self._pool:
+            return False
+        if self._waiting:
+            until_us = min(until_us, self._waiting[0].ready_us)
+        until_us = min(until_us, self._starts_us[bisect_right(self._starts_us, self.now_us)])
+        first = self._due
+        events = len(self._events)
+        leads_us: dict[str, int | None] = {}
+        # The service can change only at ``until_us``, or when the dispatcher sets an alarm.
+        while (payment := self._unawaited[self._due]) and len(self._events) == events:
+            due_us = payment.planned_us
+            if due_us >= until_us:
+                break
+            if payment.payer not in leads_us:
+                leads_us[payment.payer] = self._lead_us(self._clients[payment.payer], due_us)
+            lead_us = leads_us[payment.payer]
+            if lead_us is None or not self._is_sure(payment, 0):
+                break
+            block_us = self._block_from_us(due_us + lead_us)
+            if block_us >= until_us or block_us >= self._times_us[self._due + 1]:
+                break
+            self._due += 1
+            self.now_us = self._block_us = block_us
+            self._pool.pass_turn(payment.payer)
+            self._execute_payments((payment,), (), ())
+        return self._due > first
+
+    def _send_directly(self, step: Step) -> bool:
+        """Send a payment without the dispatcher, if that makes no difference; return whether so."""
+        payment = self._unawaited[step.index]
+        ahead = len(self._waiting) + len(self._pool)
+        if payment is None or ahead >= self._block_room or not self._is_sure(payment, ahead):
+            return False
+        lead_us = self._lead_us(step.client, self.now_us)
+        if lead_us is None:
+            return False
+        self._due += 1
+        self._numbers[step.client] += 1
+        ticket = self._ticket(payment, self._numbers[step.client])
+        heappush(self._waiting, Waiting(self.now_us + lead_us, next(self._order), ticket))
+        return True
+
+    def _lead_us(self, client: NodeId, due_us: int) -> int | None:
+        """The time until a client's payment is ready for a block; None unless it would be sent at
+        once, and be answered before later payments cease to overlap it."""
+        pace = self._pace
+        lead_us = pace.links_us[client] + pace.agreement_us
+        is_prompt = (
+            lead_us + pace.interval_us + pace.links_us[client] < self._answer_us
+            and self._dispatcher.is_clear_for(due_us, client)
+            and self._ready_us(client, due_us) == due_us + lead_us
+        )
+        return lead_us if is_prompt else None
+
+    def _is_sure(self, payment: PlannedPayment, ahead: int) -> bool:
+        """Whether a payment needs no second attempt. The dispatcher may give it one if the queue is
+        full while another kind of step is unfinished."""
+        return not self._open_steps or self._queue.has_room(payment.payer, ahead)
+
+    def note(self, record: Note) -> None:
+        payment = None if record.step is msgspec.UNSET else self._payments.get(record.step)
+        if isinstance(record, records.Offered):
+            self._offered = payment
+        if payment is None:
+            super().note(record)
+        else:
+            self._note_hold(record)
+
+    def _request(self, order: Submit, number: int) -> Request:
+        if self._offered is None:
+            return super()._request(order, number)
+        return self._ticket(self._offered, number)
+
+    def _ticket(self, payment: PlannedPayment, number: int) -> Request:
+        operation = self._steps[payment.step].plan.operation
+        ticket = _Ticket(payment.payer, number, operation, payment.id.encode(), payment)
+        return cast("Request", ticket)
+
+    # Executing
+
+    def _execute(self, requests: tuple[Request, ...]) -> None:
+        tickets = []
+        others = []
+        for request in cast("Sequence[Request | _Ticket]", requests):
+            if isinstance(request, _Ticket):
+                tickets.append(request)
+            else:
+                others.append(request)
+        dispatched = [each for each in tickets if self._steps[each.payment.step].state == "sent"]
+        self._execute_payments([each.payment for each in tickets], dispatched, tuple(others))
+
+    def _execute_payments(
+        self,
+        payments: Sequence[PlannedPayment],
+        dispatched: Sequence[_Ticket],
+        others: tuple[Request, ...],
+    ) -> None:
+        """Execute a block of payments, of which some were ``dispatched``, and of other requests."""
+        now_us = self.now_us
+        queue = self._queue
+        if now_us >= self._midnight_us:
+            self._begin_day()
+        time_us = self._chain.time_us = max(self._chain.time_us, now_us - self._pace.agreement_us)
+        needs_ledger = bool(others) or time_us > self._expiry_us
+        settled = []
+        for payment in payments:
+            try:
+                if queue.enter(payment, time_us, payment is payments[-1] and not needs_ledger):
+                    settled.append(payment)
+                else:
+                    self.fates[payment.step] = QUEUED, None
+            except Refused as refusal:
+                self.fates[payment.step] = refusal.code, now_us
+        expired: Sequence[PlannedPayment] = ()
+        if queue.waiting and not needs_ledger:
+            expired, netted = queue.settle(time_us)
+            settled += netted
+        self._end(expired, settled)
+        if settled:
+            self._debits.on_block(now_us, settled)
+        is_full = len(payments) + len(others) == self._block_room
+        if dispatched or self._open_steps or is_full:
+            self._report(payments, dispatched, settled, is_full)
+        if needs_ledger or queue.may_fund_trade(settled):
+            self._store()
+            block = self._append(others)
+            self._end(*queue.load((*block.receipts, *block.system_receipts)))
+            self._expiry_us = queue.next_expiry_us() or NEVER_US
+
+    def _end(self, expired: Sequence[PlannedPayment], settled: Sequence[PlannedPayment]) -> None:
+        for payment in expired:
+            self.fates[payment.step] = EXPIRED, self.now_us
+        for payment in settled:
+            self.fates[payment.step] = OK, self.now_us
+
+    def _report(
+        self,
+        payments: Sequence[PlannedPayment],
+        dispatched: Sequence[_Ticket],
+        settled: Sequence[PlannedPayment],
+        is_full: bool,
+    ) -> None:
+        """Tell the dispatcher of a block's payments, and answer those that it has sent."""
+        codes = {}
+        for ticket in dispatched:
+            state, _ = self.fates[ticket.payment.step]
+            code = codes[ticket.digest] = OK if state in (QUEUED, EXPIRED) else state
+            self._reply(ticket.sender, ticket.number, code, b"")
+        while self._open_steps and self._open_steps[-1].state == "done":
+            self._open_steps.pop()
+        event = Netted(self.now_us, codes=codes, is_full=is_full)
+        # Only a step that can lack funds depends on when, and from which payment, cash arrives.
+        if self._open_steps:
+            free = self._queue.free
+            for payment in settled:
+                self._dispatcher.set_balances(
+                    {end: free[end] for end in (payment.source, payment.target)}
+                )
+            event.positions = {
+                payment.id: payment.step if self._steps[payment.step].place else None
+                for payment in payments
+            }
+            event.settled = settled
+        drive(self._dispatcher, self, event)
+
+    def _begin_day(self) -> None:
+        self._debits.book()
+        _, start_us, length_us = self._timetable.day_at(self.now_us)
+        self._midnight_us = start_us if self.now_us < start_us else start_us + length_us
+
+    def _store(self) -> None:
+        """Bring the books, the dispatcher and the ledger up to date with the payments."""
+        self._debits.book()
+        self._dispatcher.set_balances(self._queue.free)
+        self._queue.store()
+
+
+def _unawaited(
+    steps: Sequence[Step], payments: Mapping[int, PlannedPayment], answer_us: int
+) -> list[PlannedPayment | None]:
+    """By position, and one beyond the last: the payment if all steps that are due within
+    ``answer_us`` of it are payments that may overlap it, or else None."""
+    unawaited: list[PlannedPayment | None] = [None] * (len(steps) + 1)
+    barrier_us = NEVER_US
+    for step in reversed(steps):
+        if step.index not in payments or (step.place and step.place.overlap_us < answer_us):
+            barrier_us = step.plan.at_us
+        elif step.plan.at_us + answer_us < barrier_us:
+            unawaited[step.index] = payments[step.index]
+    return unawaited

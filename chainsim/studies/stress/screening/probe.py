@@ -1,0 +1,323 @@
+"""Measures a ``Schedule`` in a short full run, whose clients send only a few NOOPs.
+
+The starts and ends of the faults cut time into *phases*. When a fault starts, each client sends one
+request, and is unserved until that is executed. In the middle of each phase, a stream of requests
+gives the pace. Phases are shortened unless the whole service stops, because a protocol may need
+longer to recover from a longer stop. Nor are they if a node may move to its standby site, which
+depends on their lengths. Each time at which it may do so begins a further phase.
+
+Where the leader changes with each block, a quorum may return in a round whose leader is still down,
+and wait for that round's doubled time-out. So each leader is tried, and the longest halt is taken.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Sequence
+from itertools import accumulate, cycle, pairwise
+from statistics import median_low
+from typing import Final, NamedTuple
+
+from msgspec.structs import replace
+
+from chainsim.results.service.periods import OUTAGE_STATES, Outage
+from chainsim.results.spans import NEVER_US, Membership, Spans
+from chainsim.results.transactions.request_log import RequestRow
+from chainsim.results.transactions.requests import Requests
+from chainsim.runs.build import Simulation
+from chainsim.simulation.dispatch.driver import conditions_of
+from chainsim.simulation.dispatch.interface import Conditions
+from chainsim.simulation.faults.selectors import Selection
+from chainsim.simulation.world import World
+from chainsim.studies.stress.screening.schedule import DeadLeader, Doubled, Pace, Schedule
+from chainsim.support.stopping import checkpoint
+from chainsim.trace.recorder import Recorder
+from chainsim.trace.records import Record
+from consensus.types import NodeId
+from nodes.ledger.memo import ExecutionMemo
+from nodes.ledger.transactions import Noop
+from scenarios.faults import Fault
+from scenarios.faults.network import Partition
+from scenarios.faults.windows import windows
+from scenarios.plan.newcomers import governance_verbs
+from scenarios.workload.base import Submission
+from scenarios.workload.verbs import Verbs
+
+PHASE_ANSWERS: Final = 40
+"""The length of a shortened phase, in times within which a healthy network answers."""
+STREAM: Final = 48
+"""The number of requests that measure a pace, and the maximum number of clients that send."""
+REQUESTS_PER_BLOCK: Final = 4
+MIN_SPACING_US: Final = 5_000
+"""The shortest time between two requests of a stream."""
+BURST: Final = 400
+"""The number of simultaneous requests that measure the throughput."""
+
+
+class Health(NamedTuple):
+    """The speed of the network without faults."""
+
+    pace: Pace
+    request_us: int
+    """The time that each request of a burst adds to the wait of the last one."""
+
+
+class CompleteWorld(World):
+    """A world that has its newcomers from the start, since one probe stands for any time of day."""
+
+
+class Probe:
+    """Measures the network of one scenario; faults that differ only in their start share a run."""
+
+    def __init__(self, market: Simulation) -> None:
+        """``market`` is the scenario's simulation without faults, which is never run."""
+        self._market: Final = market
+        self._phase_us: Final = PHASE_ANSWERS * market.measurement.service.late_us
+        registered = {party.id for party in market.genesis.parties}
+        self._senders: Final = [id_ for id_ in market.clients.values() if id_ in registered][
+            :STREAM
+        ]
+        self._measured: Final[dict[tuple[tuple[Fault, ...], int], Schedule]] = {}
+        self._first_waits_us: Final[dict[Fault, int]] = {}
+
+    def health(self) -> Health | None:
+        """The speed without faults; None if the network leaves requests unanswered."""
+        burst_us = self._phase_us
+        times_us = (*self._stream_us(0), *[burst_us] * BURST)
+        requests, _ = self._run((), times_us, 2 * burst_us)
+        pace = self._pace(0, requests.rows)
+        ends_us = [row.final_us for row in requests.rows[STREAM:] if row.final_us]
+        return Health(pace, (max(ends_us) - burst_us) // len(ends_us)) if pace and ends_us else None
+
+    def schedule(self, faults: Sequence[Fault]) -> Schedule:
+        """The schedule of a run with these faults, which must all be timed outages."""
+        single = [
+            replace(fault, at=window.from_us, until=window.until_us, for_=None, every=None)
+            for fault in faults
+            for window in windows(fault, self._market.scenario.duration)
+        ]
+        if not single:
+            return Schedule()
+        longest_us = NEVER_US if self._moves_us(single) else self._phase_us
+        edges_us, brief = _edges_us(single), self._schedule(single, longest_us)
+        is_stopped = any(
+            all(edge_us - 1 in spans for spans in brief.unserved.values()) for edge_us in edges_us
+        )
+        duration_us = self._market.scenario.duration
+        # After a single fault without a move, all validators return together.
+        may_return_in_part = longest_us == NEVER_US or len(single) > 1
+        is_halted = is_stopped or brief.longest_halt_us(duration_us) > self._phase_us // 2
+        if is_halted and may_return_in_part and self._market.context.protocol.rounds:
+            turns = range(self._market.context.committee.n)
+            schedules = (self._schedule(single, NEVER_US, turn) for turn in turns)
+            worst = max(schedules, key=lambda it: it.longest_halt_us(NEVER_US))
+            if worst.doubled:
+                return self._timed_from_first_step(worst, worst.doubled, edges_us)
+        if is_stopped:
+            return self._schedule(single, NEVER_US)
+        if brief.halts and len(single) == 1:
+            return replace(brief, dead_leader=self._dead_leader(single[0]))
+        return brief
+
+    def steps_us(self, schedule: Schedule) -> list[int]:
+        """The sorted times of the plan's steps that would start the timers of a schedule's halt."""
+        assert schedule.doubled is not None
+        market, at_us = self._market, schedule.doubled.from_us - 1
+        absent = {market.clients.get(node) for node, away in schedule.away.items() if at_us in away}
+        return sorted(step.at_us for step in market.plan if step.party not in absent)
+
+    def _timed_from_first_step(
+        self, schedule: Schedule, doubled: Doubled, edges_us: Sequence[int]
+    ) -> Schedule:
+        """Timers start only when a request waits. The probe's do at once, unlike the market's."""
+        halted_us = max(from_us for from_us, _ in schedule.halts if from_us <= doubled.from_us)
+        first_us = next((us for us in self.steps_us(schedule) if us >= halted_us), halted_us)
+        delay_us = min(first_us - halted_us, doubled.slack_us)
+        middle_us = (doubled.from_us + doubled.until_us) // 2
+        # The end of a fault brings the missing leader back, whatever its timer says.
+        limit_us = next((us for us in edges_us if us > middle_us), NEVER_US)
+
+        def delayed(at_us: int) -> int:
+            return min(at_us + delay_us, limit_us) if middle_us < at_us < limit_us else at_us
+
+        return schedule.moved(delayed)
+
+    def _doubled(self, outage: Outage | None) -> Doubled | None:
+        if outage is None or (wait := outage.doubled) is None:
+            return None
+        conduct, first_us = self._market.context.conduct, self._market.parameters.request_timeout_us
+        # The slack is the age of the round in which the quorum returns.
+        age_us, rounds = wait.from_us - outage.from_us, 0
+        while age_us >= (length_us := conduct.timeout_us(first_us, rounds)):
+            age_us -= length_us
+            rounds += 1
+        if conduct.empty_block_us is not None:  # an empty block starts the timers too
+            age_us = min(age_us, conduct.empty_block_us)
+        return Doubled(wait.from_us, wait.until_us, age_us)
+
+    def _moves_us(self, faults: Sequence[Fault]) -> list[int]:
+        """The sorted times at which the faults may make a node move to its standby site."""
+        if all(fault.hits_both_sites for fault in faults):
+            return []
+        world, times_us = self._market.world, set()
+        for fault in faults:
+            hosts = world.faults.standbys.hosts
+            if not isinstance(fault, Partition):  # that also cuts off nodes which it doesn't name
+                hosts = list(Selection(world, "").hosts(fault.selectors()))
+            times_us |= {(fault.at or 0) + host.standby.after for host in hosts if host.standby}
+        # Faults that overlap add up to one outage of a node, so only the last end is a limit.
+        end_us = max(fault.until or NEVER_US for fault in faults)
+        return sorted(at_us for at_us in times_us if at_us < end_us)
+
+    def _dead_leader(self, fault: Fault) -> DeadLeader | None:
+        """Find out whether the first request pays for the change of leader, however late it comes.
+        It does under PBFT, whereas Raft's heartbeats reveal a dead leader at once."""
+        phase_us = self._phase_us
+        lasting = replace(fault, at=phase_us // 2, until=None)
+        if lasting not in self._first_waits_us:
+            requests, _ = self._run((lasting,), [phase_us] * len(self._senders), 2 * phase_us)
+            waits_us = [row.executed_us - phase_us for row in requests.rows if row.executed_us]
+            self._first_waits_us[lasting] = min(waits_us, default=0)
+        wait_us = self._first_waits_us[lasting]
+        if wait_us <= self._market.measurement.service.late_us:
+            return None
+        until_us = min((fault.until or NEVER_US, *self._moves_us([fault])))
+        return DeadLeader(fault.at or 0, until_us, wait_us)
+
+    def _schedule(self, faults: Sequence[Fault], longest_us: int, turn: int = 0) -> Schedule:
+        """The schedule from a run in which no phase lasts longer than ``longest_us``, and ``turn``
+        more blocks precede the faults."""
+        market = self._market
+        empty_us = market.context.conduct.empty_block_us
+        if empty_us is not None and empty_us < self._phase_us:
+            block_us, requests = max(empty_us, market.parameters.block_interval_us), 0
+        else:
+            block_us, requests = market.measurement.service.late_us, turn
+        real_us = _edges_us(faults)
+        lengths_us = (min(later - earlier, longest_us) for earlier, later in pairwise(real_us))
+        probed_us = list(accumulate(lengths_us, initial=self._phase_us // 2 + turn * block_us))
+        places = dict[int | None, int](zip(real_us, probed_us, strict=True))
+        moved = tuple(
+            replace(fault, at=places[fault.at], until=places.get(fault.until)) for fault in faults
+        )
+        recovery_us = min(longest_us, self._market.scenario.duration)
+        if (key := (moved, recovery_us)) not in self._measured:
+            before_us = [(number + 1) * block_us for number in range(requests)]
+            self._measured[key] = self._measure(moved, probed_us[-1] + recovery_us, before_us)
+
+        def real(at_us: int) -> int:
+            phase = max(0, bisect_right(probed_us, at_us) - 1)
+            return min(NEVER_US, at_us - probed_us[phase] + real_us[phase])
+
+        return self._measured[key].moved(real)
+
+    def _measure(
+        self, faults: tuple[Fault, ...], duration_us: int, before_us: list[int]
+    ) -> Schedule:
+        edges_us = sorted({*_edges_us(faults), *self._moves_us(faults)})
+        starts_us = {(fault.at or 0) + 1 for fault in faults}
+        phases = pairwise((*edges_us, NEVER_US))
+        paced_us = [from_us for from_us, until_us in phases if until_us - from_us >= self._phase_us]
+        times_us = [at_us for at_us in starts_us for _ in self._senders]
+        times_us += (at_us for edge_us in paced_us for at_us in self._stream_us(edge_us))
+        requests, conditions = self._run(faults, sorted(before_us + times_us), duration_us)
+        conditions = [change for change in conditions if change.at_us >= edges_us[0]]
+        paces = filter(None, (self._pace(edge_us, requests.rows) for edge_us in paced_us))
+        halts = Spans(
+            (outage.from_us, outage.until_us if outage.is_over else NEVER_US)
+            for outage in requests.service.of_network.outages()
+        )
+        return Schedule(
+            halts=halts.between(edges_us[0], NEVER_US),
+            doubled=self._doubled(requests.service.of_network.longest_outage()),
+            changes=[*conditions, *paces],
+            unserved=self._unserved(requests, conditions, starts_us),
+            away={
+                node: spans.between(edges_us[0], NEVER_US) for node, spans in requests.away.items()
+            },
+        )
+
+    def _unserved(
+        self, requests: Requests, conditions: Iterable[Conditions], starts_us: Collection[int]
+    ) -> dict[NodeId, Spans]:
+        """The times at which each client was offline or its request waited. A client that sent none
+        waits during the outages of the whole service."""
+        offline, waits = Membership(), defaultdict(list)
+        for change in conditions:
+            offline.update(change.at_us, change.offline)
+        for row in requests.rows:
+            if row.due_us in starts_us:
+                waits[row.client].append((row.due_us, row.executed_us or NEVER_US))
+        outages = requests.service.spans(*OUTAGE_STATES).between(min(starts_us), NEVER_US)
+        return {
+            client: Spans.merged((*offline.spans(client), *waits.get(client, outages)))
+            for client in self._market.clients
+        }
+
+    def _stream_us(self, edge_us: int) -> range:
+        """The times of the requests that measure the pace of the phase from ``edge_us``."""
+        interval_us = self._market.parameters.block_interval_us
+        step_us = max(MIN_SPACING_US, interval_us // REQUESTS_PER_BLOCK)
+        return range(edge_us + self._phase_us // 2, NEVER_US, step_us)[:STREAM]
+
+    def _pace(self, edge_us: int, rows: Iterable[RequestRow]) -> Pace | None:
+        """The pace of the phase from ``edge_us``; None if its stream was not served."""
+        stream_us, end_us = self._stream_us(edge_us), edge_us + self._phase_us
+        agreements_us, replies_us = {}, {}
+        for row in rows:
+            if row.due_us in stream_us and row.batch and row.final_us and row.final_us < end_us:
+                executed_us = row.batch.executed_us or row.final_us
+                agreements_us[executed_us] = executed_us - (row.batch.proposed_us or executed_us)
+                replies_us[row.client] = row.final_us - executed_us
+        if not replies_us:
+            return None
+        span_us = max(agreements_us) - min(agreements_us) or max(agreements_us) - stream_us[0]
+        usual_us = dict.fromkeys(self._market.clients, median_low(replies_us.values()))
+        return Pace(
+            at_us=edge_us,
+            interval_us=span_us // max(1, len(agreements_us) - 1),
+            agreement_us=median_low(agreements_us.values()),
+            links_us=usual_us | replies_us,
+        )
+
+    def _run(
+        self, faults: tuple[Fault, ...], times_us: Iterable[int], duration_us: int
+    ) -> tuple[Requests, list[Conditions]]:
+        """Run the network while the clients take turns to send a request at each of the times."""
+        market, recorder, conditions = self._market, Recorder(), []
+        verbs = tuple(governance_verbs(market.scenario))  # not sent; they describe the newcomers
+        workload = (Verbs(steps=verbs),) if verbs else ()
+        scenario = replace(market.scenario, workload=workload, faults=faults, duration=duration_us)
+        sent = list(zip(times_us, cycle(self._senders), strict=False))
+        never = [(duration_us + 1, party) for party in market.clients.values()]  # creates clients
+        plan = [replace(Submission.of(*step, Noop()), ordering="none") for step in sent + never]
+        run = Simulation(
+            scenario,
+            recorder,
+            frozenset(),
+            ExecutionMemo(),
+            world=CompleteWorld,
+            genesis=market.genesis,
+            plan=plan,
+            has_checks=False,  # a probe gives no verdict
+        )
+        world, availability = run.world, run.context.availability(run.world.faults.fault)
+
+        def follow(record: Record) -> None:
+            if availability.follow(record):
+                conditions.append(conditions_of(record.at_us, availability))
+
+        availability.subscribe(recorder, follow)
+        world.faults.expect_no_more()
+        world.enable_look_ahead()
+        requests = run.suite.cluster.requests
+        world.run(duration_us, stop=lambda: requests.finals == len(sent), progress=checkpoint)
+        table = run.measurement.requests(world.now_us)
+        run.discard()
+        return table, conditions
+
+
+def _edges_us(faults: Iterable[Fault]) -> list[int]:
+    """The sorted starts and ends of faults that have ``at``, and perhaps ``until``."""
+    return sorted({us for fault in faults for us in (fault.at, fault.until) if us is not None})

@@ -1,0 +1,119 @@
+"""Sums up the payments that are on time with and without an outage, which so need no rows."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator
+from copy import copy
+from typing import Final
+
+import msgspec
+from msgspec.structs import replace
+
+from chainsim.results.money.ending import Ending
+from chainsim.results.money.held_up import Wait
+from chainsim.results.money.movement import Movement, Plan
+from chainsim.results.money.summary.values import Line, Sum
+from chainsim.studies.stress.screening.plain_plan import PlannedPayment
+
+
+class _Sums(msgspec.Struct):
+    """The punctual payments of one currency and priority."""
+
+    count: int = 0
+    value: int = 0
+    waited: int = 0
+    """The sum of value times delay."""
+
+
+class Punctual:
+    """The part that punctual payments have in a run's figures."""
+
+    def __init__(self, tolerance_us: int = 0) -> None:
+        self._tolerance_us: Final = tolerance_us
+        self._sums: Final = defaultdict[tuple[str, bool], _Sums](_Sums)
+        self._delayed: Final[dict[int, tuple[str, int, int, bool]]] = {}
+        """By position: (currency, value, delay, whether it settles no sooner without faults)."""
+        self.waits: Final[list[Wait]] = []
+
+    def copy(self) -> Punctual:
+        """A copy of the sums of a run without faults."""
+        other = Punctual(self._tolerance_us)
+        other._sums.update((key, copy(sums)) for key, sums in self._sums.items())
+        other._delayed.update(self._delayed)
+        return other
+
+    def add(self, payment: PlannedPayment, undisturbed_us: int) -> None:
+        """Count a payment as it settles without faults."""
+        sums = self._sums[payment.source[1], payment.is_urgent]
+        sums.count += 1
+        sums.value += payment.amount
+        sums.waited += payment.amount * (undisturbed_us - payment.planned_us)
+        self.move(payment, undisturbed_us, undisturbed_us)
+
+    def move(self, payment: PlannedPayment, undisturbed_us: int, settled_us: int) -> None:
+        """Give a payment that was added its time of settlement with the faults."""
+        asset = payment.source[1]
+        shift_us = settled_us - undisturbed_us
+        self._sums[asset, payment.is_urgent].waited += payment.amount * shift_us
+        delay_us = settled_us - payment.planned_us
+        if delay_us > self._tolerance_us:
+            is_held_up = shift_us > self._tolerance_us
+            self._delayed[payment.step] = asset, payment.amount, delay_us, not is_held_up
+            if is_held_up:
+                wait = Wait(undisturbed_us, settled_us, asset, payment.amount, payment.planned_us)
+                self.waits.append(wait)
+        elif payment.step in self._delayed:
+            del self._delayed[payment.step]
+
+    def remove(self, payment: PlannedPayment, undisturbed_us: int) -> None:
+        """Take out a payment that was added."""
+        sums = self._sums[payment.source[1], payment.is_urgent]
+        sums.count -= 1
+        sums.value -= payment.amount
+        sums.waited -= payment.amount * (undisturbed_us - payment.planned_us)
+        self._delayed.pop(payment.step, None)
+
+    def added_to(self, totals: Iterable[Line]) -> list[Line]:
+        """The totals of a table that lacks these payments, with them."""
+        lines = {line.asset: line for line in totals}
+        for (asset, _), sums in self._sums.items():
+            if own := Sum(sums.count, sums.value):
+                line = lines.get(asset) or Line(asset=asset)
+                lines[asset] = replace(line, due=line.due + own, on_time=line.on_time + own)
+        return [self._with_delays(line) for line in lines.values()]
+
+    def _with_delays(self, line: Line) -> Line:
+        delayed = []
+        anyway = []
+        longest_us = line.longest_delay_us
+        for asset, value, delay_us, is_anyway in self._delayed.values():
+            if asset == line.asset:
+                longest_us = max(longest_us, delay_us)
+                delayed.append(value)
+                if is_anyway:
+                    anyway.append(value)
+        return replace(
+            line,
+            delayed=line.delayed + Sum.of(delayed),
+            delayed_anyway=line.delayed_anyway + Sum.of(anyway),
+            longest_delay_us=longest_us,
+        )
+
+    def equivalent_rows(self) -> Iterator[Movement]:
+        """Yield a few rows with the same value and the same mean delay as these payments."""
+        for (asset, is_urgent), sums in self._sums.items():
+            if not sums.value:
+                continue
+            # Delays are whole numbers, so an exact mean takes two rows.
+            mean_us, rest = divmod(sums.waited, sums.value)
+            for value, delay_us in ((sums.value - rest, mean_us), (rest, mean_us + 1)):
+                yield Movement(
+                    kind="payment",
+                    amounts={"": value},
+                    currency=asset,
+                    is_urgent=is_urgent,
+                    plan=Plan(at_us=0),
+                    ending=Ending("settled", at_us=delay_us),
+                    outcome="on-time",
+                )

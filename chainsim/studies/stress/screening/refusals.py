@@ -1,0 +1,108 @@
+"""Refuses to screen what a schedule of outages can't express."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Final
+
+from chainsim.results.window import has_real_days
+from chainsim.runs.build import Simulation
+from chainsim.studies.stress.screening.probe import Health
+from chainsim.studies.stress.screening.schedule import Pace
+from chainsim.support.exit_codes import Refused
+from chainsim.support.text.moments import clock_of
+from consensus.protocol import is_external
+from scenarios import shell
+from scenarios.faults import Fault
+from scenarios.faults.network import Isolate, Partition
+from scenarios.faults.process import Crash, Pause
+from scenarios.market.genesis import has_assets
+from scenarios.metrics import MONEY_FIGURES
+from scenarios.plan.newcomers import governance_verbs
+from scenarios.schema import Scenario
+from scenarios.workload.base import HOUR_US
+
+MAX_BACKLOG_US: Final = 60_000_000
+"""A load is near the capacity if a request would wait this long at half of the network's speed."""
+
+
+class NotScreenable(Refused):
+    """The market alone can't stand for these runs; ``obstacle`` is a clause that says why."""
+
+    def __init__(self, obstacle: str) -> None:
+        super().__init__(obstacle)
+        self.obstacle: Final = obstacle
+
+    def __str__(self) -> str:
+        return (
+            f"--screen runs the market without consensus, but {self.obstacle}. Leave out --screen "
+            "to run every row in full."
+        )
+
+
+class NeedsFullRuns(NotScreenable):
+    """Only running the market shows the obstacle. Even with ``--screen``, such rows run in full."""
+
+
+def require_screenable(figure: str | None, scenarios: Iterable[Scenario]) -> None:
+    """Raise ``Refused`` unless the market alone can rank these scenarios by ``figure``."""
+    if figure is None:
+        raise Refused(
+            "--screen needs a stress test: vary a fault over a range, as in "
+            f"--vary {shell.quote('faults[0].node=every:party')}, "
+            "or add --rank value_failed_or_late"
+        )
+    for scenario in scenarios:
+        if obstacle := obstacle_in(scenario):
+            raise NotScreenable(obstacle)
+    if figure not in MONEY_FIGURES:
+        raise NotScreenable(
+            f"screening measures only figures of money, such as value_held_up, and not {figure}"
+        )
+
+
+def light_pace(setup: Simulation, health: Health | None) -> Pace:
+    """The pace of the network under the plan's load. Raises ``Refused`` unless that is light."""
+    if health is None:
+        raise NotScreenable("this network leaves requests unanswered even without faults")
+    done_us = 0
+    for step in setup.plan:
+        done_us = max(done_us, step.at_us) + 2 * health.request_us
+        if done_us - step.at_us > MAX_BACKLOG_US:
+            raise NotScreenable(
+                f"the load at {clock_of(setup.scenario).time(step.at_us)} is above half of the "
+                f"network's capacity of about {HOUR_US // health.request_us:,} transactions an "
+                "hour, where waits depend on consensus"
+            )
+    return health.pace
+
+
+def obstacle_in(scenario: Scenario) -> str:
+    """The reason why a scenario can't be screened, whatever its load; empty if there is none."""
+    if not has_assets(scenario):
+        return f"{scenario.name} has no assets"
+    if not has_real_days(scenario):
+        return 'in days shorter than calendar.day = "24h", latencies decide what is late'
+    if is_external(scenario.consensus.protocol):
+        return "an external protocol's process can't be shared among its runs"
+    for verb in governance_verbs(scenario):
+        if verb.admit or verb.expel:
+            return f'"{verb}" changes the validators'
+    for index, fault in enumerate(scenario.faults):
+        if obstacle := _fault_obstacle(fault):
+            return f"faults[{index}] ({fault.kind}) {obstacle}"
+    return ""
+
+
+def _fault_obstacle(fault: Fault) -> str:
+    if not isinstance(fault, Crash | Pause | Isolate | Partition):
+        return "is not a crash, pause, isolation or partition"
+    if fault.makes_hostile():
+        return "loses a disk"
+    if isinstance(fault, Partition) and fault.asymmetric:
+        return "cuts links in only one direction"
+    if fault.when is not None:
+        return "begins at an event of the protocol"
+    if any(name == "primary" or name.startswith("random:") for name in fault.selectors()):
+        return "picks its target during the run"
+    return ""

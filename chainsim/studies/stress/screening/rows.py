@@ -1,0 +1,163 @@
+"""Screens the runs of one market, which differ only in their faults."""
+
+from __future__ import annotations
+
+import gc
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import closing
+from functools import cached_property, partial
+from typing import Final, NamedTuple
+
+from msgspec.structs import replace
+
+from chainsim.runs.baseline import undisturbed
+from chainsim.runs.build import Simulation
+from chainsim.runs.forks import Forks
+from chainsim.simulation.scheduler import gc_disabled
+from chainsim.studies.planning.money import Money, ScreeningPath
+from chainsim.studies.planning.variation import Point, Row, screened_row
+from chainsim.studies.stress.screening.estimates import Undisturbed
+from chainsim.studies.stress.screening.fast_estimates import FastEstimates
+from chainsim.studies.stress.screening.fast_market import FastMarket
+from chainsim.studies.stress.screening.market import Market
+from chainsim.studies.stress.screening.plain_plan import plain_payments
+from chainsim.studies.stress.screening.probe import CompleteWorld, Probe
+from chainsim.studies.stress.screening.refusals import (
+    NeedsFullRuns,
+    NotScreenable,
+    light_pace,
+    obstacle_in,
+)
+from chainsim.studies.stress.screening.schedule import Pace, Schedule
+from chainsim.support import system
+from chainsim.support.stopping import checkpoint
+from chainsim.trace.recorder import Recorder
+from scenarios.schema import Scenario
+
+Tasks = Mapping[int, tuple[Scenario, Point]]
+"""The scenario and the settings of each run, by its number."""
+Keep = Callable[[int, Row], None]
+
+MAX_KEPT: Final = 3
+"""The number of markets that stay in memory between their search and their rows."""
+
+
+class Route(NamedTuple):
+    """A market that can ``advance`` to a time without faults, and ``estimate`` an outage there."""
+
+    name: ScreeningPath
+    advance: Callable[[int], None]
+    estimate: Callable[[Schedule], Money]
+
+
+class Screening:
+    """The network and the undisturbed day of one market and seed. Call ``close`` to free them."""
+
+    def __init__(self, scenario: Scenario) -> None:
+        with gc_disabled():
+            self.setup: Final = Simulation(undisturbed(scenario), Recorder(), world=CompleteWorld)
+            self.probe: Final = Probe(self.setup)
+            self._refusal: NotScreenable | None = None
+            try:
+                if obstacle := obstacle_in(scenario):
+                    raise NotScreenable(obstacle)
+                self._pace = light_pace(self.setup, self.probe.health())
+            except NotScreenable as refusal:
+                self._refusal = refusal
+                # The search only needs the order of the business, which any fast network gives.
+                links_us = dict.fromkeys(self.setup.clients, 1)
+                self._pace = Pace(at_us=0, interval_us=1, agreement_us=1, links_us=links_us)
+
+    @cached_property
+    def baseline(self) -> Undisturbed:
+        with gc_disabled():
+            return Undisturbed(self.setup, self._pace)
+
+    @property
+    def obstacle(self) -> NotScreenable | None:
+        """The reason why this market's rows can't be screened, if there is one."""
+        if self._refusal is None and self.baseline.changes_validators:
+            return NeedsFullRuns("the ledger changes its validators during the run")
+        if self._refusal is None and self.baseline.has_race:
+            return NeedsFullRuns(
+                "screening can't judge the race between an authority's order and what it blocks"
+            )
+        return self._refusal
+
+    @cached_property
+    def _routes(self) -> Iterator[Route]:
+        return routes(self.setup, self._pace, self.baseline)
+
+    def screen(self, tasks: Tasks, forks: Forks[Row], keep: Keep) -> None:
+        """Screen these runs. Raises ``NotScreenable`` before the first."""
+        if obstacle := self.obstacle:
+            raise obstacle
+
+        def start_us(index: int) -> int:
+            return min((fault.at or 0 for fault in tasks[index][0].faults), default=0)
+
+        def estimate(index: int, schedule: Schedule) -> Row:
+            scenario, point = tasks[index]
+            halt_us = schedule.longest_halt_us(scenario.duration)
+            money = replace(path.estimate(schedule), screening_path=path.name)
+            return screened_row(point, scenario.seed, money, halt_us)
+
+        with gc_disabled():
+            path = next(self._routes)
+            # One market runs through the day without faults, and each outage branches off it.
+            for index in sorted(tasks, key=start_us):
+                path.advance(start_us(index))
+                schedule = self.probe.schedule(tasks[index][0].faults)
+                forks.start(partial(estimate, index, schedule), partial(keep, index))
+                if not system.can_fork():  # the outage has used up the market itself
+                    path = next(self._routes)
+                    gc.collect()
+            forks.wait()
+
+    def close(self) -> None:
+        self.setup.discard()
+
+
+class Screenings:
+    """The latest markets of a test, so that a market's search and rows share their set-up."""
+
+    def __init__(self) -> None:
+        self._kept: Final[dict[tuple[Point, int], Screening]] = {}
+
+    def of(self, scenario: Scenario, settings: Point) -> Screening:
+        """The screening of a scenario's market, which its seed and these ``settings`` identify."""
+        key = settings, scenario.seed
+        if key not in self._kept:
+            if len(self._kept) == MAX_KEPT:
+                self._kept.pop(next(iter(self._kept))).close()
+            self._kept[key] = Screening(scenario)
+        return self._kept[key]
+
+    def close(self) -> None:
+        while self._kept:
+            self._kept.popitem()[1].close()
+
+
+def screened(tasks: Tasks) -> dict[int, Row]:
+    """The rows of these runs, for a worker of a cluster."""
+    rows: dict[int, Row] = {}
+    first, _ = next(iter(tasks.values()))
+    with closing(Screening(first)) as screening, Forks[Row](1, checkpoint) as forks:
+        screening.screen(tasks, forks, rows.__setitem__)
+    return rows
+
+
+def routes(setup: Simulation, pace: Pace, baseline: Undisturbed) -> Iterator[Route]:
+    """Yield any number of markets at time 0. They take the fast path if the payments are plain,
+    and if it reproduces the undisturbed run."""
+    name: ScreeningPath = "ordinary"
+    if payments := plain_payments(setup.genesis, baseline.requests):
+        estimates = FastEstimates(baseline, payments)
+        if estimates.is_reproduced_by(FastMarket(setup, pace, payments)):
+            while True:
+                fast = FastMarket(setup, pace, payments)
+                yield Route("fast", fast.advance, partial(estimates.estimate, fast))
+        name = "fallback"
+    while True:
+        market = Market(setup, pace)
+        yield Route(name, market.run, partial(baseline.estimate, market))

@@ -1,0 +1,213 @@
+"""Lists the starts at which a target's outage may be at its worst, and chooses among too many."""
+
+from __future__ import annotations
+
+from bisect import bisect_left, bisect_right
+from collections import Counter, defaultdict
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from fractions import Fraction
+from math import ceil
+from typing import Final, NamedTuple
+
+from chainsim.results.money.valuation import Valuation
+from chainsim.studies.stress.outages.key_times import closes
+from chainsim.studies.stress.outages.ranges import open_periods
+from chainsim.support.text.moments import clock_of
+from nodes.ledger import transactions as tx
+from scenarios.plan.order import body_of
+from scenarios.schema import Scenario
+from scenarios.workload.base import Submission
+
+BESIDE: Final = 4
+ROUNDS_BESIDE: Final = 3
+"""In each of these rounds, the ``BESIDE`` largest untried instructions next to the worst start are
+tried. A knock-on effect often needs one payment that crosses no share of the value."""
+KEY_SHARE: Final = 10
+"""Deadlines and each close get one start for every so many that the value as a whole gets."""
+BEFORE_DEADLINE_US: Final = 10_000_000
+"""The time by which an outage ends before a deadline, so that its backlog still meets it."""
+
+
+class Instruction(NamedTuple):
+    """A planned step, with the money that it moves; ``unit`` is empty if it states none."""
+
+    party: str
+    at_us: int
+    unit: str = ""
+    value: int = 0
+    deadline_us: int | None = None
+    is_payment: bool = False
+
+
+class Start(NamedTuple):
+    """A start, and the target's instructions that are the first to be missed from it."""
+
+    at_us: int
+    weight: float
+    """Their share in the target's value; the shares in several assets add up."""
+    misses_deadline: bool
+    is_payment: bool
+    """False if any of them is a bid, a trade or another step that is more than a payment."""
+
+
+def instructions_of(plan: Iterable[Submission], valuation: Valuation) -> list[Instruction]:
+    """The steps of a plan. Each step of a trade has the trade's price and deadline."""
+    trades: dict[str, tx.DvpPropose] = {}
+    instructions = []
+    for step in plan:
+        body = body_of(step)
+        money, deadline_us = None, None
+        if isinstance(body, tx.DvpPropose):
+            trades.setdefault(body.id, body)
+        if isinstance(body, tx.DvpPropose | tx.DvpAccept | tx.DvpMatch | tx.DvpSettle):
+            if trade := trades.get(body.id):
+                money, deadline_us = trade.payment.amount, trade.deadline_us
+        elif isinstance(body, tx.PaymentQueue):
+            money, deadline_us = body.amount, body.deadline_us
+        elif isinstance(body, tx.Transfer):
+            money = body.amount
+        if money is None:
+            instructions.append(Instruction(step.party, step.at_us))
+            continue
+        unit = valuation.unit_of(money.asset)
+        value = round(valuation.worth(money.amount, money.asset))
+        is_payment = isinstance(body, tx.PaymentQueue | tx.Transfer)
+        instructions.append(
+            Instruction(step.party, step.at_us, unit, value, deadline_us, is_payment)
+        )
+    return instructions
+
+
+class Timing:
+    """The times at which an outage may start: in opening hours, and by ``latest_us``."""
+
+    def __init__(self, market: Scenario, latest_us: int) -> None:
+        self._clock: Final = clock_of(market)
+        self._periods: Final = list(open_periods(market, 0, latest_us + 1))
+        self._openings_us: Final = [from_us for from_us, _ in self._periods]
+        self.closes_us: Final = [close_us for _, close_us in closes(market)]
+
+    def before(self, at_us: int, length_us: int) -> int | None:
+        """The last whole second from which an outage covers ``at_us``; None if there is none."""
+        begun = bisect_right(self._openings_us, at_us)
+        if not begun:
+            return None
+        opening_us, until_us = self._periods[begun - 1]
+        # An outage that starts at the very moment catches the step too, but is harder to explain.
+        # It is taken only if a second earlier it would no longer last until the close.
+        last_us = at_us if at_us + length_us in self.closes_us else at_us - 1
+        last_us = min(last_us, until_us - 1)
+        start_us = max(opening_us, self._whole_second(last_us))
+        return start_us if at_us < start_us + length_us else None
+
+    def ending_before(self, deadline_us: int, length_us: int) -> int | None:
+        """The start of an outage that ends just before a deadline; None if none may start then."""
+        start_us = deadline_us - BEFORE_DEADLINE_US - length_us
+        begun = bisect_right(self._openings_us, start_us)
+        if not begun:
+            return None
+        opening_us, until_us = self._periods[begun - 1]
+        return max(opening_us, self._whole_second(start_us)) if start_us < until_us else None
+
+    def _whole_second(self, at_us: int) -> int:
+        moment = self._clock.moment(max(at_us, 0))
+        assert moment is not None, "a stress test has real days"
+        return at_us - moment.microsecond
+
+
+def own_starts(
+    instructions: Iterable[Instruction], parties: Collection[str], timing: Timing, length_us: int
+) -> list[Start]:
+    """The starts before the instructions of these parties, in order of time."""
+    totals = Counter[str]()
+    by_start = defaultdict[int, list[Instruction]](list)
+    for instruction in instructions:
+        if instruction.party in parties:
+            start_us = timing.before(instruction.at_us, length_us)
+            if start_us is not None:
+                by_start[start_us].append(instruction)
+                totals[instruction.unit] += instruction.value
+    starts = []
+    for start_us, first in sorted(by_start.items()):
+        deadlines_us = [each.deadline_us for each in first if each.deadline_us is not None]
+        start = Start(
+            at_us=start_us,
+            weight=sum(each.value / totals[each.unit] for each in first if each.value),
+            misses_deadline=any(at_us < start_us + length_us for at_us in deadlines_us),
+            is_payment=all(each.is_payment for each in first),
+        )
+        starts.append(start)
+    return starts
+
+
+def deadline_starts(
+    instructions: Iterable[Instruction], own: Sequence[Start], timing: Timing, length_us: int
+) -> list[Start]:
+    """The starts from which an outage ends just before a deadline, in order of time.
+
+    The payment with that deadline then still takes its cash, which a larger one may lack. It can be
+    any party's, since it may wait for the target's money. Each start has that payment's weight.
+    """
+    own_us = [start.at_us for start in own]
+    totals = Counter[str]()
+    by_start = defaultdict[int, list[Instruction]](list)
+    for instruction in instructions:
+        if instruction.deadline_us is None or not instruction.value:
+            continue
+        start_us = timing.ending_before(instruction.deadline_us, length_us)
+        if start_us is None:
+            continue
+        # The outage must withhold something of the target's before the deadline.
+        first = bisect_left(own_us, start_us)
+        if first < len(own_us) and own_us[first] < start_us + length_us:
+            by_start[start_us].append(instruction)
+            totals[instruction.unit] += instruction.value
+    starts = []
+    for start_us, due in sorted(by_start.items()):
+        weight = sum(each.value / totals[each.unit] for each in due)
+        starts.append(Start(start_us, weight, misses_deadline=False, is_payment=True))
+    return starts
+
+
+def spread(starts: Sequence[Start], count: int) -> list[int]:
+    """All starts if there are at most ``count``. Otherwise those whose instructions cross each
+    such share of the value or, if they state no value, of their number."""
+    if len(starts) <= count:
+        return [start.at_us for start in starts]
+    has_value = any(start.weight for start in starts)
+    weights = [Fraction(start.weight if has_value else 1) for start in starts]
+    share = sum(weights, Fraction()) / count
+    chosen_us = []
+    passed = next_mark = Fraction()
+    for start, weight in zip(starts, weights, strict=True):
+        passed += weight
+        if passed > next_mark:
+            chosen_us.append(start.at_us)
+            next_mark = ceil(passed / share) * share
+    return chosen_us
+
+
+def first_choice(
+    starts: Sequence[Start], count: int, closes_us: Iterable[int], length_us: int
+) -> Iterator[int]:
+    """Yield ``count`` starts by value, and further ones that cover a deadline or a close."""
+    yield from spread(starts, count)
+    key_count = count // KEY_SHARE
+    yield from spread([start for start in starts if start.misses_deadline], key_count)
+    for close_us in closes_us:
+        if covering := [start for start in starts if 0 < close_us - start.at_us <= length_us]:
+            yield from spread(covering, key_count)
+            yield covering[-1].at_us  # the latest finish
+
+
+def beside_worst(starts: Sequence[Start], harms: Mapping[int, int]) -> list[int]:
+    """The untried starts with the largest instructions between the neighbours of the worst one.
+    ``harms`` has the harm from each tried start."""
+    tried_us = sorted(harms)
+    worst_us = max(tried_us, key=harms.__getitem__)
+    place = tried_us.index(worst_us)
+    low_us = tried_us[place - 1] if place else -1
+    high_us = tried_us[place + 1] if tried_us[place + 1 :] else starts[-1].at_us + 1
+    near = [start for start in starts if low_us < start.at_us < high_us and start.at_us != worst_us]
+    near.sort(key=lambda start: -start.weight)
+    return [start.at_us for start in near[:BESIDE]]

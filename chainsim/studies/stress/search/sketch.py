@@ -1,0 +1,229 @@
+"""Tries an outage on the ledger's payment queue alone, which is enough to compare its starts.
+
+Queued payments enter the queue at their planned times. All other business moves the balances that
+it moved without faults, unless an absent party has a part in it or its payer lacks the cash.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left, bisect_right
+from collections import Counter, defaultdict
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
+from itertools import pairwise
+from operator import attrgetter
+from typing import Final, Literal
+
+import msgspec
+
+from chainsim.results.money.held_up import HoldUpRule
+from chainsim.results.money.valuation import Valuation
+from chainsim.results.spans import NEVER_US, Spans
+from chainsim.studies.stress.screening.estimates import Undisturbed
+from chainsim.studies.stress.search.queue_run import Move, QueueRun, SketchedPayment, SketchedStep
+from nodes.ledger.codes import E_CAP, OK
+from nodes.ledger.genesis import Genesis
+from nodes.ledger.payment_lines import Holding
+from nodes.ledger.receipts import Receipt
+from nodes.ledger.transactions import PaymentQueue
+from scenarios.plan.order import body_of
+
+Measure = Literal["held up", "failed", "late", "failed or late", "finish"]
+Harm = dict[tuple[Measure, str], int]
+"""The size of each measure above zero, by unit of valuation; ``finish`` is a length of time."""
+
+CHECKPOINTS: Final = 200
+"""The number of undisturbed states that are kept. A try begins at the last one before its start."""
+MAX_STEPS: Final = 4_000
+"""The number of steps from an outage's start after which a try stops following failed payments.
+They can block other payments hours later, but following them that far is slow in a large market."""
+MAX_BLOCKS: Final = 20_000
+"""A search of the queue takes longer as the queue grows. In a plan with more steps than this, a
+block therefore has several steps, and the queue is searched only at its end."""
+_CREDIT: Final = ("CREDIT_DRAW", "CREDIT_REPAY")
+"""The receipts that move cash, but settle no business."""
+_MODELLED: Final = ("PAYMENT_QUEUE", "DAY_OPEN", "FX_FIX", "NOOP")
+"""The steps that a sketch carries out itself, or that move no money. It only replays the others."""
+
+
+class Sketch:
+    """The business of one market, on which any number of outages can be tried."""
+
+    def __init__(
+        self,
+        baseline: Undisturbed,
+        genesis: Genesis,
+        valuation: Valuation,
+        closes_us: Sequence[int],
+        rule: HoldUpRule,
+    ) -> None:
+        self._rule: Final = rule
+        self._closes_us: Final = closes_us
+        steps: list[SketchedStep] = [*_payments(baseline, valuation), *_moves(baseline, valuation)]
+        steps.sort(key=attrgetter("at_us"))
+        self._steps: Final[list[SketchedStep]] = [
+            msgspec.structs.replace(step, position=position) for position, step in enumerate(steps)
+        ]
+        is_modelled = all(step.type in _MODELLED for step in baseline.requests.planned)
+        self.reaches_end: Final = len(steps) <= MAX_STEPS
+        """Whether a try can go on until the last step."""
+        self.is_reliable: Final = is_modelled and self.reaches_end
+        """Whether a try carries out all business to the end, and so can tell what fails."""
+        self._times_us: Final = [step.at_us for step in steps]
+        self._stride: Final = len(steps) // CHECKPOINTS + 1
+        self._checkpoints: Final[list[tuple[dict[Holding, int], list[SketchedPayment]]]] = []
+        self._block_size: Final = len(steps) // MAX_BLOCKS + 1
+        opening = {(line.account, line.asset): line.amount for line in genesis.balances}
+        run = QueueRun(self._block_size, opening)
+        # A market may have far more accounts than take part, and each try copies a checkpoint.
+        used = {holding for step in steps for holding in _holdings(step)}
+        for first in range(0, len(steps) + 1, self._stride):
+            balances = {holding: run.queue.free[holding] for holding in used}
+            self._checkpoints.append((balances, [order for order, _ in run.queue.waiting.values()]))
+            run.play(self._steps[first : first + self._stride])
+        self._undisturbed_us: Final = [
+            run.settled_us.get(step.position, step.at_us) for step in self._steps
+        ]
+
+    def harm(self, unserved: Mapping[str, Spans], start_us: int) -> Harm:
+        """The harm of an outage in which parties are unserved at these times after its start."""
+        # The hold-up is decided when the outage ends. Its backlog can still make a later payment
+        # fail, which only a reliable sketch is asked to find.
+        return self._measured(*self._try(unserved, start_us, goes_on=self.is_reliable))
+
+    def lacks_cash(self, unserved: Mapping[str, Spans], start_us: int) -> bool:
+        """Whether any payer is short of cash during or after such an outage."""
+        assert self.reaches_end
+        run, _, _ = self._try(unserved, start_us, goes_on=True)
+        return run.lacked_cash
+
+    def _try(
+        self, unserved: Mapping[str, Spans], start_us: int, *, goes_on: bool
+    ) -> tuple[QueueRun, int, int]:
+        """Run an outage; return the run, the outage's end, and the time up to which it ran. It
+        stops with the outage, unless it ``goes_on`` or something has failed or is about to."""
+        first = last = bisect_left(self._times_us, start_us)
+        checkpoint = first // self._stride
+        run = QueueRun(self._block_size, *self._checkpoints[checkpoint])
+        run.play(self._steps[checkpoint * self._stride : first])
+        run.lacked_cash = bool(run.queue.waiting)
+        edges_us = sorted(
+            {0, *(us for spans in unserved.values() for span in spans for us in span)}
+        )
+        for since_us, next_us in pairwise(edges_us):
+            absent = {party for party, spans in unserved.items() if since_us in spans}
+            played, last = last, bisect_left(self._times_us, start_us + next_us)
+            backlog, run.withheld = run.withheld, []
+            run.play(backlog, absent, start_us + since_us)
+            run.play(self._steps[played:last], absent)
+        end_us = start_us + edges_us[-1]
+        self._fail_overdue(run, end_us)
+        until_us = end_us
+        has_lost = any(self._undisturbed_us[position] != NEVER_US for position in run.failed)
+        if goes_on or (has_lost and last < first + MAX_STEPS):
+            backlog, run.withheld = run.withheld, []
+            run.play(backlog, from_us=end_us)
+            run.play(self._steps[last : first + MAX_STEPS])
+            if first + MAX_STEPS < len(self._steps):
+                until_us = self._times_us[first + MAX_STEPS]
+            else:
+                until_us = NEVER_US
+        return run, end_us, until_us
+
+    def _fail_overdue(self, run: QueueRun, now_us: int) -> None:
+        for step in (*run.withheld, *(order for order, _ in run.queue.waiting.values())):
+            if isinstance(step, SketchedPayment) and (step.deadline_us or NEVER_US) < now_us:
+                run.failed.add(step.position)
+
+    def _measured(self, run: QueueRun, end_us: int, until_us: int) -> Harm:
+        """Compare a run that was followed up to ``until_us`` with the undisturbed one."""
+        harm = Counter[tuple[Measure, str]]()
+        waits = defaultdict[str, list[tuple[int, int, int]]](list)
+        for position, settled_us in run.settled_us.items():
+            step, expected_us = self._steps[position], self._undisturbed_us[position]
+            if settled_us <= expected_us or not step.value:
+                continue
+            if expected_us < until_us:
+                waits[step.unit].append((expected_us, settled_us, step.value))
+            close_us, finish_us = self._close_after(step.at_us), min(settled_us, end_us)
+            if position in run.failed or settled_us == until_us == NEVER_US:
+                harm["failed", step.unit] += step.value
+                harm["failed or late", step.unit] += step.value
+            elif expected_us <= close_us <= finish_us:
+                harm["late", step.unit] += step.value
+                harm["failed or late", step.unit] += step.value
+                harm["finish", step.unit] = max(harm["finish", step.unit], finish_us - close_us + 1)
+        for unit, own in waits.items():
+            held, _ = self._rule.peak(own)
+            if held:
+                harm["held up", unit] = held
+        return dict(harm)
+
+    def _close_after(self, at_us: int) -> int:
+        place = bisect_right(self._closes_us, at_us)
+        return self._closes_us[place] if place < len(self._closes_us) else NEVER_US
+
+
+def _payments(baseline: Undisturbed, valuation: Valuation) -> Iterator[SketchedPayment]:
+    """Yield the queued payments that the ledger permits without faults."""
+    holdings: dict[Holding, Holding] = {}
+    for number, step in enumerate(baseline.requests.planned):
+        body = body_of(step.plan) if step.plan and step.code in (OK, E_CAP) else None
+        if step.plan is None or not isinstance(body, PaymentQueue):
+            continue
+        asset, amount = body.amount.asset, body.amount.amount
+        yield SketchedPayment(
+            id=str(number),
+            payer=step.plan.party,
+            source=holdings.setdefault((body.source, asset), (body.source, asset)),
+            target=holdings.setdefault((body.target, asset), (body.target, asset)),
+            amount=amount,
+            deadline_us=body.deadline_us,
+            is_urgent=bool(body.urgent),
+            position=0,
+            at_us=step.due_us,
+            unit=valuation.unit_of(asset),
+            value=round(valuation.worth(amount, asset)),
+        )
+
+
+def _moves(baseline: Undisturbed, valuation: Valuation) -> Iterator[Move]:
+    """Yield all else that moves a balance without faults."""
+    for at_us, receipt in baseline.other_receipts:
+        free = Counter[Holding]()
+        for posting in receipt.postings:
+            if posting.partition == "free":
+                free[posting.account, posting.asset] += posting.delta
+        parties = {receipt.client}
+        if receipt.type in ("DVP_ACCEPT", "DVP_SETTLE"):  # a trade needs both of its sides
+            parties.update(baseline.table.owner(posting.account) for posting in receipt.postings)
+        elif receipt.type == "AUCTION_SETTLE":  # a bidder without cash loses only its own part
+            for holding in [holding for holding, change in free.items() if change < 0]:
+                asset, change = holding[1], free.pop(holding)
+                value = round(valuation.worth(-change, asset))
+                changes = ((holding, change),)
+                yield Move(0, at_us, valuation.unit_of(asset), value, tuple(parties), changes)
+            yield Move(0, at_us, "", 0, tuple(parties), tuple(free.items()))
+            continue
+        unit, value = _value(receipt, baseline.table.currencies, valuation)
+        yield Move(0, at_us, unit, value, tuple(parties), tuple(free.items()))
+
+
+def _value(receipt: Receipt, currencies: Container[str], valuation: Valuation) -> tuple[str, int]:
+    """The cash that changes hands in a receipt or, if none does, the quantity of another asset."""
+    net = Counter[Holding]()
+    for posting in receipt.postings:
+        net[posting.account, posting.asset] += posting.delta
+    received = Counter[str]()
+    for (_, asset), change in net.items():
+        if change > 0:
+            received[asset] += change
+    if not received or receipt.type in _CREDIT:
+        return "", 0
+    asset = max(received, key=lambda asset: asset in currencies)
+    return valuation.unit_of(asset), round(valuation.worth(received[asset], asset))
+
+
+def _holdings(step: SketchedStep) -> Iterable[Holding]:
+    if isinstance(step, SketchedPayment):
+        return step.source, step.target
+    return (holding for holding, _ in step.changes)

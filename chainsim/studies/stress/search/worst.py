@@ -1,0 +1,312 @@
+"""Searches one market for the worst start of each target, and for those that the findings quote."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from functools import partial
+from itertools import pairwise
+from typing import Final, NamedTuple
+
+import msgspec
+
+from chainsim.results.money.held_up import HoldUpRule
+from chainsim.results.money.valuation import Valuation
+from chainsim.results.spans import Spans
+from chainsim.runs.forks import Forks
+from chainsim.studies.stress.outages.planned import PlannedOutage, Target
+from chainsim.studies.stress.outages.variants import MINUTE_US
+from chainsim.studies.stress.screening.rows import Screening
+from chainsim.studies.stress.search.own_starts import (
+    KEY_SHARE,
+    ROUNDS_BESIDE,
+    Start,
+    Timing,
+    beside_worst,
+    deadline_starts,
+    first_choice,
+    instructions_of,
+    own_starts,
+    spread,
+)
+from chainsim.studies.stress.search.sketch import Harm, Measure, Sketch
+from scenarios.faults import Fault
+
+BUDGET_STEPS: Final = 400_000
+"""Where the sketch is not reliable, all of a target's starts are screened if their number times the
+plan's length is at most this."""
+MIN_SKETCHES: Final = 50
+SKETCHED_STEPS: Final = 300_000
+"""A target's starts are sketched until their number times the plan's length reaches this."""
+MAX_FINALISTS: Final = 16
+SCREENED_STEPS: Final = 12_000
+"""The same limit for the best starts by the ranked measure, among which screening decides."""
+SIDE_SHARE: Final = 3
+"""Each other kind of start has one finalist for every so many of those."""
+QUOTED: Final[tuple[Measure, ...]] = ("held up", "late", "finish")
+LEADERS: Final = 2
+"""The findings quote only the worst target by each of those measures. A sketch may err, so this
+many cities, and as many other targets, get a row."""
+MEASURE_OF: Final[dict[str, Measure]] = {
+    "value_failed": "failed",
+    "value_unsettled": "failed",
+    "urgent_unsettled": "failed",
+    "value_late": "late",
+    "value_failed_or_late": "failed or late",
+    "value_on_others": "failed or late",
+    "overnight_credit": "failed or late",
+}
+"""The measure of a sketch that is nearest to a figure; for any other, it is the hold-up."""
+
+STARTS_PER_LEADER: Final = 4
+"""If a halt depends on who leads next, its estimate is only a bound. A target then keeps this many
+of its worst starts for each validator, so that full runs are likely to meet the worst leader."""
+ROUND_MARGIN_US: Final = 10_000_000
+"""The time by which a start lets a round begin before the quorum returns."""
+
+Pick = tuple[Target, int]
+"""A target and a start."""
+
+
+class Finalists(NamedTuple):
+    """The starts that may become rows."""
+
+    to_screen: list[Pick]
+    """The starts among which screening decides."""
+    chosen: list[Pick]
+    """The starts that the sketch alone has chosen, because screening is too dear or impossible."""
+    tried: int
+    """The number of starts that were considered."""
+    beyond_budget: list[Target]
+    """The targets with starts that neither screening nor a reliable sketch gets to try."""
+    unsketched: int
+    """The number of targets whose starts are all to be screened."""
+    rivals: Mapping[Target, int] = {}
+    """The number of worst starts that become rows, for targets whose estimates are bounds."""
+
+
+class _Tried(msgspec.Struct, frozen=True):
+    """The sketches of one target; it has none if all its starts are to be screened."""
+
+    harms: dict[int, Harm]
+    unsure_us: list[int]
+    """The starts whose harm a sketch may miss, and which are therefore finalists in any case."""
+    screens_all: bool = False
+    is_beyond_budget: bool = False
+
+    @property
+    def count(self) -> int:
+        """The number of starts that are tried in either way."""
+        return len({*self.harms, *self.unsure_us})
+
+    def best(self, key: tuple[Measure, str], count: int) -> list[int]:
+        """The starts with most harm by one measure in one unit, if they have any."""
+        harmful = [start_us for start_us, harm in self.harms.items() if harm.get(key)]
+        return sorted(harmful, key=lambda start_us: -self.harms[start_us][key])[:count]
+
+
+def finalist_count(screening: Screening) -> int:
+    """The number of starts that go on for each target and measure. With one, it needs no run."""
+    if screening.obstacle:
+        return 1
+    return max(1, min(MAX_FINALISTS, SCREENED_STEPS // max(1, len(screening.setup.plan))))
+
+
+def finalists(
+    screening: Screening,
+    faults: Mapping[Target, Fault],
+    figure: str,
+    latest_us: int,
+    jobs: int,
+    report: Callable[[], None],
+    on_target: Callable[[], None],
+) -> Finalists:
+    """Sketch the outages of targets, each given with one of its ``faults``. No start is later than
+    ``latest_us``. ``report`` is called regularly, and ``on_target`` after each target that was
+    sketched, unlike one whose starts are all to be screened."""
+    search = _Search(screening, MEASURE_OF.get(figure, "held up"), latest_us)
+    results: dict[Target, _Tried] = {}
+
+    def keep(target: Target, tried: _Tried) -> None:
+        results[target] = tried
+        if not tried.screens_all:
+            on_target()
+
+    with Forks[_Tried](jobs, report) as forks:
+        for target, fault in faults.items():
+            forks.start(partial(search.tried, _unserved(screening, fault)), partial(keep, target))
+        forks.wait()
+    ordered = {target: results[target] for target in faults}
+    to_screen, chosen = [], []
+    has_rivals = finalist_count(screening) > 1
+    for target, start_us in dict.fromkeys(search.picks(ordered)):
+        if has_rivals or results[target].screens_all:
+            to_screen.append((target, start_us))
+        else:
+            chosen.append((target, start_us))
+    rivals = {}
+    for target, fault in faults.items():
+        schedule = screening.probe.schedule([fault])
+        if schedule.doubled:
+            count = rivals[target] = STARTS_PER_LEADER * screening.setup.context.committee.n
+            steps_us = screening.probe.steps_us(schedule)
+            starts_us = search.early_starts(steps_us, schedule.doubled.slack_us)[:count]
+            starts_us += search.worst_starts(results[target], count)
+            chosen += ((target, start_us) for start_us in starts_us)
+    return Finalists(
+        to_screen,
+        chosen,
+        tried=sum(tried.count for tried in results.values()),
+        beyond_budget=[target for target, tried in ordered.items() if tried.is_beyond_budget],
+        unsketched=sum(tried.screens_all for tried in results.values()),
+        rivals=rivals,
+    )
+
+
+def _unserved(screening: Screening, fault: Fault) -> dict[str, Spans]:
+    """When each party is unserved during an outage, counted from its start.
+
+    Times are rounded to minutes. So parties that return together are one group, and a change of
+    the leader, which keeps all waiting for seconds, makes none absent.
+    """
+    start_us, length_us = fault.at or 0, fault.for_ or 0
+    unit_us = min(MINUTE_US, length_us)
+
+    def rounded(at_us: int) -> int:
+        if at_us >= start_us + length_us:
+            return length_us
+        return min(length_us, round(max(0, at_us - start_us) / unit_us) * unit_us)
+
+    unserved = {}
+    for client, spans in screening.probe.schedule([fault]).unserved.items():
+        if own := Spans((rounded(from_us), rounded(until_us)) for from_us, until_us in spans):
+            unserved[screening.setup.clients[client]] = own
+    return unserved
+
+
+class _Absence(NamedTuple):
+    """The starts for those of a target's parties that are away for at least ``length_us``."""
+
+    length_us: int
+    own: list[Start]
+    before_deadlines: list[Start]
+
+
+class _Search:
+    """The sketch of a market, and the rules by which its starts are chosen."""
+
+    def __init__(self, screening: Screening, ranked: Measure, latest_us: int) -> None:
+        setup = screening.setup
+        valuation = Valuation(setup.scenario, setup.genesis)
+        self._ranked: Final = ranked
+        self._timing: Final = Timing(setup.scenario, latest_us)
+        self._instructions: Final = instructions_of(setup.plan, valuation)
+        rule = HoldUpRule(setup.scenario.calendar, screening.baseline.table.tolerance_us)
+        self._sketch: Final = Sketch(
+            screening.baseline, setup.genesis, valuation, self._timing.closes_us, rule
+        )
+        self._affordable: Final = (
+            0 if screening.obstacle else BUDGET_STEPS // max(1, len(setup.plan))
+        )
+        """The number of one target's starts that the budget allows to be screened."""
+        self._sketches: Final = max(MIN_SKETCHES, SKETCHED_STEPS // max(1, len(setup.plan)))
+        self._finalists: Final = finalist_count(screening)
+        self._side_finalists: Final = max(1, self._finalists // SIDE_SHARE)
+
+    def tried(self, unserved: Mapping[str, Spans]) -> _Tried:
+        """Choose the way in which one target's starts are tried, and make its sketches."""
+        absences = list(self._absences(unserved))
+        own_us = {start.at_us for absence in absences for start in absence.own}
+        ending_us = {start.at_us for absence in absences for start in absence.before_deadlines}
+        if self._sketch.reaches_end and len(own_us) <= self._affordable:
+            # While cash suffices, a payment that just meets its deadline makes no other one fail.
+            ending_us = {us for us in ending_us if self._sketch.lacks_cash(unserved, us)}
+        every_us = own_us | ending_us
+        if not self._sketch.is_reliable and 0 < len(every_us) <= self._affordable:
+            return _Tried({}, sorted(every_us), screens_all=True)
+
+        harms: dict[int, Harm] = {}
+        unsure_us = []
+
+        def sketch(starts_us: Iterable[int]) -> None:
+            for start_us in starts_us:
+                if start_us not in harms:
+                    harms[start_us] = self._sketch.harm(unserved, start_us)
+
+        for length_us, starts, before_deadlines in absences:
+            sketch(first_choice(starts, self._sketches, self._timing.closes_us, length_us))
+            has_room = len(starts) <= self._sketches and self._sketch.is_reliable
+            count = self._sketches if has_room else self._sketches // KEY_SHARE
+            sketch(spread(before_deadlines, count))
+            for _ in range(ROUNDS_BESIDE if starts else 0):
+                for key in _keys(harms.values(), [self._ranked]):
+                    sizes = {start_us: harm.get(key, 0) for start_us, harm in harms.items()}
+                    sketch(beside_worst(starts, sizes))
+            unsure_us += self._unsure_us(starts)
+        trusted_us = harms.keys() if self._sketch.is_reliable else set()
+        return _Tried(harms, unsure_us, is_beyond_budget=bool(every_us - trusted_us))
+
+    def _absences(self, unserved: Mapping[str, Spans]) -> Iterator[_Absence]:
+        # Parties that are away for longer get a share of the starts, however small they are.
+        back_us = {party: max(spans)[1] for party, spans in unserved.items()}
+        for length_us in sorted(set(back_us.values())):
+            parties = {party for party in unserved if back_us[party] >= length_us}
+            own = own_starts(self._instructions, parties, self._timing, length_us)
+            ending = deadline_starts(self._instructions, own, self._timing, length_us)
+            yield _Absence(length_us, own, ending)
+
+    def _unsure_us(self, starts: Sequence[Start]) -> list[int]:
+        """All of a few starts, or else some before bids, trades and operators' steps."""
+        if len(starts) <= self._finalists:
+            return [start.at_us for start in starts]
+        trades = [start for start in starts if not start.is_payment and start.weight]
+        others = [start for start in starts if not start.weight]
+        return [*spread(trades, self._side_finalists), *spread(others, self._side_finalists)]
+
+    def worst_starts(self, tried: _Tried, count: int) -> Iterator[int]:
+        for key in _keys(tried.harms.values(), [self._ranked, "failed"]):
+            yield from tried.best(key, count)
+
+    def early_starts(self, steps_us: Sequence[int], slack_us: int) -> list[int]:
+        """The starts of the longest halts, the longest first. The timers run only from the first
+        step on, so the lull before that step adds to a halt, by up to ``slack_us``."""
+        lulls_us = {}
+        for previous_us, step_us in pairwise((0, *steps_us)):
+            earliest_us = max(previous_us, step_us - slack_us) + ROUND_MARGIN_US
+            start_us = self._timing.before(min(earliest_us, step_us), MINUTE_US)
+            if start_us is not None:
+                lulls_us[start_us] = step_us - start_us
+        return sorted(lulls_us, key=lambda start_us: -lulls_us[start_us])
+
+    def picks(self, results: Mapping[Target, _Tried]) -> Iterator[Pick]:
+        """Yield each target's best starts by the ranked measure and by failed value, and the
+        leaders' by the other measures."""
+        for target, tried in results.items():
+            for start_us in tried.unsure_us:
+                yield target, start_us
+        harms = [harm for tried in results.values() for harm in tried.harms.values()]
+        for key in _keys(harms, [self._ranked]):
+            for target, tried in results.items():
+                for start_us in tried.best(key, self._finalists):
+                    yield target, start_us
+        for key in _keys(harms, ["failed"]):
+            for target, tried in results.items():
+                for start_us in tried.best(key, self._side_finalists):
+                    yield target, start_us
+        for key in _keys(harms, QUOTED):
+            for target in _leaders(results, key):
+                for start_us in results[target].best(key, self._side_finalists):
+                    yield target, start_us
+
+
+def _keys(harms: Iterable[Harm], measures: Sequence[Measure]) -> list[tuple[Measure, str]]:
+    return sorted({key for harm in harms for key in harm if key[0] in measures})
+
+
+def _leaders(results: Mapping[Target, _Tried], key: tuple[Measure, str]) -> list[Target]:
+    def largest(target: Target) -> int:
+        return max((harm.get(key, 0) for harm in results[target].harms.values()), default=0)
+
+    order = sorted(results, key=largest, reverse=True)
+    institutions = [target for target in order if PlannedOutage(target=target[:1]).is_institution]
+    wider = [target for target in order if target not in institutions]
+    return wider[:LEADERS] + institutions[:LEADERS]

@@ -1,0 +1,182 @@
+"""One full run without faults, from which outages branch off, and which ends as their baseline.
+
+    snapshot at 09:00 ──> snapshot at 11:00 ──> … ──> the rest of the baseline
+        └─> outage            ├─> outage
+                              └─> outage
+
+Each of these is a process. Just before a start, the run continues in a fork, and its old process
+sleeps as a snapshot. So the run can begin before the worst outages are known. On request, a
+snapshot forks a branch, which adds an outage's faults and sends its row to the main process.
+
+``runs.branching`` explains why a branch equals a run that had its faults from the start.
+"""
+
+from __future__ import annotations
+
+import socket
+from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
+from functools import partial
+from math import ceil
+from multiprocessing.connection import Connection, Pipe
+from typing import Final
+
+from msgspec.structs import replace
+
+from chainsim.results.reference import Reference
+from chainsim.runs.branching import (
+    BaselineFile,
+    end_as_baseline,
+    has_usual_clients,
+    has_usual_deadlines,
+    start_us,
+)
+from chainsim.runs.forks import Children, Forks, await_readable, exit_if_orphaned, send_result
+from chainsim.runs.users_errors import keeping_origin
+from chainsim.simulation.scheduler import gc_disabled
+from chainsim.studies.planning.variation import MeteredRun, Point, Row, measure
+from chainsim.studies.stress.screening.refusals import obstacle_in
+from scenarios.schema import Scenario
+
+MAX_SNAPSHOTS: Final = 8
+"""The limit for one run. Each snapshot keeps a copy of the memory that changes until the next."""
+_INDEX_BYTES: Final = 4
+_ACKNOWLEDGEMENT: Final = b"A"
+
+
+def can_branch(scenario: Scenario) -> bool:
+    """Whether a shared run gives exactly this scenario's run, and exactly its baseline."""
+    # The shared run is built before its faults are known, so it takes only plain outages.
+    return not obstacle_in(scenario) and has_usual_deadlines(scenario)
+
+
+class SharedRun:
+    """The full runs of one market and seed. Call ``close`` to end its processes."""
+
+    def __init__(
+        self,
+        tasks: Mapping[int, tuple[Scenario, Point]],
+        forks: Forks[Row],
+        likely: Iterable[int] = (),
+    ) -> None:
+        """Begin the run as one of the jobs of ``forks``. All ``tasks`` must be able to branch.
+        The snapshots are taken for the ``likely`` ones, or else for all."""
+        self._tasks: Final = tasks
+        self._forks: Final = forks
+        first, _ = next(iter(tasks.values()))
+        self._market: Final = _without_faults(first)
+        self._baseline: Final = BaselineFile(first.consensus.protocol)
+        self._children: Final = Children()
+        self._requests: Final[dict[int, socket.socket]] = {}
+        """The main process's connection to each snapshot, by its start."""
+        self._inboxes: Final[dict[int, socket.socket]] = {}
+        """The other ends. Each stays open only in its snapshot, so a lost one is noticed."""
+        starts_us = {index: start_us(scenario) for index, (scenario, _) in tasks.items()}
+        wanted_us = [starts_us[index] for index in likely or tasks]
+        for at_us in _spread([min(starts_us.values()), *wanted_us]):
+            self._requests[at_us], self._inboxes[at_us] = socket.socketpair()
+        self._outcome, self._outcome_writer = Pipe(duplex=False)
+        self._children.fork(partial(send_result, self._begin, self._outcome_writer), is_parent=True)
+        self._close_run_ends()
+        forks.expect(self._outcome, None)
+
+    def start(
+        self, index: int, on_row: Callable[[Row], None], task: tuple[Scenario, Point] | None = None
+    ) -> None:
+        """Run one of the tasks, as ``Forks.start`` would. A ``task`` that has been added since may
+        differ from the first only in its faults, which must not begin sooner."""
+        scenario, point = task or self._tasks[index]
+        own_us = start_us(scenario)
+        snapshot = self._requests[max(at_us for at_us in self._requests if at_us <= own_us)]
+        reader, writer = Pipe()
+        self._forks.expect(reader, on_row)
+        # The errors below mean that the snapshot is lost, which the reader then reports.
+        with writer:
+            with suppress(ConnectionError):
+                socket.send_fds(snapshot, [index.to_bytes(_INDEX_BYTES)], [writer.fileno()])
+            # On macOS, a descriptor can arrive broken if its sender has closed it meanwhile
+            # (python/cpython#58874). So this copy stays open until the snapshot has its own.
+            self._forks.wait_until_readable(snapshot)
+            with suppress(ConnectionError):
+                snapshot.recv(len(_ACKNOWLEDGEMENT))
+        # Only now is there a receiver, without which many faults would fill the pipe for good.
+        with suppress(ConnectionError):
+            reader.send((scenario.faults, point))
+        self._forks.wait_for_room()
+
+    def close(self) -> None:
+        self._children.end_all()
+        self._forks.forget(self._outcome)
+        self._baseline.close()
+        for connection in self._requests.values():
+            connection.close()
+
+    def _close_run_ends(self) -> None:
+        """Close the connections that belong to the fork in which the run continues."""
+        self._outcome_writer.close()
+        for inbox in self._inboxes.values():
+            inbox.close()
+
+    # The methods below run in forks.
+
+    def _begin(self) -> None:
+        # A collection would copy every page that a fork shares.
+        with gc_disabled(), keeping_origin(self._market):
+            self._continue(MeteredRun(self._market))
+
+    def _continue(self, run: MeteredRun) -> None:
+        """Become the next snapshot, or finish the baseline after the last one."""
+        simulation = run.simulation
+        if not self._inboxes:
+            with keeping_origin(self._market):
+                self._baseline.write(end_as_baseline(simulation, exit_if_orphaned))
+            return
+        at_us = min(self._inboxes)
+        with keeping_origin(self._market):
+            simulation.run_before(at_us, exit_if_orphaned)
+        inbox = self._inboxes.pop(at_us)
+
+        def continue_run() -> None:
+            inbox.close()
+            send_result(partial(self._continue, run), self._outcome_writer)
+
+        self._children.fork(continue_run, is_parent=True)
+        self._close_run_ends()
+        self._serve(run, inbox)
+
+    def _serve(self, run: MeteredRun, inbox: socket.socket) -> None:
+        """Fork a branch for each request, until this process is ended."""
+        while True:
+            await_readable(inbox)
+            self._children.reap()
+            index, (descriptor,), _, _ = socket.recv_fds(inbox, _INDEX_BYTES, 1)
+            inbox.sendall(_ACKNOWLEDGEMENT)
+            with Connection(descriptor) as writer:
+                faults, point = writer.recv()
+                like, _ = self._tasks.get(int.from_bytes(index)) or self._tasks[min(self._tasks)]
+                branch = partial(self._branch, run, replace(like, faults=faults), point)
+                self._children.fork(partial(send_result, branch, writer))
+
+    def _branch(self, run: MeteredRun, scenario: Scenario, point: Point) -> Row:
+        simulation = run.simulation
+        has_same_nodes = has_usual_clients(scenario, simulation.plan)
+        if not has_same_nodes or _without_faults(scenario) != self._market:
+            return measure(scenario, point, progress=exit_if_orphaned)
+        simulation.adopt(scenario)
+        simulation.given_baseline = self._await_baseline
+        with keeping_origin(scenario):
+            return run.row(point, simulation.run(exit_if_orphaned))
+
+    def _await_baseline(self) -> Reference | None:
+        await_readable(self._baseline.written)
+        return self._baseline.read()
+
+
+def _without_faults(scenario: Scenario) -> Scenario:
+    return replace(scenario, faults=(), warnings=None)
+
+
+def _spread(starts_us: Iterable[int]) -> list[int]:
+    """The starts that get a snapshot: the first one, and others at even steps."""
+    distinct = sorted(set(starts_us))
+    return distinct[:: ceil(len(distinct) / MAX_SNAPSHOTS)]

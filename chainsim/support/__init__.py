@@ -1,0 +1,1 @@
+"""What all other packages share: formatting, the operating system, deadlines and exit codes."""

@@ -1,0 +1,78 @@
+"""Process exit codes, and the exceptions that map to them."""
+
+from __future__ import annotations
+
+import errno
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from enum import IntEnum
+from typing import Final
+
+from chainsim.support import system
+
+DISK_FULL: Final = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG)
+"""The error numbers of a write that lacks space, quota, or room below a file-size limit."""
+
+
+class ExitCode(IntEnum):
+    """Exit codes of all commands; scripts depend on the numbers."""
+
+    OK = 0
+    EXPECTATION = 1
+    """An expectation of the scenario fails, or a sweep judged no seed."""
+    USAGE = 2
+    """Bad usage or a bad scenario: nothing ran."""
+    SAFETY = 3
+    """A safety property is violated."""
+    LIVENESS = 4
+    """A liveness property is violated."""
+    DIVERGED = 5
+    """A replay differs from its recording."""
+    INTERNAL = 70
+    """A bug in chainsim or in a user's protocol, a full disk, or no workers left for a sweep."""
+    INTERRUPTED = 130
+    """Ctrl-C; what was done so far is kept."""
+
+
+class Refused(Exception):
+    """A usage error. The command prints the message and exits with ``USAGE``."""
+
+
+@contextmanager
+def writing(target: object) -> Iterator[None]:
+    """Turns an ``OSError`` into ``Refused``: "can't write" its file or else ``target``, and why."""
+    try:
+        yield
+    except OSError as error:
+        remedy = ". Free some space, or write elsewhere." if error.errno in DISK_FULL else ""
+        raise Refused(f"can't write {error.filename or target}: {error.strerror}{remedy}") from None
+
+
+def require_real_nodes() -> None:
+    """Raises ``Refused`` on Windows. Real nodes rely on the locks, signals and fsync of POSIX."""
+    if system.IS_WINDOWS:
+        raise Refused(
+            "real nodes need Linux or macOS. On Windows, install chainsim in WSL (the Windows "
+            "Subsystem for Linux), and use them there"
+        )
+
+
+class Interrupted(Exception):
+    """Raised by a progress callback to stop a run or a sweep cleanly."""
+
+
+_PRECEDENCE: Final = (
+    ExitCode.INTERNAL,
+    ExitCode.INTERRUPTED,
+    ExitCode.USAGE,
+    ExitCode.DIVERGED,
+    ExitCode.SAFETY,
+    ExitCode.LIVENESS,
+    ExitCode.EXPECTATION,
+)
+
+
+def decisive(codes: Iterable[ExitCode]) -> ExitCode:
+    """Returns the exit code with the highest precedence, or ``OK`` if there is none."""
+    found = set(codes)
+    return next((code for code in _PRECEDENCE if code in found), ExitCode.OK)

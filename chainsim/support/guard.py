@@ -1,0 +1,211 @@
+"""The guard around a user's ``Node``, ``Check`` and ``Attack``, and around their import.
+
+It keeps prints out of results, ends endless loops, and turns ``sys.exit`` into an error. It catches
+mistakes, and is no sandbox.
+"""
+
+from __future__ import annotations
+
+import os
+import pickle
+import sys
+import threading
+import traceback
+from bdb import BdbQuit
+from collections.abc import Callable
+from contextlib import suppress
+from types import TracebackType
+from typing import Any, Final, TextIO, TypeVar
+
+from chainsim.support import stopping
+from chainsim.support.exit_codes import Refused
+from chainsim.support.system.timers import GUARD_TIMER
+from consensus.protocol import guard_imports
+
+T = TypeVar("T")
+
+TIMEOUT_VARIABLE: Final = "CHAINSIM_EXEC_TIMEOUT"
+TIMEOUT_S: Final = 10.0
+MIN_IMPORT_S: Final = 3.0
+"""The CPU time that an import gets even under a shorter timeout, since it may load libraries."""
+
+
+class EndlessHandler(BaseException):
+    """Raised inside a handler. It is no ``Exception``, so that the handler doesn't catch it."""
+
+    def restore_lines(self) -> None:
+        """Repair the traceback. The jump at a loop's end may have no line, so it gets the last."""
+        outer = self.__traceback__
+        while outer and (entry := outer.tb_next):
+            if entry.tb_lineno in (None, -1):
+                spans = entry.tb_frame.f_code.co_lines()
+                lines = [line for start, _, line in spans if line and start <= entry.tb_lasti]
+                outer.tb_next = TracebackType(
+                    entry.tb_next, entry.tb_frame, entry.tb_lasti, lines[-1]
+                )
+            outer = outer.tb_next
+
+
+class EndlessLoop(Exception):
+    """Ends a run whose code has used CPU time for long while virtual time stood still."""
+
+
+class StandIn(Exception):
+    """Replaces a user's exception that can't be passed on. A subclass has the original's name."""
+
+
+def timeout_s() -> float:
+    """The time that a user's code may take for one event. Raises ``Refused``."""
+    text = os.environ.get(TIMEOUT_VARIABLE, str(TIMEOUT_S))
+    with suppress(ValueError):
+        if float(text) > 0:
+            return float(text)
+    raise Refused(f'{TIMEOUT_VARIABLE}: expected a positive number of seconds, got "{text}"')
+
+
+class Guard:
+    """Sends a block's prints to standard error, and raises ``EndlessHandler`` in it if it computes
+    for too long. A debugger's prompt uses no CPU time, and so may stay open."""
+
+    def __init__(
+        self, progress: Callable[[], int] = int, *, min_s: float = 0, is_timed: bool = True
+    ) -> None:
+        """The block gets its time again whenever the result of ``progress`` has changed."""
+        self._progress: Final = progress
+        self._last = progress()
+        self._limit_s: Final = min(max(timeout_s(), min_s), 1e6)  # the timer refuses infinity
+        self._is_timed: Final = is_timed
+        self._is_timing = False
+        # A terminal shows both streams, and a debugger can edit lines only on the real one.
+        self._diverts: Final = sys.stdout is not None and not sys.stdout.isatty()
+        self._stdout: TextIO | None = None
+
+    def __enter__(self) -> None:
+        # Other threads get no signals, and must not swap the stream that all threads share.
+        if threading.current_thread() is not threading.main_thread():
+            return
+        if self._diverts:
+            self._stdout, sys.stdout = sys.stdout, sys.stderr
+        # A profiler or an outer guard may own the signal or its timer.
+        if self._is_timed and not GUARD_TIMER.has_handler() and not GUARD_TIMER.is_running():
+            self._is_timing = True
+            GUARD_TIMER.handle(self._expire)
+            GUARD_TIMER.set(self._limit_s)
+
+    def __exit__(self, *_: object) -> None:
+        if self._stdout is not None:
+            sys.stdout, self._stdout = self._stdout, None
+        self._stop_timer()
+
+    def _stop_timer(self) -> None:
+        if self._is_timing:
+            GUARD_TIMER.set(0)
+            GUARD_TIMER.handle(None)
+            self._is_timing = False
+
+    def _expire(self, *_: object) -> None:
+        if self._last != (now := self._progress()):
+            self._last = now
+            GUARD_TIMER.set(self._limit_s)
+            return
+        self._stop_timer()  # the signal may have interrupted the call at the end of the block
+        raise EndlessHandler(f"used {self._limit_s:g} s of CPU time ({TIMEOUT_VARIABLE})")
+
+    def call(self, function: Callable[..., T], *arguments: object) -> T:
+        """Call a user's function. Each of its failures raises an ordinary ``Exception``, whose
+        traceback ends in the user's line."""
+        try:
+            with self:
+                return function(*arguments)
+        except EndlessHandler as error:
+            error.restore_lines()
+            loop = EndlessLoop(f"one call {error}. Look for a loop")
+            raise loop.with_traceback(error.__traceback__) from error
+        except BaseException as error:
+            raise_if_stop(error)
+            if _is_ordinary(error):
+                raise
+            stand_in = _stand_in(type(error).__name__, _text_of(error))
+            raise stand_in.with_traceback(error.__traceback__) from error
+        finally:
+            self.__exit__()  # a deadline's signal may have cut the entry or the exit short
+            stopping.raise_if_terminated()
+
+
+def raise_if_stop(error: BaseException) -> None:
+    """Raise ``error`` if the user's code that it ended is not to blame: it came from Ctrl-C, a
+    deadline, or a signal handler, such as that of a program that embeds chainsim."""
+    stopping.raise_if_terminated()
+    if isinstance(error, BdbQuit):  # the author has left the debugger
+        raise KeyboardInterrupt from None
+    if isinstance(error, Exception | EndlessHandler):
+        return
+    is_stop = isinstance(error, KeyboardInterrupt | stopping.Abandoned)
+    if is_stop or stopping.is_from_signal_handler(error):
+        raise error
+
+
+def make_portable(error: Exception, attributes: dict[str, object]) -> None:
+    """Give ``error`` the ``attributes``. If it wouldn't reach another process intact, let it arrive
+    there as a ``StandIn``; callers in this process can still catch its own type."""
+    vars(error).update(attributes)
+    with suppress(Exception):  # pickling runs the author's code, which may raise anything
+        copy = pickle.loads(pickle.dumps(error))
+        if str(copy) == str(error) and attributes.keys() <= vars(copy).keys():
+            return
+    recipe = _stand_in, (type(error).__name__, _text_of(error)), attributes
+    vars(error)["__reduce_ex__"] = lambda _protocol: recipe
+
+
+def outgoing(error: BaseException) -> BaseException:
+    """The exception to send to another process: ``error``, or its ``StandIn`` if it needs one.
+
+    Importing dask registers a reducer for every type of exception, which pickle prefers to the
+    recipe of ``make_portable``. The stand-in's type is new, and so has no such reducer.
+    """
+    if (reduce := vars(error).get("__reduce_ex__")) is None:
+        return error
+    create, arguments, attributes = reduce(pickle.DEFAULT_PROTOCOL)
+    stand_in: Exception = create(*arguments)
+    vars(stand_in).update(attributes)
+    return stand_in
+
+
+def _stand_in(name: str, text: str) -> Exception:
+    def recipe(self: Exception) -> tuple[object, ...]:  # no process can import the new class
+        return _stand_in, (name, text), vars(self)
+
+    kind: type[StandIn] = type(name, (StandIn,), {"__reduce__": recipe})
+    return kind(text)
+
+
+def _is_ordinary(error: BaseException) -> bool:
+    """Whether ``error`` can be caught, shown and raised again like any other."""
+    with suppress(Exception):
+        str(error)
+        error.__traceback__ = error.__traceback__  # contextlib does so; a frozen dataclass refuses
+        # A loop over an iterator would take StopIteration for its regular end.
+        return isinstance(error, Exception) and not isinstance(error, StopIteration)
+    return False
+
+
+def _text_of(error: BaseException) -> str:
+    with suppress(Exception):
+        return str(error) or repr(error)
+    return "its text can't be shown"
+
+
+def _import(resolve: Callable[[str, str], Any], name: str, kind: str) -> Any:
+    try:
+        return Guard(min_s=MIN_IMPORT_S).call(resolve, name, kind)
+    except (StandIn, EndlessLoop) as error:
+        # Validation would go on after a ``ConfigurationError``, and run the module several times.
+        last = [it for it in traceback.extract_tb(error.__traceback__) if it.filename != __file__][
+            -1
+        ]
+        what = f"{type(error).__name__}: {error} ({last.filename}, line {last.lineno})"
+        raise Refused(f"can't import the {kind} {name}: it raised {what}") from error
+
+
+# Each process that loads or builds a scenario imports this module first, even a remote worker.
+guard_imports(_import)

@@ -1,0 +1,162 @@
+"""Writes output files whole or not at all, so that a full disk keeps the earlier file.
+
+The content goes to a hidden draft beside the target, which is then renamed. The result is otherwise
+that of a plain write: links are followed, a file keeps its owner and permissions, and a read-only
+file is refused. Pipes, devices and files in a read-only folder can only be written in place.
+
+Nothing is synced. State that must survive a power cut uses ``chainsim.processes.files``.
+"""
+
+from __future__ import annotations
+
+import errno
+import os
+import shutil
+import stat
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+from typing import Final
+
+from chainsim.support.exit_codes import writing
+from chainsim.support.system.files import (
+    copy_owner,
+    rename_patiently,
+    require_unlocked,
+    require_valid_name,
+)
+
+_USUAL_MODE: Final = 0o666
+_PRIVATE_MODE: Final = 0o600
+
+
+def valid_unicode(text: str) -> str:
+    """Makes text encodable as UTF-8. Python keeps the undecodable bytes of a path or an argument
+    as surrogates (PEP 383); they are read as UTF-8 if possible, and otherwise become U+FFFD."""
+    return text.encode(errors="surrogateescape").decode(errors="replace")
+
+
+def write_file(target: Path, content: str | bytes) -> None:
+    """Creates or replaces a file; text is encoded as UTF-8. Raises ``OSError``."""
+    with replacing(target) as draft:
+        draft.write_bytes(valid_unicode(content).encode() if isinstance(content, str) else content)
+
+
+def write_or_refuse(target: Path, content: str | bytes) -> None:
+    """Creates or replaces a file. Raises ``Refused`` with the file's name and the reason."""
+    with writing(target):
+        write_file(target, content)
+
+
+def write_new(target: Path, content: str | bytes) -> None:
+    """Creates a file. Raises ``FileExistsError`` if its name is taken, or another ``OSError``."""
+    require_valid_name(target)
+    target.touch(exist_ok=False)
+    try:
+        write_file(target, content)
+    except BaseException:
+        target.unlink()
+        raise
+
+
+def write_private(target: Path, content: bytes) -> None:
+    """Writes a file that only its owner can read; a link is replaced. Raises ``OSError``."""
+    with _draft(target.parent, _PRIVATE_MODE, target) as draft:
+        draft.write_bytes(content)
+        rename_patiently(draft.replace, target)
+
+
+@contextmanager
+def replacing(target: Path) -> Iterator[Path]:
+    """Yields a path to write, whose content becomes that of ``target`` if the block succeeds.
+
+    Raises ``OSError`` with ``target`` as its file name. Nested blocks replace a set of files only
+    once all of them are written.
+    """
+    require_valid_name(target)
+    require_unlocked(target)
+    file = _replaceable_file(target)
+    if file is None:
+        with _naming(target, target):
+            yield target
+        return
+    with _draft(file.parent, _PRIVATE_MODE if file.exists() else _USUAL_MODE, target) as draft:
+        yield draft
+        if not file.exists():
+            rename_patiently(draft.replace, file)
+        elif not _take_place(draft, file):
+            content = draft.read_bytes()
+            draft.unlink()  # frees the space that the content needs
+            target.write_bytes(content)
+
+
+def require_writable_folder(folder: Path) -> None:
+    """Raises ``OSError`` if no file can be made in ``folder``. On Windows, ``tempfile`` would take
+    the refusal for a clash of names, and try billions of others."""
+    with _draft(folder, _PRIVATE_MODE, folder):
+        pass
+
+
+def _replaceable_file(target: Path) -> Path | None:
+    """The path to which the links of ``target`` lead; None if it must be opened in place."""
+    with suppress(FileNotFoundError):
+        if not stat.S_ISREG(target.stat().st_mode) or not os.access(target, os.W_OK):
+            return None
+    while not _is_descriptor(target):
+        if not target.is_symlink():
+            return target if os.access(target.parent, os.W_OK) else None
+        target = target.parent / target.readlink()
+    return None
+
+
+def _is_descriptor(path: Path) -> bool:
+    """Whether a path names an open file, as ``/dev/stdout`` does after a shell's redirection."""
+    folder = path.parent.resolve()
+    return folder == Path("/dev/fd") or folder.is_relative_to("/proc")
+
+
+def _take_place(draft: Path, file: Path) -> bool:
+    """Renames a draft to an existing file, with that file's owner and permissions. Returns False
+    for a file that has hard links, belongs to another user or is a mount point."""
+    status = file.stat()
+    if status.st_nlink > 1:
+        return False
+    try:
+        copy_owner(status, draft)
+        shutil.copystat(file, draft)
+        os.utime(draft)
+        rename_patiently(draft.replace, file)
+    except OSError as error:
+        if error.errno in (errno.EPERM, errno.EACCES, errno.EBUSY, errno.EINVAL, errno.ENOTSUP):
+            return False
+        raise
+    return True
+
+
+@contextmanager
+def _draft(folder: Path, mode: int, target: Path) -> Iterator[Path]:
+    """Yields a new, empty file for the content of ``target``; removes it unless it was renamed."""
+    draft = folder / f".chainsim-{os.urandom(8).hex()}"  # noqa: TID251 - no result depends on it
+    with _naming(target, draft):
+        try:
+            draft.touch(mode, exist_ok=False)
+            yield draft
+        finally:
+            draft.unlink(missing_ok=True)
+
+
+@contextmanager
+def _naming(target: Path, draft: Path) -> Iterator[None]:
+    """Makes an ``OSError`` name ``target`` if it names the draft or no file."""
+    try:
+        yield
+    except OSError as error:
+        if error.filename in (None, draft, str(draft)):
+            error.filename = str(target)
+        raise
+
+
+def ended_in_error(folder: Path) -> str:
+    """The reason for a run's missing files, if an exception ended it; otherwise empty."""
+    file = folder / "traceback.txt"
+    return f"the run ended with an error; see {file}" if file.is_file() else ""

@@ -1,0 +1,100 @@
+"""Starts other programs: one that can't outlive this process, or this command again.
+
+On POSIX, a child runs in the process group of a watchdog: a shell that waits on a pipe from this
+process, and kills the whole group when the pipe closes. On Windows, it runs in a job object, which
+kills its members when its handle closes. Both also happen when this process is killed.
+"""
+
+from __future__ import annotations
+
+import os
+import signal
+import sys
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import ExitStack, suppress
+from subprocess import DEVNULL, PIPE, Popen
+from typing import Final, NoReturn
+
+from chainsim.support.system.signals import keep_exit_codes_of_children
+
+MAX_WORKERS: Final = 61 if sys.platform == "win32" else sys.maxsize
+"""The size of the largest ``ProcessPoolExecutor``."""
+
+
+def start_tied(words: Sequence[str]) -> tuple[Popen[bytes], Callable[[], None]]:
+    """Start a program with three unbuffered pipes. Returns it, and a function that kills it and its
+    descendants. Raises ``OSError``."""
+    keep_exit_codes_of_children()
+    with ExitStack() as ending:
+        process = _start(words, ending)
+        return process, ending.pop_all().close
+
+
+def _end(process: Popen[bytes]) -> None:
+    process.kill()  # it may have left its group
+    process.wait()
+    for stream in (process.stdin, process.stdout, process.stderr):
+        if stream is not None:
+            stream.close()
+
+
+if sys.platform == "win32":
+    import struct
+    from subprocess import CREATE_NEW_PROCESS_GROUP
+
+    from chainsim.support.system import kernel32
+
+    _CREATE_SUSPENDED: Final = 0x4
+    _SET_QUOTA_AND_TERMINATE: Final = 0x101
+    _EXTENDED_LIMITS: Final = 9
+    _KILL_ON_CLOSE: Final = struct.pack("16xI", 0x2000).ljust(
+        struct.calcsize("2qI2PIP2I6Q4P"), b"\0"
+    )
+    """A JOBOBJECT_EXTENDED_LIMIT_INFORMATION with only JOB_OBJECT_LIMIT_KILL_ON_JOB_CLOSE."""
+
+    def _start(words: Sequence[str], ending: ExitStack) -> Popen[bytes]:
+        import psutil
+
+        # It stays suspended until it is in the job, or its first child could escape.
+        flags = CREATE_NEW_PROCESS_GROUP | _CREATE_SUSPENDED
+        # Windows doesn't find a program by a relative path with forward slashes.
+        words = [os.path.normpath(words[0]), *words[1:]]
+        process = Popen(words, stdin=PIPE, stdout=PIPE, stderr=PIPE, bufsize=0, creationflags=flags)
+        ending.callback(_end, process)
+        job = kernel32.call("CreateJobObjectW", None, None)
+        ending.callback(kernel32.call, "CloseHandle", job)
+        size = len(_KILL_ON_CLOSE)
+        kernel32.call("SetInformationJobObject", job, _EXTENDED_LIMITS, _KILL_ON_CLOSE, size)
+        member = kernel32.call("OpenProcess", _SET_QUOTA_AND_TERMINATE, False, process.pid)
+        ending.callback(kernel32.call, "CloseHandle", member)
+        kernel32.call("AssignProcessToJobObject", job, member)
+        psutil.Process(process.pid).resume()
+        return process
+
+else:
+    _WATCHDOG: Final = ("/bin/sh", "-c", "trap '' HUP INT TERM; read line; kill -KILL 0")
+
+    def _start(words: Sequence[str], ending: ExitStack) -> Popen[bytes]:
+        watchdog = Popen(_WATCHDOG, stdin=PIPE, stdout=DEVNULL, stderr=DEVNULL, process_group=0)
+        ending.callback(_end, watchdog)
+        group = watchdog.pid
+        process = Popen(words, stdin=PIPE, stdout=PIPE, stderr=PIPE, bufsize=0, process_group=group)
+        ending.callback(_end, process)
+        ending.callback(_kill_group, group)
+        return process
+
+    def _kill_group(group: int) -> None:
+        with suppress(ProcessLookupError, PermissionError):
+            os.killpg(group, signal.SIGKILL)
+
+
+def restart(variables: Mapping[str, str]) -> NoReturn:
+    """Run this process's command line again, with other environment variables."""
+    words = [sys.executable, *sys.orig_argv[1:]]
+    if sys.platform == "win32":
+        # There, execve would return to the shell at once, without the exit code.
+        for number in (signal.SIGINT, signal.SIGBREAK):
+            signal.signal(number, signal.SIG_IGN)  # the child gets them too, and decides
+        sys.exit(Popen(words, env=variables).wait())
+    else:
+        os.execve(sys.executable, words, variables)

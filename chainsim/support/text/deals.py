@@ -1,0 +1,81 @@
+"""Words a settled deal as one line, which reads the same for both of its sides."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from decimal import Context, Decimal
+from typing import Final
+
+from chainsim.support.text.amounts import Units
+from chainsim.support.text.foreign import one_line
+from chainsim.support.text.subjects import Subjects
+from nodes.ledger.currencies import CURRENCIES, places_of
+from nodes.ledger.settled_deals import SettledDeal, SettledKind
+
+DEAL_LINES: Final[dict[SettledKind, str]] = {
+    "allotment": "{giver} issues {quantity} to {taker} for {cash}",
+    "burn": "{sender} burns {quantity} held by {giver}",
+    "buy-back": "{taker} buys back {quantity} from {giver} for {cash}",
+    "claim": "{taker} pays {giver} {cash} for a coupon of {asset} that a late delivery missed",
+    "coupon": "{taker} pays {giver} a coupon of {cash} on {asset}",
+    "credit": "{taker} draws {quantity} of credit",
+    "mint": "{sender} mints {quantity} for {taker}",
+    "other": "the ledger posts {quantity}",
+    "payment": "{giver} pays {taker} {quantity} through the queue",
+    "redemption": "{taker} redeems {quantity} from {giver} for {cash}",
+    "repayment": "{giver} repays {quantity} of credit",
+    "seizure": "an official order moves {quantity} from {giver} to {taker}",
+    "tax": "{taker} receives {cash} of tax on the income of {giver} from {asset}",
+    "trade": "{giver} sells {quantity} to {taker} for {cash}",
+    "transfer": "{giver} transfers {quantity} to {taker}",
+}
+_PRICES: Final = Context(prec=10)
+
+
+def major(minor: int, asset: str, units: Units) -> Decimal:
+    """An amount in major units, exactly."""
+    return Decimal(f"{minor:d}E-{places_of(units.series.get(asset, asset), units.decimals)}")
+
+
+def price_of(deal: SettledDeal, units: Units) -> Decimal | None:
+    """The cash for 100 of face value, or else for one unit, to ten significant digits."""
+    if deal.cash is None or not deal.quantity or deal.asset == deal.currency:
+        return None
+    unit = units.series.get(deal.asset)
+    is_debt = unit in CURRENCIES or unit in units.decimals
+    cash = major(deal.cash * (100 if is_debt else 1), deal.currency, units)
+    price = _PRICES.divide(cash, major(deal.quantity, deal.asset, units))
+    return Decimal(f"{_PRICES.normalize(price):f}")
+
+
+def deal_line(
+    deal: SettledDeal, sender: str, subjects: Subjects, name: Callable[[str], str] = str
+) -> str:
+    """A deal as ``oasis sells 100.00 KZT of BILL to lotus for 99.90 KZT at 99.9``. ``sender`` sent
+    its transaction, and ``name`` gives the text for a party's id."""
+    units, accounts = subjects.units, (deal.giver, deal.taker)
+    owners = [subjects.owners.get(account) for account in accounts]
+    sides = []
+    for account, owner in zip(accounts, owners, strict=True):
+        # Between a party's own accounts, only the accounts say where the amount goes.
+        if owner and owners[0] != owners[1]:
+            sides.append(name(owner))
+        else:
+            sides.append(f"account {account}" if account else "several accounts")
+    quantity = units.text(deal.quantity or 0, deal.asset)
+    if deal.asset == deal.currency:
+        quantity = f"the proceeds of redeemed securities, {quantity},"
+    cash = "" if deal.cash is None else units.text(deal.cash, deal.currency)
+    line = DEAL_LINES[deal.kind].format(
+        sender=name(sender),
+        giver=sides[0],
+        taker=sides[1],
+        asset=deal.asset,
+        quantity=quantity,
+        cash=cash,
+    )
+    if (price := price_of(deal, units)) is not None:
+        line += f" at {price:,f}"
+    if deal.tax:
+        line += f", less {units.text(deal.tax, deal.currency)} of tax"
+    return one_line(line)

@@ -1,0 +1,124 @@
+"""Converts between virtual time and the dates and clock times of a run's business days."""
+
+from __future__ import annotations
+
+import datetime
+from typing import TYPE_CHECKING, Final
+
+import msgspec
+
+from chainsim.support.text.quantities import seconds
+from consensus.lazy import lazy
+from nodes.ledger.closed_days import USUAL_WEEKEND, ClosedDays, Weekend
+from scenarios.calendar.real_weeks import RealWeeks
+from scenarios.calendar.timetable import CLOCK_DAY_US, Timetable, timetable_of
+from scenarios.units import UnitError, parse_duration, parse_moment
+
+if TYPE_CHECKING:
+    from scenarios.schema import Scenario
+
+SECOND_US: Final = 1_000_000
+_HOUR_US: Final = 3_600 * SECOND_US
+
+
+class Clock(msgspec.Struct, frozen=True, kw_only=True, dict=True):
+    """Formats virtual times as dates and clock times, or as seconds if ``first`` is None."""
+
+    first: datetime.date | None = None
+    day_us: int = 0
+    closed: tuple[datetime.date, ...] = ()
+    openings_us: tuple[int, ...] = ()
+    weekend: Weekend = USUAL_WEEKEND
+    real_weeks: bool = False
+    """Whether closed days take time."""
+
+    @property
+    def is_real(self) -> bool:
+        """Whether a business day takes 24 hours, so that times are shown as clock times."""
+        return self.day_us == CLOCK_DAY_US
+
+    @lazy
+    def timetable(self) -> Timetable:
+        assert self.first is not None
+        closed = ClosedDays(frozenset(self.closed), self.weekend)
+        kind = RealWeeks if self.real_weeks else Timetable
+        return kind(self.first, closed, self.day_us, self.openings_us)
+
+    def date(self, at_us: int) -> datetime.date | None:
+        """The date at a time; None if the run has no dates."""
+        return self.first and self.timetable.date_at(at_us)
+
+    def business_date(self, at_us: int) -> datetime.date | None:
+        """The date at a time or, on a closed day, that of the business day before it."""
+        return self.first and self.timetable.date_of(self.timetable.number_at(at_us))
+
+    def moment(self, at_us: int) -> datetime.datetime | None:
+        """The local date and time; None unless days are real."""
+        return self.timetable.moment_at(at_us) if self.is_real else None
+
+    def stamp(self, at_us: int | None) -> str | None:
+        """A time for tables, in ISO 8601: date and time with real days, else the date, if any."""
+        found = None if at_us is None else self.moment(at_us) or self.date(at_us)
+        if isinstance(found, datetime.datetime):
+            return found.isoformat(" ", "microseconds")
+        return None if found is None else found.isoformat()
+
+    def at(self, at_us: int, *, exact: bool = False) -> str:
+        """A point in time: ``2027-03-29 10:15`` with real days, ``50 s (2021-03-04)`` with
+        compressed ones, else ``50 s``. ``exact`` gives microseconds."""
+        day, time = self.date(at_us), self.time(at_us, exact=exact)
+        return f"{day} {time}" if self.is_real else f"{time} ({day})" if day else time
+
+    def time(self, at_us: int, *, exact: bool = False) -> str:
+        """A point in time without its date: ``10:15``, ``10:15:04`` or ``50 s``."""
+        moment = self.moment(at_us)
+        if moment is None:
+            return f"{at_us // SECOND_US}.{at_us % SECOND_US:06d} s" if exact else seconds(at_us)
+        if exact:
+            return f"{moment:%H:%M:%S.%f}"
+        rounded = moment + datetime.timedelta(microseconds=SECOND_US // 2)
+        text = f"{rounded if rounded.day == moment.day else moment:%H:%M:%S}"
+        # Beside "00:00:02", a short run's "00:01" would read as one second.
+        return text if SECOND_US <= at_us < _HOUR_US else text.removesuffix(":00")
+
+    def span(self, from_us: int, until_us: int | None) -> str:
+        """A period, such as ``2027-03-29 10:15 to 12:15``; ``until_us`` is None if it never ends.
+        A date that both ends share is given once."""
+        if until_us is None:
+            return f"{self.at(from_us)} to the end"
+        if self.at(from_us) == self.at(until_us):
+            return self.at(from_us)
+        if self.date(from_us) != self.date(until_us):
+            return f"{self.at(from_us)} to {self.at(until_us)}"
+        if self.is_real:
+            return f"{self.at(from_us)} to {self.time(until_us)}"
+        return f"{self.time(from_us)} to {self.at(until_us)}"
+
+
+def clock_of(scenario: Scenario) -> Clock:
+    """The ``Clock`` that formats a scenario's times; it shows dates only if the run has any."""
+    days = timetable_of(scenario)
+    if not (days.is_real or days.has_days):
+        return Clock()
+    # A run may go on past its duration to settle.
+    last = days.date_at(2 * scenario.duration + days.day_us)
+    within = tuple(sorted(day for day in days.closed.holidays if days.first <= day <= last))
+    openings_us = days.openings_us if days.has_days else ()
+    return Clock(
+        first=days.first,
+        day_us=days.day_us,
+        closed=within,
+        weekend=days.closed.weekend,
+        openings_us=openings_us,
+        real_weeks=isinstance(days, RealWeeks),
+    )
+
+
+def parse_time(text: str, scenario: Scenario) -> int:
+    """Parses seconds, a duration or a local time into microseconds. Raises ``UnitError``."""
+    moment = parse_moment(text, scenario.calendar.start)
+    if moment is None:
+        return parse_duration(f"{text}s" if text.replace(".", "", 1).isdecimal() else text)
+    if clock_of(scenario).first is None:
+        raise UnitError("this run has no dates; expected a time like 12.5s")
+    return timetable_of(scenario).time_of(moment)

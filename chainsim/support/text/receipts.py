@@ -1,0 +1,133 @@
+"""Formats receipts for display; their stored details are hashed and use minor units."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from functools import cached_property
+from typing import Final
+
+from chainsim.support.text.amounts import Units, scenario_units
+from chainsim.support.text.prose import first_few
+from chainsim.support.text.subjects import Subjects
+from nodes.ledger import details
+from nodes.ledger.access import ROWS
+from nodes.ledger.compliance.parties import AUTHORITIES
+from nodes.ledger.genesis import Genesis
+from nodes.ledger.instruments.validation import Problem
+from nodes.ledger.later_rules import advice
+from nodes.ledger.records import Referenced
+from nodes.ledger.refusals import decode_refusal
+from nodes.ledger.role_refusals import (
+    NoCosigner,
+    NoSecondAuthority,
+    WrongRegistration,
+    WrongSender,
+)
+from nodes.ledger.transactions import Body, Transaction, decode
+from nodes.ledger.versions import LATEST_RULES
+from scenarios.keys import Keys
+from scenarios.market.genesis import (
+    make_genesis,
+    rules_version,
+)
+from scenarios.market.genesis_spec import plain_role
+from scenarios.schema import Scenario
+from scenarios.workload import Submission
+
+
+def readable(
+    detail: str, units: Units, subject: str = "", type_name: str = "", body: Body | None = None
+) -> str:
+    """A receipt's detail with amounts in major units, roles as scenarios name them, and any terms
+    that must change. ``subject`` is the asset that the transaction is about."""
+    match decode_refusal(detail, type_name, body):
+        case Referenced(detail=first) if first:  # It quotes the first refusal.
+            return detail.removesuffix(first) + readable(first, units, subject, type_name, body)
+        case details.Detail(template, fields) if template.has_amount:
+            asset = fields.asset or subject
+            if not units.knows(asset):
+                return f"{detail} (in minor units)"
+            return template.in_major_units(fields, units, asset)
+        case Problem() as problem:
+            return str(problem)
+        case WrongSender(role, transaction):
+            return f"the role {plain_role(role)} may not send {transaction}"
+        case WrongRegistration(role, new_role):
+            return f"the role {plain_role(role)} may not register the role {plain_role(new_role)}"
+        case NoCosigner(role):
+            return f"the role {plain_role(role)} must co-sign"
+        case NoSecondAuthority():
+            return f"another of the roles {', '.join(map(plain_role, AUTHORITIES))} must co-sign"
+    return detail
+
+
+def explained(detail: str, body: Body | None, subjects: Subjects) -> str:
+    """The ``readable`` detail of a refusal of ``body``."""
+    type_name = Transaction(body).type if body else ""
+    return readable(detail, subjects.units, subjects.asset_of(body), type_name, body)
+
+
+class Refusals:
+    """Formats the details of a run's refused transactions, with amounts in major units."""
+
+    def __init__(self, scenario: Scenario, plan: Iterable[Submission]) -> None:
+        self._scenario: Final = scenario
+        self._subjects: Final = Subjects(scenario_units(scenario))
+        for submission in plan:
+            if submission.type in ("SERIES_DEFINE", "AUCTION_OPEN", "DVP_PROPOSE"):
+                self._subjects.learn(_body(submission))
+
+    def readable(self, detail: str, submission: Submission) -> str:
+        """The ``detail`` with which the ledger refused ``submission``, in major units, and any
+        change of terms or upgrade of the rules that it needs."""
+        text = self.of_roles(detail, submission) or explained(
+            detail, _body(submission), self._subjects
+        )
+        return "; ".join(filter(None, (text, self.upgrade(detail, submission))))
+
+    def of_roles(self, detail: str, submission: Submission) -> str:
+        """A ``detail`` about a ledger role, in terms of the scenario's parties; else empty."""
+        remedy = f"must co-sign; name it in `{'by' if submission.verb else 'cosigners'}`"
+        match decode_refusal(detail, submission.type):
+            case NoSecondAuthority():
+                own_role = self._genesis.roles.get(submission.party)
+                others = [role for role in AUTHORITIES if role != own_role]
+                return f"a second authority ({self._parties(*others)}) {remedy}"
+            case NoCosigner(role):
+                return f"{self._parties(role)} {remedy}"
+            case WrongSender(role, transaction):
+                senders = self._senders(transaction, role)
+                return f"{submission.party} may not send {transaction}, but {senders} may"
+            case WrongRegistration():
+                return readable(detail, self._subjects.units, type_name=submission.type)
+        return ""
+
+    def _senders(self, transaction: str, refused_role: str) -> str:
+        """Names those who may send a type of transaction."""
+        roles: list[str] = []
+        for row in ROWS:
+            if row.transaction == transaction:
+                roles.extend(role for role in row.initiators if role != refused_role)
+        if roles == ["validator"]:  # In the table, this means a member of the set, of any role.
+            return "a validator"
+        return self._parties(*roles)
+
+    def _parties(self, *roles: str) -> str:
+        ids = first_few(party.id for party in self._genesis.parties if party.role in roles)
+        return " or ".join(ids) or f"a party with the role {' or '.join(map(plain_role, roles))}"
+
+    def upgrade(self, detail: str, submission: Submission) -> str:
+        """The upgrade that ``submission`` needs, if old rules caused its refusal; else empty."""
+        sent = decode(submission.operation)
+        if sent is None or rules_version(self._scenario) == LATEST_RULES:
+            return ""
+        return advice(self._genesis, submission.party, sent, detail)
+
+    @cached_property
+    def _genesis(self) -> Genesis:
+        return make_genesis(self._scenario, Keys(self._scenario.seed, "fast"))
+
+
+def _body(submission: Submission) -> Body | None:
+    transaction = decode(submission.operation)
+    return transaction.body if transaction else None

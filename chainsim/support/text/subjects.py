@@ -1,0 +1,67 @@
+"""Resolves the ids in a transaction: the owners of accounts, and the assets of sales and trades."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Final
+
+from chainsim.support.text.amounts import Units, genesis_units, unit_of
+from nodes.block import Block
+from nodes.ledger import transactions as tx
+from nodes.ledger.codes import OK
+from nodes.ledger.genesis import Genesis
+
+DEFINING: Final = ("ACCOUNT_OPEN", "AUCTION_OPEN", "SERIES_DEFINE")
+"""The types that define the owners and units in later transactions' lines. A DVP_PROPOSE is needed
+only for the amount in the refusal of a later step of its trade."""
+
+
+class Subjects:
+    """The meanings of a chain's ids. As on the ledger, the first definition of an id counts."""
+
+    def __init__(self, units: Units, owners: Mapping[str, str] | None = None) -> None:
+        self._series: Final = dict(units.series)
+        self.units: Final = Units(self._series, units.decimals)
+        self.owners: Final = dict(owners or {})
+        """The owner of each known account."""
+        self._auctioned: Final[dict[str, str]] = {}
+        self._traded: Final[dict[str, str]] = {}
+
+    @classmethod
+    def of(cls, genesis: Genesis) -> Subjects:
+        """The accounts and assets that exist when a chain begins."""
+        owners = {account.id: account.owner for account in genesis.accounts}
+        return cls(genesis_units(genesis), owners)
+
+    def learn(self, body: tx.Body | None) -> None:
+        """Note what an accepted transaction defines, if anything."""
+        if isinstance(body, tx.SeriesDefine):
+            self._series.setdefault(body.id, unit_of(body))
+        elif isinstance(body, tx.AccountOpen):
+            self.owners.setdefault(body.id, body.owner)
+        elif isinstance(body, tx.AuctionOpen):
+            self._auctioned.setdefault(body.id, body.series)
+        elif isinstance(body, tx.DvpPropose):
+            self._traded.setdefault(body.id, body.delivery.amount.asset)
+
+    def learn_block(self, block: Block) -> None:
+        """Note what the accepted transactions of a block define."""
+        for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
+            if receipt.code == OK and (receipt.type in DEFINING or receipt.type == "DVP_PROPOSE"):
+                transaction = tx.decode(request.operation)
+                self.learn(transaction.body if transaction else None)
+
+    def asset_of(self, body: tx.Body | None) -> str:
+        """The asset that a transaction is about; empty if it has none, or if it is unknown."""
+        if isinstance(body, tx.DvpPropose):
+            return body.delivery.amount.asset
+        if isinstance(body, tx.ClaimAdd):
+            return body.scope
+        money = getattr(body, "amount", None)
+        if isinstance(money, tx.Money):
+            return money.asset
+        return (
+            getattr(body, "series", "")
+            or self._auctioned.get(getattr(body, "auction", ""))
+            or self._traded.get(getattr(body, "id", ""), "")
+        )
